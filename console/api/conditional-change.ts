@@ -1,7 +1,7 @@
 import { ApiError } from '../../src/client/http/client-error.ts';
 
 /** The query of a request that changes settings. */
-export type Condition = { readonly ifIndex?: number };
+export type ChangeCondition = { readonly ifIndex?: number };
 
 /**
  * Makes a change only if the object still has this index. A cluster whose level is too low cannot check that, so the
@@ -10,7 +10,7 @@ export type Condition = { readonly ifIndex?: number };
  */
 export async function changeIfCurrent<Result>(
   index: number | null,
-  change: (condition: Condition) => Promise<Result>,
+  change: (condition: ChangeCondition) => Promise<Result>,
 ): Promise<Result> {
   try {
     return await change({ ifIndex: index ?? 0 });

@@ -12,9 +12,9 @@ const RELOAD_PAUSE_MS = 30_000;
 const RELOAD_RETRY_MS = 2000;
 
 /** The result of asking the node for the session. `loggedOut` means that the token is revoked, expired or missing. */
-export type Check = SessionView | 'loggedOut' | 'unreachable';
+export type SessionCheck = SessionView | 'loggedOut' | 'unreachable';
 
-export async function checkSession(): Promise<Check> {
+export async function checkSession(): Promise<SessionCheck> {
   try {
     const { session } = await client.call('GET /v1/session', { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
     return session ?? 'loggedOut';
@@ -29,7 +29,7 @@ export async function checkSession(): Promise<Check> {
  * before the reads of the pages, so they miss no change.
  * @param first The session as it was read before the first page was shown.
  */
-export async function stayConnected(first: SessionView, report: (check: Check) => void): Promise<never> {
+export async function stayConnected(first: SessionView, report: (check: SessionCheck) => void): Promise<never> {
   let stream = openStream(first);
   document.addEventListener('visibilitychange', () => {
     if (document.hidden) stream.abort();

@@ -6,7 +6,7 @@ import { storedKey } from './session-key.ts';
 const KEEP_MS = 60_000;
 
 /** Saves what a link to the API leads to. The browser would follow the link without the key of the login. */
-export async function download(link: HTMLAnchorElement): Promise<void> {
+export async function downloadWithLogin(link: HTMLAnchorElement): Promise<void> {
   const response = await fetch(link.href, { headers: { authorization: `Bearer ${storedKey() ?? ''}` } });
   if (!response.ok) throw new ApiError((await response.json()) as Problem, location.origin);
   // With another type, the file could run as a page of this origin.

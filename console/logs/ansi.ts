@@ -11,7 +11,7 @@ const COLOURS = ['grey', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan', ''
 const CHROMA_MIN = 40;
 
 /** A piece of a log line with one style, which is given as CSS classes. */
-export interface Span {
+export interface StyledSpan {
   readonly text: string;
   readonly classes: string;
 }
@@ -22,8 +22,8 @@ const EMPHASES: Readonly<Record<string, string>> = { 1: 'bold', 2: 'faint', 3: '
  * Splits a line at its colour codes. Every colour becomes the nearest of a few that have enough contrast.
  * @param inherited The style that is in effect at the beginning of the line (`LogLine.style`).
  */
-export function spansOf(line: string, inherited = ''): Span[] {
-  const spans: Span[] = [];
+export function spansOf(line: string, inherited = ''): StyledSpan[] {
+  const spans: StyledSpan[] = [];
   const style: TextStyle = new Map();
   for (const [i, part] of [inherited, ...line.split(STYLE_CODE)].entries()) {
     if (i % 2 === 0) applyStyleCode(style, spans.length < SPANS_MAX ? part : '0');

@@ -1,5 +1,5 @@
 import type { LogLine } from '../../src/api/views/log-view.ts';
-import type { Span } from './ansi.ts';
+import type { StyledSpan } from './ansi.ts';
 
 /** Further URLs in a line stay text. */
 const LINKS_MAX = 16;
@@ -8,11 +8,11 @@ const CANDIDATE = /\bhttps?:\/\/[\p{L}\p{M}\p{N}!#$%&()*+,./:;=?@[\]_~-]+/giu;
 /** A part of a line that is either a link or plain text. The text of a link is its whole address. */
 export interface LinePart {
   readonly href?: string;
-  readonly spans: readonly Span[];
+  readonly spans: readonly StyledSpan[];
 }
 
 /** Splits a line at its http and https URLs, whose style may change in the middle. */
-export function splitAtLinks(spans: readonly Span[], { isCut }: Pick<LogLine, 'isCut'> = {}): LinePart[] {
+export function splitAtLinks(spans: readonly StyledSpan[], { isCut }: Pick<LogLine, 'isCut'> = {}): LinePart[] {
   const line = spans.map(({ text }) => text).join('');
   const parts: LinePart[] = [];
   let from = 0;
@@ -41,7 +41,7 @@ function withoutPunctuation(candidate: string): string {
   return candidate.slice(0, end);
 }
 
-function sliceSpans(spans: readonly Span[], from: number, to: number): Span[] {
+function sliceSpans(spans: readonly StyledSpan[], from: number, to: number): StyledSpan[] {
   let start = 0;
   return spans.flatMap(({ text, classes }) => {
     const part = text.slice(Math.max(0, from - start), Math.max(0, to - start));

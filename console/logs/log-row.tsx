@@ -1,8 +1,8 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { LogLine, LogSection } from '../../src/api/views/log-view.ts';
-import { formatDuration } from '../../src/api/wording/format.ts';
-import { type Span, spansOf } from './ansi.ts';
+import { formatShortDuration } from '../../src/api/wording/format.ts';
+import { type StyledSpan, spansOf } from './ansi.ts';
 import { splitAtLinks } from './links.ts';
 
 const MARKS_MAX = 16;
@@ -29,7 +29,7 @@ export function LogRow(props: LogRowProps): VNode {
   const source = section?.title ?? content?.text.replace(/^::endgroup::/, '') ?? '';
   const isTitle = section !== undefined;
   const text = useMemo(() => {
-    const draw = (span: Span): VNode => <span class={span.classes}>{withMarks(span.text, searched)}</span>;
+    const draw = (span: StyledSpan): VNode => <span class={span.classes}>{withMarks(span.text, searched)}</span>;
     // A title is a button, which cannot contain links.
     if (isTitle) return spansOf(source).map(draw);
     return splitAtLinks(spansOf(source, content?.style), content).map(({ href, spans }) =>
@@ -63,7 +63,7 @@ export function LogRow(props: LogRowProps): VNode {
       ) : (
         <button type="button" aria-expanded={!isFolded} onClick={() => onFold(section)}>
           <span>{text}</span>
-          {section.durationMs !== null && <small>{formatDuration(section.durationMs)}</small>}
+          {section.durationMs !== null && <small>{formatShortDuration(section.durationMs)}</small>}
         </button>
       )}
     </div>

@@ -18,7 +18,7 @@ interface Position {
   readonly before: readonly Position[];
 }
 
-export interface Layout {
+export interface GraphLayout {
   readonly width: number;
   readonly height: number;
   /** The nodes layer by layer, and in each from the top. `edges` has an SVG path from each need of the node. */
@@ -32,12 +32,12 @@ export interface Layout {
 }
 
 /** Places the layers from left to right, and each node near the middle of its needs. No edge passes behind a node. */
-export function layOut(nodes: readonly GraphNode[]): Layout {
+export function layOut(nodes: readonly GraphNode[]): GraphLayout {
   const lastUse = new Map<GraphNode, number>();
   for (const { needs, layer } of nodes)
     for (const need of needs) lastUse.set(need, Math.max(layer, lastUse.get(need) ?? 0));
   const layers = [...Map.groupBy(nodes, ({ layer }) => layer)].toSorted(([a], [b]) => a - b);
-  const placed: Layout['nodes'][number][] = [];
+  const placed: GraphLayout['nodes'][number][] = [];
   /** Where the edges of each node leave the previous layer, and their path up to there. */
   let exits = new Map<GraphNode, { readonly position: Position; readonly path: string }>();
   let nextX = 0;

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { formatDuration, formatNumber } from '../../src/api/wording/format.ts';
+import { formatShortDuration, formatNumber } from '../../src/api/wording/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, type Tone, toneOf } from '../ui/state.tsx';
 import { type Bar, barEnd, shownTimes } from './bar.ts';
@@ -70,7 +70,7 @@ function Card({ node: { label, bars, needs } }: { readonly node: GraphNode }): V
     <>
       <State state={bar.state} isCompact />
       <span class="card-name">{label}</span>
-      <small>{bars.length > 1 ? count : ran > 0 && formatDuration(ran)}</small>
+      <small>{bars.length > 1 ? count : ran > 0 && formatShortDuration(ran)}</small>
       {needs.size > 0 && (
         <span class="visually-hidden">
           needs {spoken.join(', ')} {needs.size > SPOKEN_NEEDS && 'and others'}

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../src/api/wording/format.ts';
 
 const SECOND = 1000;
 const MINUTE = 60_000;
@@ -16,6 +16,6 @@ export function ticksOf(lengthMs: number): readonly { readonly ms: number; reado
   const step = STEPS.find((one) => one * MOST_TICKS >= lengthMs) ?? DAY * Math.ceil(lengthMs / MOST_TICKS / DAY);
   return Array.from({ length: Math.ceil(lengthMs / step) }, (_, at) => ({
     ms: at * step,
-    text: at === 0 ? '0' : formatDuration(at * step),
+    text: at === 0 ? '0' : formatShortDuration(at * step),
   }));
 }

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { formatDuration, formatNumber, inWords } from '../../src/api/wording/format.ts';
+import { formatShortDuration, formatNumber, inWords } from '../../src/api/wording/format.ts';
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
@@ -111,8 +111,8 @@ function Summary({
 }): VNode {
   const { waiting, running, between, longest } = sumUp(path, now);
   const name = longest !== undefined && <Label bar={longest} />;
-  const times = `ran for ${formatDuration(running)} and waited for ${formatDuration(waiting)}`;
-  const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatDuration(between)} between steps`;
+  const times = `ran for ${formatShortDuration(running)} and waited for ${formatShortDuration(waiting)}`;
+  const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatShortDuration(between)} between steps`;
   return path.length === 1 ? (
     <p>
       The critical path is {name} alone, which {times}.
@@ -201,18 +201,18 @@ function Cells({ bar, axis, stepMs }: CellsProps): VNode {
         {bar.spans.map(({ kind, from, to, state = bar.state }) => (
           <i
             class={kind === 'waiting' ? 'timeline-waiting' : toneOf(state)}
-            title={`${kind === 'waiting' ? 'waiting' : inWords(state)}, ${formatDuration((to ?? axis.now) - from)}`}
+            title={`${kind === 'waiting' ? 'waiting' : inWords(state)}, ${formatShortDuration((to ?? axis.now) - from)}`}
             style={{ left: percent(from - axis.from, axis), width: percent((to ?? axis.now) - from, axis) }}
           />
         ))}
       </span>
       <small class="optional">
         {waiting > 0 && <span class="visually-hidden">waited </span>}
-        {waiting > 0 && formatDuration(waiting)}
+        {waiting > 0 && formatShortDuration(waiting)}
       </small>
       <small>
         {attempts > 0 && <span class="visually-hidden">ran </span>}
-        {attempts > 0 && formatDuration(running)}
+        {attempts > 0 && formatShortDuration(running)}
       </small>
     </>
   );

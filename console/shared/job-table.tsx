@@ -10,7 +10,7 @@ import { Loaded } from '../ui/problem.tsx';
 import { State } from '../ui/state.tsx';
 import { type Column, Pager, Table } from '../ui/table.tsx';
 import { Ago, Span } from '../ui/time.tsx';
-import { type JobFilter, useJobs } from './use-jobs.ts';
+import { type ConsoleJobFilter, useJobs } from './use-jobs.ts';
 
 interface JobTableProps {
   readonly jobs: readonly JobView[];
@@ -50,7 +50,11 @@ export function JobTable({ jobs, label = 'Jobs', empty = <Empty title="No jobs" 
 }
 
 /** Lists the jobs that match, newest first, and keeps them current. The parameter `after` selects the page. */
-export function JobList({ filter, label, empty }: Omit<JobTableProps, 'jobs'> & { readonly filter: JobFilter }): VNode {
+export function JobList({
+  filter,
+  label,
+  empty,
+}: Omit<JobTableProps, 'jobs'> & { readonly filter: ConsoleJobFilter }): VNode {
   const cursor = useLocation().searchParams.get('after');
   const query = useJobs(cursor === null ? filter : { ...filter, cursor });
   const unfinished = <Empty title="No match so far">The next page searches older jobs.</Empty>;

@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Condition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
+import type { RunnerCondition, RunnerSummary } from '../../src/api/views/runner-summary.ts';
 import { formatNumber, formatSize } from '../../src/api/wording/format.ts';
 import { shortId } from '../../src/base/object-names.ts';
 import { pathTo } from '../routing/location.ts';
@@ -8,7 +8,7 @@ import { Meter } from '../ui/page.tsx';
 import { State, type Tone } from '../ui/state.tsx';
 import { Table } from '../ui/table.tsx';
 
-export const CONDITION_TONES: Readonly<Record<Condition, Tone>> = {
+export const CONDITION_TONES: Readonly<Record<RunnerCondition, Tone>> = {
   busy: 'active',
   idle: 'good',
   draining: 'warn',
@@ -17,7 +17,7 @@ export const CONDITION_TONES: Readonly<Record<Condition, Tone>> = {
   lost: 'bad',
 };
 
-export function machineName({ id, name }: Pick<RunnerSummary, 'id' | 'name'>): string {
+export function shownMachineName({ id, name }: Pick<RunnerSummary, 'id' | 'name'>): string {
   return name ?? shortId(id);
 }
 
@@ -39,7 +39,7 @@ export function MachineTable({ machines, isShort = false, empty }: MachineTableP
         {
           title: 'Machine',
           kind: 'main',
-          cell: (one) => <a href={pathTo(['machines', one.id])}>{machineName(one)}</a>,
+          cell: (one) => <a href={pathTo(['machines', one.id])}>{shownMachineName(one)}</a>,
         },
         { title: 'State', cell: ({ condition }) => <State state={condition} tone={CONDITION_TONES[condition]} /> },
         !isShort && { title: 'ID', isOptional: true, cell: ({ id }) => <code>{shortId(id)}</code> },

@@ -6,7 +6,7 @@ import { errorMessage } from '../../src/base/errors.ts';
 import { client } from '../api/client.ts';
 import { can, canSomewhere, currentUser, defaultProject } from '../api/user.ts';
 import { navigate, pathTo } from '../routing/location.ts';
-import { Action, Field, type Values } from '../ui/action.tsx';
+import { Action, Field, type FormValues } from '../ui/action.tsx';
 
 const ROWS_MAX = 8;
 /** Matches about as much text as fits into one row of a text area. */
@@ -39,12 +39,12 @@ function projectToOffer(): { readonly project?: string } {
   return project === undefined || can('jobs:write', defaultProject()) ? {} : { project };
 }
 
-async function submit(values: Values): Promise<void> {
+async function submit(values: FormValues): Promise<void> {
   const { id } = await client.jobs.submit(fromForm({ ...BLANK, ...values }));
   navigate(pathTo(['jobs', id]));
 }
 
-function commandOf(values: Values): string {
+function commandOf(values: FormValues): string {
   try {
     return submitCommand(fromForm({ ...BLANK, ...values }));
   } catch (error) {

@@ -7,7 +7,7 @@ import { client } from '../api/client.ts';
 import { type Query, useQuery } from '../api/use-query.ts';
 import { fillPage } from './fill-page.ts';
 
-export type JobFilter = QueryOf<'GET /v1/jobs'>;
+export type ConsoleJobFilter = QueryOf<'GET /v1/jobs'>;
 
 const PAGE_SIZE = 50;
 /** A text that sorts after all job ids. */
@@ -26,12 +26,12 @@ interface Known {
  * Reads one page of jobs, and keeps it current. A page of rare jobs needs several requests, of which only the first is
  * repeated for new jobs.
  */
-export function useJobs(filter: JobFilter): Query<Page<JobView>> {
+export function useJobs(filter: ConsoleJobFilter): Query<Page<JobView>> {
   const limit = Number(filter.limit ?? PAGE_SIZE);
   const known = useMemo<Known>(() => ({ border: AFTER_IDS, isCurrentBelowBorder: false }), [JSON.stringify(filter)]);
 
   const read = async (signal: AbortSignal): Promise<Page<JobView>> => {
-    const list = (part: JobFilter): Promise<Page<JobView>> =>
+    const list = (part: ConsoleJobFilter): Promise<Page<JobView>> =>
       client.call('GET /v1/jobs', { query: { ...filter, ...part }, signal });
     const before = known.isCurrentBelowBorder ? known.shown : undefined;
     Object.assign(known, { shown: undefined, isCurrentBelowBorder: true });
@@ -69,7 +69,7 @@ function below(page: Page<JobView> | undefined, border: string, limit: number): 
 /**
  * Returns whether an event's job may match a filter. It is not certain, because events lack the command and schedule.
  */
-function mayMatch({ job }: Extract<EventView, { kind: 'job' }>, filter: JobFilter): boolean {
+function mayMatch({ job }: Extract<EventView, { kind: 'job' }>, filter: ConsoleJobFilter): boolean {
   if (job === null) return false;
   const fields = ['project', 'queue', 'name', 'group', 'parent', 'runner'] as const;
   const labels = new Set(Object.entries(job.labels).map(([name, value]) => `${name}=${value}`));

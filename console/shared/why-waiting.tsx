@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { describeExplanation, withShortIds } from '../../src/api/wording/describe-explanation.ts';
-import { type Remedy, remedyFor } from '../../src/api/wording/remedy.ts';
+import { type WaitRemedy, remedyFor } from '../../src/api/wording/remedy.ts';
 import { client } from '../api/client.ts';
 import { useQuery } from '../api/use-query.ts';
 import { can } from '../api/user.ts';
@@ -46,7 +46,7 @@ function Explanation({ id }: { readonly id: string }): VNode {
   );
 }
 
-function Help({ remedy: { text, command, subject } }: { readonly remedy: Remedy }): VNode {
+function Help({ remedy: { text, command, subject } }: { readonly remedy: WaitRemedy }): VNode {
   const isUseful = subject?.kind !== 'runner' || can('runners:read');
   return (
     <>
@@ -59,7 +59,7 @@ function Help({ remedy: { text, command, subject } }: { readonly remedy: Remedy 
 }
 
 /** Links to the page that a remedy concerns, unless the user may not see that page. */
-function LinkTo({ kind, name }: NonNullable<Remedy['subject']>): VNode | null {
+function LinkTo({ kind, name }: NonNullable<WaitRemedy['subject']>): VNode | null {
   if (name === null) return can('runners:read') ? <a href={pathTo([AREAS[kind]])}>Open the {AREAS[kind]}</a> : null;
   if ((kind === 'queue' && !can('jobs:read')) || (kind === 'project' && !can('jobs:read', name))) return null;
   return <a href={pathTo([AREAS[kind], name])}>Open the {kind}</a>;

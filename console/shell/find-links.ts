@@ -2,7 +2,7 @@ import type { Scope } from '../../src/access/grants.ts';
 import { inWords } from '../../src/api/wording/format.ts';
 import { isUuidEnd, type ObjectKind, shortId } from '../../src/base/object-names.ts';
 import { sleep } from '../../src/async/sleep.ts';
-import { type Candidate, CANDIDATES_SHOWN, findNumbered, findObjects } from '../../src/client/find-objects.ts';
+import { type ObjectMatch, CANDIDATES_SHOWN, findNumbered, findObjects } from '../../src/client/find-objects.ts';
 import { pipelineLabel } from '../../src/api/wording/pipeline-number.ts';
 import { client } from '../api/client.ts';
 import { can, canSomewhere } from '../api/user.ts';
@@ -14,7 +14,7 @@ interface SearchedKind {
   readonly kind: ObjectKind;
   readonly noun: string;
   readonly scope?: Scope;
-  readonly hrefOf: (candidate: Candidate) => string;
+  readonly hrefOf: (candidate: ObjectMatch) => string;
 }
 
 const TYPING_PAUSE_MS = 250;

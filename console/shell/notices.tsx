@@ -2,8 +2,8 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { refreshAll } from '../api/changes.ts';
-import { type Check, stayConnected } from '../api/connection.ts';
-import { download, fileNameOf, linkToApi } from '../api/download.ts';
+import { type SessionCheck, stayConnected } from '../api/connection.ts';
+import { downloadWithLogin, fileNameOf, linkToApi } from '../api/download.ts';
 import { addressAt, moveToOther, takeMovedFrom } from '../api/failover.ts';
 import { Problem } from '../ui/problem.tsx';
 
@@ -32,7 +32,7 @@ export function ConnectionNotice({ session }: { readonly session: SessionView })
   );
 }
 
-function watcherFor(first: SessionView, show: (next: Connection) => void): (check: Check) => void {
+function watcherFor(first: SessionView, show: (next: Connection) => void): (check: SessionCheck) => void {
   let last = first;
   let leader = first.leader;
   let wasUnreachable = false;
@@ -106,7 +106,7 @@ export function DownloadNotice(): VNode {
       if (link === null) return;
       event.preventDefault();
       setState({ name: fileNameOf(link) });
-      download(link).then(
+      downloadWithLogin(link).then(
         () => setState({}),
         (cause: unknown) => setState({ error: cause }),
       );

@@ -5,7 +5,7 @@ import { Command } from './command.tsx';
 import { Problem } from './problem.tsx';
 
 /** The text of each field of the form, by its name. A checkbox that is off has none. */
-export type Values = Readonly<Record<string, string | undefined>>;
+export type FormValues = Readonly<Record<string, string | undefined>>;
 
 export interface ActionProps {
   /** The text of the button that opens the dialog. */
@@ -14,9 +14,9 @@ export interface ActionProps {
   readonly title?: string;
   readonly kind?: 'primary' | 'danger' | 'quiet';
   /** The equivalent command for a terminal. It must not contain a secret. */
-  readonly command: string | ((values: Values) => string);
+  readonly command: string | ((values: FormValues) => string);
   /** Makes the change. A returned element, such as a new token, replaces the form. Otherwise the dialog closes. */
-  readonly run: (values: Values) => Promise<VNode | void>;
+  readonly run: (values: FormValues) => Promise<VNode | void>;
   /** The explanation of what will happen, and the fields of the form. */
   readonly children?: ComponentChildren;
 }
@@ -40,9 +40,9 @@ function ActionDialog(props: ActionProps & { readonly onClose: () => void }): VN
   const dialog = useRef<HTMLDialogElement>(null);
   const form = useRef<HTMLFormElement>(null);
   const heading = useId();
-  const [values, setValues] = useState<Values>({});
+  const [values, setValues] = useState<FormValues>({});
   const [outcome, setOutcome] = useState<{ isRunning?: true; error?: unknown; result?: VNode }>({});
-  const read = (): Values => Object.fromEntries(new FormData(form.current ?? undefined)) as Values;
+  const read = (): FormValues => Object.fromEntries(new FormData(form.current ?? undefined)) as FormValues;
   useLayoutEffect(() => {
     dialog.current?.showModal();
     setValues(read());

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { formatDuration, formatRelativeTime, formatSeconds } from '../../src/api/wording/format.ts';
+import { formatShortDuration, formatRelativeTime, formatSeconds } from '../../src/api/wording/format.ts';
 import { redraw } from '../api/redraw.ts';
 
 const TICK_MS = 1000;
@@ -34,7 +34,7 @@ export function Ago({ time }: { readonly time: string }): VNode {
 export function Span({ from, to }: { readonly from: string; readonly to: string | null }): VNode {
   const now = useNow(to === null);
   const ms = (to === null ? now : Date.parse(to)) - Date.parse(from);
-  return <span class="nowrap">{to === null ? formatSeconds(ms) : formatDuration(ms)}</span>;
+  return <span class="nowrap">{to === null ? formatSeconds(ms) : formatShortDuration(ms)}</span>;
 }
 
 /** Shows the duration of a build or test run, which keeps growing until it is known. */
@@ -43,5 +43,5 @@ export function Duration({
 }: {
   readonly of: { readonly durationMs: number | null; readonly startedAt: string };
 }): VNode {
-  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatDuration(durationMs)}</>;
+  return durationMs === null ? <Span from={startedAt} to={null} /> : <>{formatShortDuration(durationMs)}</>;
 }

@@ -17,4 +17,4 @@ export { verifyBackup } from './restore/verify-backup.ts';
 export { type BackedUp, backUp } from './retention/back-up.ts';
 export { prune, pruneWithoutLock } from './retention/prune.ts';
 export { openTarget } from './targets/open-target.ts';
-export type { Target } from '../platform/object-storage/target.ts';
+export type { StorageTarget } from '../platform/object-storage/target.ts';

@@ -4,12 +4,12 @@ import { Fault, Rejection, unreachable } from '../../src/base/errors.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/content/cas/digest.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
-import type { PutOptions } from './api/blob-store.ts';
+import type { BlobPutOptions } from './api/blob-store.ts';
 import type { Bucket } from './bucket/bucket.ts';
-import { type ByteRange, concat, wrongHash, WHOLE } from './bytes/blob-bytes.ts';
+import { type BlobRange, concat, wrongHash, WHOLE } from './bytes/blob-bytes.ts';
 import { areIntact } from './bytes/blob-hash.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import type { CopyCount } from './cluster/durability.ts';
+import type { CopyCount } from './cluster/blob-durability.ts';
 import type { LocalStore } from './local/local-store.ts';
 import type { Mirror } from './mirror/mirror.ts';
 import type { PartUploads } from './part-uploads.ts';
@@ -18,7 +18,7 @@ import {
   BULK,
   type BulkRequest,
   COPY_PROGRESS,
-  type Holding,
+  type BlobHolding,
   HOLDINGS,
   SHORT,
   type ShortBlob,
@@ -178,7 +178,7 @@ export class PeerAnswers {
     this.#accepted += stored.filter(({ existed }) => !existed).length;
   }
 
-  async #readShort(name: BlobName, { start, end }: ByteRange): Promise<ShortBlob> {
+  async #readShort(name: BlobName, { start, end }: BlobRange): Promise<ShortBlob> {
     const found = await this.#local.stat(name);
     if (found !== null && Math.min(end, found.size) - start > this.#limits.shortBytes) {
       return { size: found.size, bytes: null };
@@ -210,14 +210,14 @@ export class PeerAnswers {
     keepMs,
     sizes: wanted,
     acknowledge = 'durable',
-  }: Extract<BulkRequest, { kind: 'have' }>): Promise<readonly Holding[]> {
-    const absent: Holding = this.#local.space.isFull ? 'full' : 'none';
+  }: Extract<BulkRequest, { kind: 'have' }>): Promise<readonly BlobHolding[]> {
+    const absent: BlobHolding = this.#local.space.isFull ? 'full' : 'none';
     if (wanted !== undefined) {
       const sizes = await this.#local.useAll(names, acknowledge);
       return names.map((name, at) => (isWanted(withSize(name, wanted[at]), sizes[at] ?? null) ? 'here' : absent));
     }
     if (keepMs === 0) return (await this.#local.sizes(names)).map((size) => (size === null ? absent : 'here'));
-    const kept: Holding[] = [];
+    const kept: BlobHolding[] = [];
     for (const name of names) {
       const isHere = await this.#local.pin(name, Math.min(keepMs, this.#limits.keepMs));
       kept.push(isHere ? 'here' : absent);
@@ -264,7 +264,7 @@ export class PeerAnswers {
   }
 }
 
-type SizedPut = PutOptions & { readonly size: number };
+type SizedPut = BlobPutOptions & { readonly size: number };
 
 function withSize(name: BlobName, size: number | null | undefined): WantedBlob {
   return typeof size === 'number' ? { ...name, size } : name;

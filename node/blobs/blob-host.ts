@@ -7,15 +7,15 @@ import type { NodeId } from '../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, type WantedBlob } from '../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../src/content/images/image-name.ts';
 import type { SpaceUsage } from '../../src/space/kinds.ts';
-import type { Outputs } from '../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../src/jobs/job.ts';
 import type { KeptContent } from '../../src/state/index.ts';
 import type { AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
-import type { Target } from '../platform/object-storage/target.ts';
+import type { StorageTarget } from '../platform/object-storage/target.ts';
 import { gathered } from '../platform/threads/thread-streams.ts';
 import {
   type Acknowledge,
-  type BatchOptions,
+  type BatchPutOptions,
   type BlobFigures,
   type BlobPart,
   type BlobStore,
@@ -25,19 +25,26 @@ import {
   NO_RETENTION,
   type OpenBlob,
   type PartResult,
-  type PutOptions,
+  type BlobPutOptions,
   type PutResult,
   type Stored,
   type UnnamedPut,
 } from './api/blob-store.ts';
 import type { BucketLog, BucketSettings, BucketStatus } from './api/bucket.ts';
-import type { InputSharing, JobTrees, JobTreesOptions, OutputPlaces, TreeBlobs, TreePart } from './api/job-trees.ts';
+import type {
+  InputSharing,
+  JobTreeStore,
+  JobTreesOptions,
+  OutputLocations,
+  TreeBlobs,
+  TreePart,
+} from './api/job-trees.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
 import type {
   AddressedBlob,
   CheckedTree,
   ClaimedTree,
-  Placement,
+  BlobPlacement,
   ProvenRead,
   Receipt,
   Transferred,
@@ -45,7 +52,7 @@ import type {
   WorkerPut,
 } from './api/worker-blobs.ts';
 import { LevelCatalogTable } from './bucket/catalog-table.ts';
-import { type ByteRange, concat, limitedTo, WHOLE } from './bytes/blob-bytes.ts';
+import { type BlobRange, concat, limitedTo, WHOLE } from './bytes/blob-bytes.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
@@ -73,7 +80,7 @@ import { ArchiveTrees } from './trees/archive-trees.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { DiskJobTrees } from './trees/job-trees.ts';
 import { readDirectory, readListed } from './trees/read-directory.ts';
-import type { Uploads } from './uploads.ts';
+import type { LocalUploads } from './local-uploads.ts';
 import { ProvenReads } from './workers/proven-reads.ts';
 import { checkTree, putForWorker } from './workers/receipts.ts';
 import { TreeLocations } from './workers/tree-locations.ts';
@@ -95,13 +102,13 @@ export interface BlobHostOptions {
  * The blob store of a node: it connects the parts, and has a method for each request. It lives in the blob thread,
  * where the gRPC layers call it directly. The main thread calls it through `BlobClient`.
  */
-export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirror, WorkerBlobs {
+export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryMirror, WorkerBlobs {
   /**
    * The cache of folders. The jobs of a graph share most of their folders, and the outputs of one job are soon read by
    * the next.
    */
   readonly folders: FolderCache;
-  readonly uploads: Uploads;
+  readonly uploads: LocalUploads;
   readonly resultBlobs: ResultBlobs;
   readonly #local: LocalStore;
   readonly #cluster: ClusterStore;
@@ -127,7 +134,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     putLarge: (content, project) => this.uploads.put(content, project),
   });
   /** Set by `open`. */
-  #trees!: JobTrees;
+  #trees!: JobTreeStore;
   #network: Promise<BlobNetwork> | null = null;
   #listening: BlobNetwork | null = null;
   #results: Promise<ResultTable> | null = null;
@@ -220,7 +227,11 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     ));
   }
 
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: Partial<PutOptions> = {}): Promise<PutResult> {
+  async put(
+    name: BlobName,
+    source: AsyncIterable<Uint8Array>,
+    options: Partial<BlobPutOptions> = {},
+  ): Promise<PutResult> {
     const { size = null, keepUntil = null } = options;
     return await this.#cluster.put(name, source, { ...options, size, keepUntil });
   }
@@ -246,11 +257,11 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
   }
 
   /** Stores a batch of small blobs: see `ClusterStore.putMany`. */
-  async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     return await this.#cluster.putMany(blobs, options);
   }
 
-  async open(name: BlobName, range: ByteRange = WHOLE): Promise<OpenBlob> {
+  async open(name: BlobName, range: BlobRange = WHOLE): Promise<OpenBlob> {
     return await this.#cluster.read(name, range);
   }
 
@@ -296,7 +307,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     await this.#trees.materialise(parts, folder, signal, sharing);
   }
 
-  async lendInputs(...loan: Parameters<JobTrees['lendInputs']>): Promise<boolean> {
+  async lendInputs(...loan: Parameters<JobTreeStore['lendInputs']>): Promise<boolean> {
     return await this.#trees.lendInputs(...loan);
   }
 
@@ -304,11 +315,11 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     await this.#trees.takeBackInputs(loan, places);
   }
 
-  async detachFolders(...folders: Parameters<JobTrees['detachFolders']>): Promise<void> {
+  async detachFolders(...folders: Parameters<JobTreeStore['detachFolders']>): Promise<void> {
     await this.#trees.detachFolders(...folders);
   }
 
-  async keep(places: OutputPlaces): Promise<Outputs | null> {
+  async keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
     return await this.#trees.keep(places);
   }
 
@@ -327,7 +338,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     });
   }
 
-  async placement(): Promise<Placement> {
+  async placement(): Promise<BlobPlacement> {
     return { self: this.#options.network.self, holders: this.#holders.all(), copies: this.#options.copies };
   }
 
@@ -359,7 +370,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
     return await this.#replication.mirror.beginFetch(content, project);
   }
 
-  async openArrival(arrival: Arrival, range?: ByteRange): Promise<OpenBlob['stream']> {
+  async openArrival(arrival: Arrival, range?: BlobRange): Promise<OpenBlob['stream']> {
     return await this.#replication.mirror.openArrival(arrival, range);
   }
 
@@ -538,7 +549,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 
   #treeBlobs(): TreeBlobs & Pick<BlobHost, 'open'> {
     return {
-      open: (name: BlobName, range?: ByteRange) => this.open(name, range),
+      open: (name: BlobName, range?: BlobRange) => this.open(name, range),
       readMany: (digests) => this.readMany(digests),
       areHere: (digests) => this.areHere(digests),
       prefetchFolders: (digests) => this.folders.prefetch(digests, (missing) => this.readMany(missing)),
@@ -611,7 +622,7 @@ export class BlobHost implements BlobStore, JobTrees, LogArchives, RegistryMirro
 }
 
 /** Imports the S3 client on demand, so that a cluster without a bucket does not load it. */
-async function connectToS3(access: Pick<BucketSettings, 'address' | 'env'>): Promise<Target> {
+async function connectToS3(access: Pick<BucketSettings, 'address' | 'env'>): Promise<StorageTarget> {
   return await (await import('./bucket/connect-bucket.ts')).connectBucket(access);
 }
 

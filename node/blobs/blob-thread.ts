@@ -8,7 +8,7 @@ import type { BucketLog } from './api/bucket.ts';
 import type { ResultStore } from './api/result-store.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
 import type { ReleaseNames } from './local/eviction.ts';
-import type { Need } from './needed/needs.ts';
+import type { ContentNeed } from './needed/needs.ts';
 import { type SentChange, StagedNeeds } from './needed/staged-needs.ts';
 
 export interface BlobThreadData extends BlobHostOptions {
@@ -25,7 +25,7 @@ export interface BlobThreadCalls {
    */
   ready(): Promise<void>;
   /** Receives a part of a long list of needs: see `StagedNeeds.add`. */
-  stageNeeds(from: number, needs: readonly Need[]): void;
+  stageNeeds(from: number, needs: readonly ContentNeed[]): void;
   /** Passes each change to `BlobHost.need`. */
   needAll(changes: readonly SentChange[]): void;
   /**

@@ -13,9 +13,9 @@ export type { BucketLog, BucketSettings, BucketStatus } from './api/bucket.ts';
 export type {
   FileOwner,
   InputSharing,
-  JobTrees,
+  JobTreeStore,
   KeepOptions,
-  OutputPlaces,
+  OutputLocations,
   OverlayFolders,
   TreeBlob,
   TreeBlobs,
@@ -33,9 +33,9 @@ export type {
   AddressedRun,
   CheckedTree,
   LocatedFiles,
-  Placement,
+  BlobPlacement,
   ProvenRead,
-  Step,
+  ProofStep,
   Transferred,
   WorkerBlobs,
 } from './api/worker-blobs.ts';
@@ -49,7 +49,7 @@ export { type LogArchive, type LogArchives, type LogTerms, readShortLog } from '
 export {
   isExempt,
   keyOfNeed,
-  type Need,
+  type ContentNeed,
   type NeededChange,
   type NeededSize,
   type Precision,
@@ -59,8 +59,8 @@ export {
 export type { SentChange } from './needed/staged-needs.ts';
 export { BulkConnections } from './network/bulk-connections.ts';
 export type { BlobMember, BlobMembers } from './peers/holders.ts';
-export type { LookUp, Results } from './results/results.ts';
-export { macOf } from './workers/receipts.ts';
+export type { ResultLookUp, Results } from './results/results.ts';
+export { receiptFor } from './workers/receipts.ts';
 export {
   BATCH,
   combineReceipts,

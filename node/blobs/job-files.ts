@@ -2,5 +2,5 @@
 export { type FileKind, fileMode, modificationTime } from './trees/file-kinds.ts';
 export { findOutputs } from './trees/find-outputs.ts';
 export { ifExists } from './trees/inspector.ts';
-export { pathOf, UserOutputs } from './trees/user-outputs.ts';
+export { descriptorPath, UserOutputs } from './trees/user-outputs.ts';
 export type { BlobAhead } from './workers/read-ahead.ts';

@@ -8,18 +8,18 @@ import { createLru } from '../platform/lru.ts';
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { BlobPart, PartResult } from './api/blob-store.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import type { Durability } from './cluster/durability.ts';
+import type { BlobDurability } from './cluster/blob-durability.ts';
 import type { Holders } from './peers/holders.ts';
 import type { Peers } from './peers/peers.ts';
 import type { Append, Appended } from './peers/bulk-messages.ts';
-import type { Uploads } from './uploads.ts';
+import type { LocalUploads } from './local-uploads.ts';
 
 export interface PartUploadsDependencies {
   readonly self: NodeId;
-  readonly uploads: Uploads;
+  readonly uploads: LocalUploads;
   readonly peers: Pick<Peers, 'append'>;
   readonly holders: Pick<Holders, 'reachable'>;
-  readonly durability: Pick<Durability, 'expectWritable'>;
+  readonly durability: Pick<BlobDurability, 'expectWritable'>;
 }
 
 /**

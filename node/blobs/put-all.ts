@@ -2,7 +2,7 @@ import { forEachAtOnce } from '../../src/async/for-each-at-once.ts';
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { formatName } from '../../src/content/cas/digest.ts';
-import { BadFrame, FrameDecoder } from '../platform/libp2p/framing.ts';
+import { BadFrame, PeerFrameDecoder } from '../platform/libp2p/framing.ts';
 import type { HeldBlob } from './api/blob-store.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
@@ -45,7 +45,7 @@ async function* batchesIn(source: AsyncIterable<Uint8Array>): AsyncGenerator<rea
     batch = [];
     bytes = 0;
   };
-  const decoder = new FrameDecoder(add, { maxFrameBytes: LIMITS.batchedBlobBytes, frames: 'views' });
+  const decoder = new PeerFrameDecoder(add, { maxFrameBytes: LIMITS.batchedBlobBytes, frames: 'views' });
   for await (const chunk of source) {
     try {
       decoder.push(chunk);

@@ -7,8 +7,8 @@ import type { BucketSettings } from './api/bucket.ts';
 import { Bucket, type BucketDependencies } from './bucket/bucket.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import { ClusterStore } from './cluster/cluster-store.ts';
-import { CopyCount, Durability } from './cluster/durability.ts';
-import { Repair } from './cluster/repair.ts';
+import { CopyCount, BlobDurability } from './cluster/blob-durability.ts';
+import { BlobRepair } from './cluster/blob-repair.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { Mirror } from './mirror/mirror.ts';
 import { PartUploads } from './part-uploads.ts';
@@ -16,7 +16,7 @@ import type { HolderReport } from './peers/bulk-messages.ts';
 import { type BlobMembers, Holders } from './peers/holders.ts';
 import { type BulkOpener, Peers } from './peers/peers.ts';
 import type { ResultTable } from './results/result-table.ts';
-import { Uploads } from './uploads.ts';
+import { LocalUploads } from './local-uploads.ts';
 
 export interface ReplicationDependencies {
   readonly self: NodeId;
@@ -46,13 +46,13 @@ const LEAVES_UNTIL = 'leavesUntil';
 export class Replication {
   readonly peers: Peers;
   readonly holders: Holders;
-  readonly durability: Durability;
+  readonly durability: BlobDurability;
   readonly cluster: ClusterStore;
   readonly mirror: Mirror;
-  readonly uploads: Uploads;
+  readonly uploads: LocalUploads;
   readonly partUploads: PartUploads;
   readonly answers: PeerAnswers;
-  readonly repair: Repair;
+  readonly repair: BlobRepair;
   readonly #dependencies: ReplicationDependencies;
   readonly #limits: BlobLimits;
   readonly #count = new CopyCount();
@@ -71,17 +71,17 @@ export class Replication {
     const onLeaving = (id: NodeId): void => this.#setReport(id, { leaving: true, leastCopies: 1 });
     const bucket = (): Bucket | null => this.#bucket;
     const shared = { ...dependencies, peers, holders, count: this.#count, sleep, onLeaving, bucket };
-    const durability = new Durability({ ...shared, onMisplaced: (name) => this.repair.note(name) }, options);
+    const durability = new BlobDurability({ ...shared, onMisplaced: (name) => this.repair.note(name) }, options);
     const cluster = new ClusterStore({ ...shared, durability }, options);
     this.peers = peers;
     this.holders = holders;
     this.durability = durability;
     this.cluster = cluster;
     this.mirror = new Mirror({ ...shared, cluster }, { registries: options.mirrors, limits });
-    this.uploads = new Uploads({ local, cluster }, limits);
+    this.uploads = new LocalUploads({ local, cluster }, limits);
     this.partUploads = new PartUploads({ ...shared, durability, uploads: this.uploads }, limits);
     this.answers = new PeerAnswers({ ...shared, mirror: this.mirror, partUploads: this.partUploads }, limits);
-    this.repair = new Repair(
+    this.repair = new BlobRepair(
       { ...shared, active: () => cluster.active, fetch: (name) => cluster.fetch(name) },
       options,
     );

@@ -12,7 +12,7 @@ import { selectCommand, type UnknownCommand } from './flags/select-command.ts';
 import type { CommandLayer } from './layer.ts';
 import { mainHelp } from './main-help.ts';
 import { type CommandContext, processContext, type Program } from './terminal/command-context.ts';
-import type { Output } from './terminal/output.ts';
+import type { ProgramOutput } from './terminal/program-output.ts';
 import { actionContext, EXIT } from './terminal/result.ts';
 
 /** The code of the CommanderError that `--version` ends the parsing with. */
@@ -127,7 +127,7 @@ export function buildProgram(
 }
 
 /** Writes without waiting, because the parser is synchronous. */
-function writeHelp(output: Output, text: string): void {
+function writeHelp(output: ProgramOutput, text: string): void {
   // The stream keeps its failure, and throws it again at the next write or flush.
   output.write(text).catch(() => undefined);
 }

@@ -6,7 +6,7 @@ import type { CallOptions, QuorateClient } from '../../src/client/index.ts';
 import { scanFolder } from '../blobs/trees/index.ts';
 import { uploadTree } from './upload-tree.ts';
 import { outputsOf, writeOutputs } from './write-tree.ts';
-import { makeWhole } from './write-whole.ts';
+import { makeFolderAtomically } from './write-whole.ts';
 
 export interface UploadOptions extends CallOptions {
   /**
@@ -48,5 +48,5 @@ export async function downloadOutputs(
 ): Promise<void> {
   const outputs = outputsOf(client, await client.jobs.get(job, call), attempt);
   await mkdir(dirname(folder), { recursive: true });
-  await makeWhole(folder, (part) => writeOutputs(outputs, { folder: part, ...call }));
+  await makeFolderAtomically(folder, (part) => writeOutputs(outputs, { folder: part, ...call }));
 }

@@ -59,7 +59,7 @@ export async function gitPaths(folder: string, args: readonly string[]): Promise
 }
 
 /** A repository on a git server. */
-export interface Remote {
+export interface GitRemote {
   /** How git reaches the server, such as `git@host:`. It may contain credentials. */
   readonly server: string;
   /** The origin of its web pages, such as `https://host`. */
@@ -71,7 +71,7 @@ export interface Remote {
 export const NO_REMOTE = { web: 'https://localhost', group: 'local' } as const;
 
 /** Parses the URL of a git remote. Returns null if the remote is a local folder. */
-export function parseRemote(remote: string): Remote | null {
+export function parseRemote(remote: string): GitRemote | null {
   const [, server, host, path] =
     /^(\w+:\/\/(?:[^/]*@)?([^/@]+)\/)(.+)$/.exec(remote) ?? /^((?:[^/]*@)?([^/:@]+):)(?!\/\/)(.+)$/.exec(remote) ?? [];
   if (server === undefined || host === undefined || path === undefined) return null;

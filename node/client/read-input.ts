@@ -26,7 +26,7 @@ export async function openInput(file: string, stdin: Readable): Promise<Readable
  * @throws Rejection `tooLarge`, or `invalidRequest` if the input is not text
  */
 export async function readText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
-  return decodeText(await readWhole(file, stdin, limit), nameOf(file));
+  return decodeText(await readWhole(file, stdin, limit), inputName(file));
 }
 
 /**
@@ -36,16 +36,16 @@ export async function readText(file: string, stdin: Readable, limit: LimitName):
 export async function readExactText(file: string, stdin: Readable, limit: LimitName): Promise<string> {
   const whole = await readWhole(file, stdin, limit);
   const invalid = isUtf8(whole) ? null : findInvalidUtf8(whole);
-  return invalid === null ? whole.toString('utf8') : refuseInvalidUtf8(invalid, nameOf(file));
+  return invalid === null ? whole.toString('utf8') : refuseInvalidUtf8(invalid, inputName(file));
 }
 
 async function readWhole(file: string, stdin: Readable, limit: LimitName): Promise<Buffer> {
   const details = { limit: { name: limit, value: LIMITS[limit] } };
-  const tooLarge = () => new Rejection('tooLarge', `${nameOf(file)} is larger than ${LIMITS[limit]} bytes`, details);
+  const tooLarge = () => new Rejection('tooLarge', `${inputName(file)} is larger than ${LIMITS[limit]} bytes`, details);
   return await readAtMost(await openInput(file, stdin), LIMITS[limit], tooLarge);
 }
 
 /** Returns the name of an input for messages. */
-export function nameOf(file: string): string {
+export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }

@@ -22,7 +22,7 @@ export async function putBlob({ blobs }: QuorateClient, bytes: Uint8Array<ArrayB
 export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: CallOptions = {}): Promise<Uint8Array> {
   return isEmptyBlob(name)
     ? new Uint8Array()
-    : concat(download(name.hash, (offset) => blobs.get(name.hash, { ...call, offset })));
+    : concat(downloadBlob(name.hash, (offset) => blobs.get(name.hash, { ...call, offset })));
 }
 
 /**
@@ -31,7 +31,7 @@ export async function readBlob({ blobs }: QuorateClient, name: BlobName, call: C
  * @param open requests the blob from an offset
  * @throws Rejection `hashMismatch` at the end if the SHA-256 is not the expected one
  */
-export async function* download(
+export async function* downloadBlob(
   expected: string,
   open: (offset: number) => Promise<AsyncIterable<Uint8Array>>,
 ): AsyncGenerator<Uint8Array, void> {

@@ -6,7 +6,7 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import { assert, Rejection } from '../../src/base/errors.ts';
 import { namesOfPath } from '../../src/jobs/caches.ts';
 import { LIMITS, type LimitName } from '../../src/base/limits.ts';
-import { download, readBlob } from './stored-content.ts';
+import { downloadBlob, readBlob } from './stored-content.ts';
 import { permissionsOf, writeTree } from './write-tree.ts';
 
 /** A folder of a tree in the cluster. */
@@ -57,7 +57,9 @@ export class StoredFolder {
     const read = async (entry: TreeEntry) => {
       assert(entry.kind === 'file', 'only files are read');
       const { digest, executable, mode } = entry;
-      const bytes = download(digest.hash, (offset) => this.#client.blobs.get(digest.hash, { ...this.#call, offset }));
+      const bytes = downloadBlob(digest.hash, (offset) =>
+        this.#client.blobs.get(digest.hash, { ...this.#call, offset }),
+      );
       return { bytes, mode: permissionsOf(executable, mode) };
     };
     return writeTree(folder, this.entries(), read, onWritten);

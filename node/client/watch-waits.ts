@@ -1,10 +1,10 @@
-import { type Awaited, CHECK_EVERY_MS, type WaitNotice, WaitNotices } from '../../src/api/wording/wait-notices.ts';
+import { type AwaitedJobs, CHECK_EVERY_MS, type WaitNotice, WaitNotices } from '../../src/api/wording/wait-notices.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 
 /** How many jobs of a group are listed for each state. */
 const LISTED_JOBS = 16;
 
-export type FindAwaited = (signal: AbortSignal) => Awaited | Promise<Awaited>;
+export type FindAwaited = (signal: AbortSignal) => AwaitedJobs | Promise<AwaitedJobs>;
 
 interface WatchOptions {
   /** The patience of `WaitNotices`. By default, a delay is reported when it is seen for the second time. */

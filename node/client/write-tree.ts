@@ -6,7 +6,7 @@ import type { JobView, OutputItem } from '../../src/api/views/views.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { CallOptions } from '../../src/client/http/calls.ts';
 import { checkName } from '../../src/content/cas/directory.ts';
-import { download } from './stored-content.ts';
+import { downloadBlob } from './stored-content.ts';
 
 export interface TreeItem {
   readonly path: string;
@@ -71,7 +71,7 @@ export function permissionsOf(executable: boolean, mode: number | null): number 
 }
 
 /** The outputs of one attempt of a job. */
-export interface Outputs {
+export interface OutputsReference {
   readonly client: QuorateClient;
   readonly id: string;
   readonly query: { readonly attempt?: number };
@@ -89,7 +89,7 @@ interface Destination extends CallOptions {
  * Returns a reference to the outputs of a job. It names the attempt, because another one may start during the download.
  * @throws Rejection `wrongState` if the job or the attempt has not ended, `gone` if its outputs were not kept
  */
-export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): Outputs {
+export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): OutputsReference {
   const found = attemptOutputs(job, wanted);
   if (found.state !== 'known') throw found.rejection;
   const attempt = wanted ?? job.attempts.at(-1)?.attempt;
@@ -97,7 +97,7 @@ export function outputsOf(client: QuorateClient, job: JobView, wanted?: number):
 }
 
 export async function writeOutputs(
-  { client, id, query }: Outputs,
+  { client, id, query }: OutputsReference,
   { folder, onWritten = () => undefined, only, ...call }: Destination,
 ): Promise<void> {
   async function* items(): AsyncGenerator<OutputItem, void> {
@@ -114,12 +114,12 @@ export async function writeOutputs(
 
 /** Opens an output file. If its hash is known, an interrupted download can continue at another node. */
 export async function readOutput(
-  { client, id, query }: Outputs,
+  { client, id, query }: OutputsReference,
   { path, hash }: Pick<OutputItem, 'path' | 'hash'>,
   call: CallOptions,
 ): Promise<AsyncIterable<Uint8Array>> {
   const open = (offset: number) => client.jobs.output(id, path, query, { ...call, offset });
-  return hash === undefined ? await open(0) : download(hash, open);
+  return hash === undefined ? await open(0) : downloadBlob(hash, open);
 }
 
 export function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {

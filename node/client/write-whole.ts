@@ -8,7 +8,7 @@ import { UsageError } from './usage-error.ts';
  * written directly to anything that is not a regular file, such as `/dev/stdout`.
  * @returns the number of bytes that were written
  */
-export async function writeWhole(
+export async function writeFileAtomically(
   path: string,
   bytes: AsyncIterable<Uint8Array>,
   { mode = 0o666 }: { readonly mode?: number } = {},
@@ -48,7 +48,7 @@ export async function writeWhole(
  * Creates a folder with the content that `fill` writes, completely or not at all.
  * @throws UsageError if the path exists
  */
-export async function makeWhole(path: string, fill: (folder: string) => Promise<void>): Promise<void> {
+export async function makeFolderAtomically(path: string, fill: (folder: string) => Promise<void>): Promise<void> {
   // A path that cannot be examined is treated as absent. If it is unusable, creating the folder reports that.
   if ((await lstat(path).catch(() => null)) !== null)
     throw new UsageError(`${path} already exists`, 'specify a folder that does not exist yet');

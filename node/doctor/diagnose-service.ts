@@ -5,7 +5,16 @@ import { errorMessage } from '../../src/base/errors.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { type InstalledService, unitSetting, systemctl, type UnitSetting } from './installed-service.ts';
 import { checkClock } from './machine/clock.ts';
-import { type Finding, ok, orSkipped, problem, repair, type Repair, warning, word } from './report/finding.ts';
+import {
+  type Finding,
+  okFinding,
+  orSkipped,
+  problemFinding,
+  repair,
+  type SuggestedRepair,
+  warningFinding,
+  shellWord,
+} from './report/finding.ts';
 
 type Findings = Pick<Diagnosis, 'machine' | 'cluster'>;
 type Variables = Readonly<Record<string, string | undefined>>;
@@ -47,9 +56,9 @@ export async function diagnoseService(
   const { name, command } = service;
   const input = /^file:(.*)/.exec(unitSetting(service, 'StandardInput'))?.[1];
   if (input !== undefined && !existsSync(input)) {
-    const create = `(umask 077; quorate token create --worker --pool POOL >${word(input)})`;
+    const create = `(umask 077; quorate token create --worker --pool POOL >${shellWord(input)})`;
     const remedy = repair('create it, with an admin token', create);
-    return { machine: [problem('service', `${name} cannot start without ${input}`, remedy)], cluster: [] };
+    return { machine: [problemFinding('service', `${name} cannot start without ${input}`, remedy)], cluster: [] };
   }
   let found: Findings;
   try {
@@ -57,7 +66,7 @@ export async function diagnoseService(
   } catch (error) {
     const remedy = repair('find the cause', `journalctl --lines 20 --unit ${name} --unit 'quorate-doctor-*'`);
     const detail = `the checks cannot run as ${name} does: ${errorMessage(error)}`;
-    return { machine: [problem('service', detail, remedy)], cluster: [] };
+    return { machine: [problemFinding('service', detail, remedy)], cluster: [] };
   }
   const machine = [
     stateFinding(service),
@@ -70,9 +79,9 @@ export async function diagnoseService(
 
 function stateFinding({ name, state }: InstalledService): Finding {
   const how = 'the following checks ran with its user, settings and restrictions';
-  if (state === 'running') return ok('service', `${name} runs; ${how}`);
+  if (state === 'running') return okFinding('service', `${name} runs; ${how}`);
   const remedy = repair('start it when no problem is left', `systemctl enable --now ${name}`);
-  return warning('service', `${name} does not run; ${how}`, remedy);
+  return warningFinding('service', `${name} does not run; ${how}`, remedy);
 }
 
 async function runInCopy(service: InstalledService, env: Variables, signal: AbortSignal): Promise<Findings> {
@@ -80,7 +89,7 @@ async function runInCopy(service: InstalledService, env: Variables, signal: Abor
   // Only root can enter this folder. That suffices, because systemd opens the files before it changes the user.
   const folder = await mkdtemp('/run/quorate-doctor-');
   cleanUp.defer(() => rm(folder, { recursive: true }));
-  const variables = CLUSTER_VARIABLES.flatMap((name) => (env[name] ? `${name}=${word(env[name])}\n` : []));
+  const variables = CLUSTER_VARIABLES.flatMap((name) => (env[name] ? `${name}=${shellWord(env[name])}\n` : []));
   await writeFile(`${folder}/variables`, variables.join(''));
   const unit = `${basename(folder)}.service`;
   const file = `/run/systemd/system/${unit}`;
@@ -141,7 +150,10 @@ export function forService(finding: Finding, service: InstalledService): Finding
   return { ...finding, repair: repair(`${how}; the restart queues running jobs again`, first, ...rest) };
 }
 
-function trialRepair(finding: Extract<Finding, { repair: Repair }>, service: InstalledService): Repair {
+function trialRepair(
+  finding: Extract<Finding, { repair: SuggestedRepair }>,
+  service: InstalledService,
+): SuggestedRepair {
   const { name } = service;
   const { commands } = finding.repair;
   const needsOtherRights = commands.some((command) => START.exec(command)?.[1] || command.includes('--job-user'));
@@ -156,7 +168,7 @@ function trialRepair(finding: Extract<Finding, { repair: Repair }>, service: Ins
   return repair(how, `systemctl edit ${name}`);
 }
 
-function rewrite({ how, commands, alternatives }: Repair, service: InstalledService): Repair {
+function rewrite({ how, commands, alternatives }: SuggestedRepair, service: InstalledService): SuggestedRepair {
   const [first = '', ...rest] = commands.flatMap((command) => commandsFor(command.replace(/^sudo (?!-)/, ''), service));
   const others = alternatives?.map((other) => rewrite(other, service));
   return { ...repair(how, first, ...rest), ...(others && { alternatives: others }) };

@@ -18,7 +18,15 @@ import { checkMachine } from './machine/check-machine.ts';
 import { processUsing } from './machine/data-folder.ts';
 import type { RunningRunner } from './machine/jobs.ts';
 import { checkJoin, checkMembership } from './machine/join.ts';
-import { type Finding, ok, orSkipped, problem, repair, skipped, warning } from './report/finding.ts';
+import {
+  type Finding,
+  okFinding,
+  orSkipped,
+  problemFinding,
+  repair,
+  skippedFinding,
+  warningFinding,
+} from './report/finding.ts';
 
 /** The findings about a machine and its cluster. */
 export interface Diagnosis {
@@ -76,7 +84,7 @@ export async function diagnoseNode(
   const here = [
     ...settingFindings(config),
     ...machine,
-    ...(cannotAskNode ? [skipped('jobs', unasked)] : []),
+    ...(cannotAskNode ? [skippedFinding('jobs', unasked)] : []),
     ...(await orSkipped(['certificate'], () => checkCertificates(config, Date.now()))),
     ...(await orSkipped(['address'], () => (isRunning ? checkUsedAddresses(config) : checkFreeAddresses(config)))),
     ...(await orSkipped(['join'], () => checkJoin(config, Date.now()))),
@@ -99,14 +107,17 @@ export async function diagnoseWorker(config: WorkerConfig, signal: AbortSignal):
   const token = await orSkipped(['token'], async () => {
     if (poolToken === null && !existsSync(join(dataDir, 'worker.json'))) {
       const remedy = repair('create one, with an admin token', 'quorate token create --worker --pool POOL');
-      return [problem('token', 'a new worker needs the token of a pool: --token or QUORATE_TOKEN', remedy)];
+      return [problemFinding('token', 'a new worker needs the token of a pool: --token or QUORATE_TOKEN', remedy)];
     }
-    if (poolToken === null || poolToken.startsWith('qm_')) return [skipped('token', 'only a worker can try its own')];
-    return [url === undefined ? skipped('token', 'no node answers') : await checkPoolToken(url, poolToken, options)];
+    if (poolToken === null || poolToken.startsWith('qm_'))
+      return [skippedFinding('token', 'only a worker can try its own')];
+    return [
+      url === undefined ? skippedFinding('token', 'no node answers') : await checkPoolToken(url, poolToken, options),
+    ];
   });
   const machine = await checkMachine({ ...config, start: 'quorate worker', electionMs: null, running: null }, signal);
   return {
-    machine: [ok('settings', 'they are valid'), ...machine],
+    machine: [okFinding('settings', 'they are valid'), ...machine],
     cluster: [...results.flatMap(({ findings }) => findings), ...token],
     facts: null,
     client: null,
@@ -119,12 +130,12 @@ function jobSettings({ runner, isolation }: NodeConfig['history']['next']): obje
 
 function settingFindings({ history, traces }: NodeConfig): readonly Finding[] {
   const again = repair('start it with all settings that you want', 'quorate up …');
-  const found = history.dropped.map((detail) => warning('settings', detail, again));
+  const found = history.dropped.map((detail) => warningFinding('settings', detail, again));
   try {
     if (traces !== null) readTraceSettings(traces);
   } catch (error) {
     found.push(
-      problem(
+      problemFinding(
         'settings',
         errorMessage(error),
         repair('correct it; to run without traces instead', 'export OTEL_SDK_DISABLED=true'),
@@ -132,7 +143,7 @@ function settingFindings({ history, traces }: NodeConfig): readonly Finding[] {
     );
   }
   if (found.length > 0) return found;
-  return [ok('settings', history.last === 'used' ? 'those of the last start are valid' : 'they are valid')];
+  return [okFinding('settings', history.last === 'used' ? 'those of the last start are valid' : 'they are valid')];
 }
 
 function runnerOf({ view, runners }: ClusterFacts, self: string): RunningRunner | null {

@@ -7,5 +7,5 @@ export { processUsing } from './machine/data-folder.ts';
 export { settingsFailure } from './machine/settings-failure.ts';
 export { makeBundle } from './make-bundle.ts';
 export { knownSecrets, type SecretSources } from './redact.ts';
-export type { Finding, Repair } from './report/finding.ts';
+export type { Finding, SuggestedRepair } from './report/finding.ts';
 export { fromHere } from './report/reach.ts';

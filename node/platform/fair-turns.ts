@@ -14,7 +14,7 @@ export class FairTurns {
   }
 
   /** Resolves when it is the caller's turn. */
-  take(): Promise<void> {
+  waitForTurn(): Promise<void> {
     this.#schedule();
     if (this.#left > 0) {
       this.#left -= 1;

@@ -30,7 +30,7 @@ export class RateLimiter {
    * Counts the uses and returns 0 if they are allowed now. Otherwise counts nothing and returns the time until they
    * are. This suits callers that refuse a request instead of waiting.
    */
-  take(key = '', uses = 1): number {
+  tryAcquire(key = '', uses = 1): number {
     const delayMs = this.delayMs(key, uses);
     if (delayMs === 0) this.#count(key, uses);
     return delayMs;

@@ -48,7 +48,7 @@ export class SharedLimit {
    * Counts one more for the project.
    * @throws the errors of `check`
    */
-  take(project: string, field?: string): void {
+  acquire(project: string, field?: string): void {
     this.check(project, field);
     this.#shares.add(project, 1);
   }
@@ -61,9 +61,9 @@ export class SharedLimit {
    * Counts one more for the project until the signal aborts.
    * @throws the errors of `check`
    */
-  takeUntil(project: string, signal: AbortSignal): void {
+  acquireUntil(project: string, signal: AbortSignal): void {
     signal.throwIfAborted();
-    this.take(project);
+    this.acquire(project);
     signal.addEventListener('abort', () => this.release(project), { once: true });
   }
 }

@@ -6,17 +6,17 @@ export { disownCopiedRunner } from './attempts/copied-runner-folder.ts';
 export { STOPPED_RUNNER } from './attempts/job-process.ts';
 export { killLeftBehind, removeInterrupted } from './attempts/recover.ts';
 export { type ProcessLimits, readProcessLimits } from './cgroups/process-limits.ts';
-export { renewal } from './connection/lease.ts';
-export { refusal } from './exec/refusal.ts';
+export { leaseRenewalMessage } from './connection/lease.ts';
+export { execRefusalMessage } from './exec/refusal.ts';
 export { removeReadOnly } from './folders/remove-read-only.ts';
 export { readRunnerFile, type RunnerFile } from './folders/runner-file.ts';
 export { isInSilentList } from './folders/silent-list.ts';
 export { type EngineProgram, findEngine } from './isolation/container/container-programs.ts';
 export { howShown, shownFolders } from './isolation/sandbox/shown-folders.ts';
 export { becomeUser, findJobAccount, findSandboxAccount } from './isolation/users/job-account.ts';
-export { type Hold, openUserNamespace } from './isolation/users/user-namespace.ts';
+export { type StartNamespaceHolder, openUserNamespace } from './isolation/users/user-namespace.ts';
 export { DEFAULT_PATH } from './launch/job-environment.ts';
-export { failed, machineFailed, machineUnable, preparationFailed } from './launch/launch-failure.ts';
+export { jobFaultEnd, machineFailed, machineUnable, preparationFailed } from './launch/launch-failure.ts';
 export { identifyProcess, isAlive, type ProcessIdentity } from './processes/process-identity.ts';
 export type {
   ExecError,
@@ -35,7 +35,7 @@ export type {
   ContainerImages,
   LogOffsets,
   LogPiece,
-  LogQuery,
+  AttemptLogQuery,
   LogReader,
   OfferedIsolations,
   RunnerEvent,

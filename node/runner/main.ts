@@ -32,7 +32,7 @@ import { createSpareFolders } from './folders/spare-folders.ts';
 import { diskUsageAsRoot, openContainerRoot, removeAsRoot } from './isolation/container/container-root.ts';
 import { detectEnclosures } from './isolation/detect.ts';
 import { chooseLauncher, demoteProcesses } from './launch/choose-launcher.ts';
-import type { Launcher } from './launch/launcher.ts';
+import type { ProcessLauncher } from './launch/launcher.ts';
 import { identifyProcess } from './processes/process-identity.ts';
 import { searchProcesses } from './processes/process-search.ts';
 import { ALREADY_RUNNING_EXIT_CODE, parseRunnerOptions, type RunnerOptions } from './runner-options.ts';
@@ -189,7 +189,7 @@ function openStore(
   return new AttemptStore({ ...dependencies, retention, spares, silentList, slots }, { folder, recovered });
 }
 
-function demoteJobs(logger: Logger, launcher: Launcher): Promise<Launcher> {
+function demoteJobs(logger: Logger, launcher: ProcessLauncher): Promise<ProcessLauncher> {
   const priority = findSharedMemory() !== null && hasOwnCpuGroup() ? 'lowest' : 'same';
   return demoteProcesses(launcher, priority).catch((err: unknown) => {
     logger.info({ err }, 'the kernel cannot be told to prefer this process to jobs');

@@ -4,7 +4,7 @@ import { NEARLY_FULL } from '../platform/fs/disk-room.ts';
 import type { DiskLimitOptions } from './attempts/disk-limit.ts';
 import type { DiskWatchOptions } from './attempts/disk-watch.ts';
 import type { JobProcessLimits } from './attempts/job-process.ts';
-import type { Launcher } from './launch/launcher.ts';
+import type { ProcessLauncher } from './launch/launcher.ts';
 import type { RetentionLimits } from './folders/retention.ts';
 
 const MIB = 1024 * 1024;
@@ -19,7 +19,7 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly idleExitMs: number;
   /** A successor that has waited this long starts only when the node says so. A healthy node withdraws it sooner. */
   readonly successorWaitMs: number;
-  readonly launcher: Launcher['name'];
+  readonly launcher: ProcessLauncher['name'];
   /**
    * How the processes of a job are found. With `search` there are no control groups, so the job's limits are not
    * enforced.

@@ -21,9 +21,9 @@ import type { ExecConnection, ExecRequest, PortRequest } from './protocol/exec-m
 import type { OpenTerminal } from './exec/open-terminal.ts';
 import type { Enclosures } from './launch/enclosure.ts';
 import type { JobProcessesFactory } from './launch/job-processes.ts';
-import type { Launcher } from './launch/launcher.ts';
-import type { Outbox } from './connection/outbox.ts';
-import { ifExpired, type Lease } from './connection/lease.ts';
+import type { ProcessLauncher } from './launch/launcher.ts';
+import type { RunnerOutbox } from './connection/outbox.ts';
+import { ifExpired, type RunnerProcessLease } from './connection/lease.ts';
 import type { MakeInputPipe, MakePipe } from './system/make-pipe.ts';
 import type { AttemptEvent, ToRunner } from './protocol/messages.ts';
 import type { Assignment } from './protocol/ports.ts';
@@ -39,7 +39,7 @@ type WatchOptions = Pick<RunnerOptions, 'disk' | 'diskLimit' | 'memoryBytes' | '
 
 export interface RunnerDependencies {
   readonly logger: Logger;
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
   readonly enclosures: Enclosures;
   /** What is missing for each unavailable isolation. */
   readonly missing: ReadonlyMap<Isolation, string>;
@@ -56,9 +56,9 @@ export interface RunnerDependencies {
   readonly openTerminal: OpenTerminal | null;
   readonly remover: Remover;
   readonly store: AttemptStore;
-  readonly lease: Lease;
+  readonly lease: RunnerProcessLease;
   readonly diskUsage: DiskWatchDependencies['usage'];
-  readonly send: Outbox['send'];
+  readonly send: RunnerOutbox['send'];
 }
 
 /** Processes the messages that the node sends to the runner process. */

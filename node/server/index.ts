@@ -6,13 +6,13 @@ export type { HostedAttempt, HostedRegistration } from './hosted/hosted-runners.
 export { hasBody, mediaType, readBytes, readChunks } from './http/requests/body.ts';
 export { HttpError } from './http/requests/problem.ts';
 export {
-  type Answer,
+  type RouteAnswer,
   type ErrorAnswer,
   handle,
   type Headers,
   json,
   readTokenOrPassword,
-  type Route,
+  type HttpRoute,
   type RouteInput,
   type RouteProtocol,
 } from './http/requests/route.ts';
@@ -28,7 +28,7 @@ export { NameUses } from './replica/name-uses.ts';
 export type { Replica } from './replica/replica.ts';
 export { type StateAccess, throwIfRefused } from './replica/state-access.ts';
 export { revealSecret, type SecretSealer } from './secrets/sealer.ts';
-export type { Core } from './service/core.ts';
+export type { CoreServices } from './service/core.ts';
 export type { FollowedJob } from './service/jobs/job-service.ts';
 export type { LayerTraces, TraceContext } from './traces/layer-traces.ts';
-export type { Span } from './traces/span.ts';
+export type { TraceSpan } from './traces/span.ts';

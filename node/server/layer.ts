@@ -5,12 +5,12 @@ import type { WorkerLayer } from '../worker/layer.ts';
 import type { LayerWithNeeds } from './blobs/layer-needs.ts';
 import type { MirroredImages } from './blobs/mirrored-images.ts';
 import type { GrpcContext, ServiceRegistration } from './grpc/service-registration.ts';
-import type { Route } from './http/requests/route.ts';
+import type { HttpRoute } from './http/requests/route.ts';
 import type { TokenService } from './identity/token-service.ts';
 import type { Duty } from './member/duty.ts';
 import type { Member } from './member/member.ts';
 import type { SecretSealer } from './secrets/sealer.ts';
-import type { Core } from './service/core.ts';
+import type { CoreServices } from './service/core.ts';
 import type { LayerWithTraces } from './traces/layer-traces.ts';
 
 /** The parts of a layer that a member runs. Each is loaded only in the thread that needs it. */
@@ -28,7 +28,7 @@ export interface MemberLayer extends WorkerLayer, LayerWithNeeds, LayerWithTrace
 /** What a layer may use in the main thread. Nothing is applied and no request is served until all layers are open. */
 export interface LayerContext extends Member {
   readonly layers: readonly MemberLayer[];
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly blobs: BlobStore;
   /** Small values by key, which the cluster may lose at any time. All layers share the keys. */
   readonly results: ResultStore;
@@ -43,9 +43,9 @@ export interface LayerContext extends Member {
 /** What a layer adds to the main thread of a member. */
 export interface OpenedLayer {
   /** The handlers of its documented endpoints. An endpoint that declares a command or an answer needs none. */
-  readonly handlers?: readonly Route[];
+  readonly handlers?: readonly HttpRoute[];
   /** The routes of another system's protocol. They are checked like the others, but are not in the OpenAPI document. */
-  readonly routes?: readonly Route[];
+  readonly routes?: readonly HttpRoute[];
   /** Asynchronous methods that its gRPC services can call from the blob thread, as `GrpcContext.calls`. */
   readonly calls?: object;
   /**

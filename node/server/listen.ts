@@ -5,7 +5,7 @@ import type { ReportCertificate } from '../platform/net/certificate-watch.ts';
 import { VERSION } from '../platform/version.ts';
 import { authMode, type Foundation } from './foundation.ts';
 import { openGrpcEdge } from './grpc/open-edge.ts';
-import type { Route } from './http/requests/route.ts';
+import type { HttpRoute } from './http/requests/route.ts';
 import { createHttpServer, type HttpServer } from './http/server.ts';
 import type { OpenedLayer } from './layer.ts';
 import type { Services } from './services.ts';
@@ -14,7 +14,7 @@ export function serveHttp(
   member: Foundation,
   { core, blobs }: Services,
   layers: { readonly apis: readonly ApiLayer[]; readonly opened: readonly OpenedLayer[] },
-  workerRoutes: readonly Route[],
+  workerRoutes: readonly HttpRoute[],
 ): Promise<HttpServer> {
   const { replica, config, registry, logger } = member;
   const { http: address, httpTls: tls, httpUrl: url, allowedHosts, allowedOrigins } = config;

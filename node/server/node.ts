@@ -8,7 +8,7 @@ import { VERSION } from '../platform/version.ts';
 import { answerPeers } from './answer-peers.ts';
 import { addressWatch } from './cluster/address-advice.ts';
 import { createCluster, type CreatedTokens } from './cluster/founding.ts';
-import { handOver } from './cluster/hand-over.ts';
+import { handOverLeadership } from './cluster/hand-over.ts';
 import { LevelWatch } from './cluster/level-watch.ts';
 import { leaveCluster } from './cluster/removal.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -218,14 +218,14 @@ function prepareStop(
     await shutdown.disposeAsync();
   };
   const handOverAndStop = async (): Promise<void> => {
-    await handOver(replica);
+    await handOverLeadership(replica);
     await stop('killJobs');
   };
   void removed.then(() => leaveCluster(member, () => stop('killJobs'))).catch(ended.reject);
   void wrong.then((state) => stopWithWrongState(member, state, handOverAndStop)).catch(ended.reject);
   void witness.refusal.then((refusal) => stopAsCopy(member, refusal, () => stop('killJobs'))).catch(ended.reject);
   return async (mode) => {
-    const [why] = await Promise.all([mode === 'keepJobs' ? runner.whyJobsEnd() : null, handOver(replica)]);
+    const [why] = await Promise.all([mode === 'keepJobs' ? runner.whyJobsEnd() : null, handOverLeadership(replica)]);
     if (why !== null) logger.info({ why }, 'the jobs of this machine cannot outlive the node, so they are ended');
     if (why !== null || mode === 'killJobs') await runner.endJobs();
     await stop(mode);

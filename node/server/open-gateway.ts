@@ -8,7 +8,7 @@ import {
   SESSION_PROTOCOL,
 } from '../worker/protocol/index.ts';
 import type { Foundation } from './foundation.ts';
-import { handle, readBearerToken, type Route, type RouteProtocol } from './http/requests/route.ts';
+import { handle, readBearerToken, type HttpRoute, type RouteProtocol } from './http/requests/route.ts';
 import { acceptWebSocket, endRequest } from './http/requests/web-socket.ts';
 import { findWorker } from './identity/worker-credentials.ts';
 import { issuingKeys } from './open-keys.ts';
@@ -27,7 +27,7 @@ import { WorkerPlaces } from './workers/worker-places.ts';
 export function openGateway(
   member: Foundation,
   services: Services,
-): { readonly gateway: Gateway; readonly routes: readonly Route[] } {
+): { readonly gateway: Gateway; readonly routes: readonly HttpRoute[] } {
   const { replica, config } = member;
   const { core, jobTokens, sealer, renewals, tracer, logs, workerAttempts } = services;
   const macs = new FileMacs(issuingKeys(member, replica));
@@ -51,7 +51,7 @@ export function openGateway(
   return { gateway, routes: [sessionRoute(gateway), ...fileRoutes(member, services, macs)] };
 }
 
-function fileRoutes({ replica, config, logger }: Foundation, services: Services, macs: FileMacs): readonly Route[] {
+function fileRoutes({ replica, config, logger }: Foundation, services: Services, macs: FileMacs): readonly HttpRoute[] {
   const { core, blobs, mirror, jobs } = services;
   const files = new WorkerFiles(
     {
@@ -92,7 +92,7 @@ const protocol: RouteProtocol = {
   }),
 };
 
-function sessionRoute(gateway: Pick<Gateway, 'accept'>): Route {
+function sessionRoute(gateway: Pick<Gateway, 'accept'>): HttpRoute {
   const route = handle(openSession, async ({ raw, headers }) => {
     await gateway.accept(
       readBearerToken(headers.authorization),

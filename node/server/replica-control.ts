@@ -9,12 +9,12 @@ import { nameOfImage } from '../../src/content/images/repository.ts';
 import { ZERO } from '../../src/resources/resources.ts';
 import { type ClusterState, liveJobsOn, memoryRuleOf } from '../../src/state/index.ts';
 import { clusterHas, levelOf } from '../../src/state/tables/cluster-level.ts';
-import type { Assignments, CacheNames, EndedEvent, ImageNames, Lease, ReportSink } from '../worker/index.ts';
+import type { Assignments, CacheNames, EndedEvent, ImageNames, LeaseClient, ReportSink } from '../worker/index.ts';
 import type { TimingConfig } from './config/config.ts';
 import type { DurableEnds } from './logs/durable-ends.ts';
 import type { Member } from './member/member.ts';
 import { type Renewal, renewAtLeader } from './p2p/dispatch-messages.ts';
-import { AttemptReports, type EndReport, proposeDirectly } from './replica/attempt-reports.ts';
+import { AttemptReports, type EndedReport, proposeDirectly } from './replica/attempt-reports.ts';
 import { CLUSTER, NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
@@ -88,7 +88,7 @@ export function reportsTo(
  * Copies only the known fields of an event, and so drops others such as `via`. The event may come from an outcome file,
  * which is read unchecked.
  */
-function toEndReport({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent): EndReport {
+function toEndReport({ job, attempt, incarnation, startedAt, endedAt, end }: EndedEvent): EndedReport {
   return { job, attempt, incarnation, startedAt, endedAt, end };
 }
 
@@ -104,7 +104,7 @@ export function leaseAtLeader(
   { self, replica, network, logger }: Member,
   renewHere: (incarnation: Incarnation) => Renewal,
   { lostAfterMs }: LeaseTiming,
-): Lease {
+): LeaseClient {
   return {
     async renew(incarnation, timeoutMs) {
       const decided = Promise.withResolvers<'renewed' | 'unknown'>();

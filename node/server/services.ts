@@ -50,7 +50,7 @@ import { watchQuorum } from './service/cluster/quorum-watch.ts';
 import { registerStateMetrics } from './service/cluster/state-metrics.ts';
 import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
-import type { Core } from './service/core.ts';
+import type { CoreServices } from './service/core.ts';
 import { EventFeed } from './service/jobs/event-feed.ts';
 import { ExecService } from './service/jobs/exec-service.ts';
 import { GroupService } from './service/jobs/group-service.ts';
@@ -72,7 +72,7 @@ import { WorkerAttempts } from './workers/worker-attempts.ts';
 
 /** The parts that serve the requests of clients, other members and jobs. */
 export interface Services extends Parts {
-  readonly core: Core;
+  readonly core: CoreServices;
 }
 
 type Parts = Awaited<ReturnType<typeof createParts>>;
@@ -226,7 +226,7 @@ async function openTracer(
   return startTraces(member, program.layers, { clusterId: founding.clusterId, variables: config.traces }, shutdown);
 }
 
-function createCore(member: Foundation, parts: Parts, runner: OwnRunner): Core {
+function createCore(member: Foundation, parts: Parts, runner: OwnRunner): CoreServices {
   const { replica, founding } = member;
   const { jobs, blobs, watch, room, loadOf, inquiry, tokens, accessNotes: access, workerAttempts, tracer } = parts;
   const attemptWait: MemberInquiry['attemptWait'] = (id, attempt) =>

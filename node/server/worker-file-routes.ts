@@ -23,7 +23,14 @@ import {
   writeQuery,
 } from '../worker/protocol/index.ts';
 import { readBytes, readChunks, readText } from './http/requests/body.ts';
-import { type Answer, handle, json, readBearerToken, type Route, type RouteProtocol } from './http/requests/route.ts';
+import {
+  type RouteAnswer,
+  handle,
+  json,
+  readBearerToken,
+  type HttpRoute,
+  type RouteProtocol,
+} from './http/requests/route.ts';
 import type { WorkerIdentity } from './identity/worker-credentials.ts';
 import type { WorkerFiles } from './workers/worker-files.ts';
 
@@ -56,7 +63,7 @@ const partOfWorker = uploadOwner.extend({ ...partQuery.shape, name: z.string() }
 const PIECE_BYTES = 256 * 1024;
 
 /** Returns the routes that serve the requests of workers for files and images. */
-export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutesDependencies): readonly Route[] {
+export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutesDependencies): readonly HttpRoute[] {
   const transfers = new SharedLimit('workerTransfers');
   const inProgress = new Map<NodeId, number>();
   const count = (worker: NodeId, change: number): void => {
@@ -69,15 +76,15 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
   async function serve(
     raw: IncomingMessage,
     kind: 'transfer' | 'call',
-    answer: (worker: NodeId) => Promise<Answer<object>>,
-  ): Promise<Answer<object>> {
+    answer: (worker: NodeId) => Promise<RouteAnswer<object>>,
+  ): Promise<RouteAnswer<object>> {
     const caller = await authenticate(readBearerToken(raw.headers.authorization));
     const { id } = caller;
     if ((inProgress.get(id) ?? 0) >= REQUESTS_MAX) {
       throw new Rejection('tooManyRequests', `this worker has ${REQUESTS_MAX} requests for files in progress`);
     }
     using held = new DisposableStack();
-    if (kind === 'transfer') held.adopt(transfers.take(shareOf(caller)), () => transfers.release(shareOf(caller)));
+    if (kind === 'transfer') held.adopt(transfers.acquire(shareOf(caller)), () => transfers.release(shareOf(caller)));
     held.adopt(count(id, 1), () => count(id, -1));
     const result = await answer(id).catch((error: unknown) => {
       throw knownToWorker(error, raw);

@@ -6,7 +6,7 @@ export {
   type Control,
   type EndedEvent,
   type ImageNames,
-  type Lease,
+  type LeaseClient,
   type ReportResult,
   type ReportSink,
   type RevealedSecret,
@@ -17,13 +17,13 @@ export { EXEC, ExecHere, execRequest, type MemberExec, relayExec } from './exec/
 export { type FromMachine, type ProcessChannel, processChannel } from './exec/process-channel.ts';
 export { inputParts } from './files/input-parts.ts';
 export { InputWaits } from './files/input-waits.ts';
-export { fullName, imagesFolder, readImageMetadata } from './images/image-engine.ts';
+export { fullImageName, imagesFolder, readImageMetadata } from './images/image-engine.ts';
 export { IMAGES_MIN_FREE } from './images/image-eviction.ts';
-export { wantedBy } from './images/image-sources.ts';
+export { imagesWantedBy } from './images/image-sources.ts';
 export { removeTemporaryImages, tryImageEngine } from './images/open-image-engine.ts';
 export { createLogReader, findTail } from './logs/log-reader.ts';
 export { checkSettings } from './machine/check-settings.ts';
-export { defaultOf } from './machine/isolation-here.ts';
+export { defaultIsolationOf } from './machine/isolation-here.ts';
 export { hasRootJobs, platformLabels, type RunnerConfig } from './machine/machine.ts';
 export { openWorker, whyJobsCannotStay } from './open-worker.ts';
 export { createRunnerSupervisor } from './supervisor/supervisor.ts';

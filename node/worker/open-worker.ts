@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import { every } from '../platform/every.ts';
-import { type Room, roomNow } from '../platform/fs/disk-room.ts';
+import { type DiskRoom, roomNow } from '../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { THIS_BOOT } from '../platform/this-boot.ts';
 import { RunnerHost, type RunnerHostOptions } from './attempts/runner-host.ts';
@@ -45,7 +45,8 @@ export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob'
   readonly warnings: Pick<NodeWarnings, 'set'>;
 }
 
-export interface WorkerOptions extends RunnerConfig, Pick<RunnerHostOptions, 'awaitsProbes' | 'declaredIsolations'> {
+export interface OpenWorkerOptions
+  extends RunnerConfig, Pick<RunnerHostOptions, 'awaitsProbes' | 'declaredIsolations'> {
   readonly dataDir: string;
   readonly leaseMs: number;
   /** Files outside of the data folder that no job may read. */
@@ -57,7 +58,7 @@ export interface WorkerOptions extends RunnerConfig, Pick<RunnerHostOptions, 'aw
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
 export async function openWorker(
   { control, blobs, findJob, waits, logger, registry, warnings }: WorkerDependencies,
-  options: WorkerOptions,
+  options: OpenWorkerOptions,
   shutdown: AsyncDisposableStack,
 ): Promise<RunnerHost> {
   const { dataDir } = options;
@@ -118,7 +119,7 @@ export async function openWorker(
 }
 
 /** Measures a disk as if it were no larger than a quota that its file system does not show. */
-function roomWithin(limitBytes: number): (path: string) => Room {
+function roomWithin(limitBytes: number): (path: string) => DiskRoom {
   return (path) => {
     const { free, total } = roomNow(path);
     return { free: Math.min(free, limitBytes), total: Math.min(total, limitBytes) };

@@ -1,7 +1,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { CORE_ENDPOINTS } from '../../src/api/endpoints/table.ts';
-import { DERIVED, namedSchemas, plainTypes } from './plain-types.ts';
+import { DERIVED_TYPE, namedSchemas, plainTypes } from './plain-types.ts';
 
 const SOURCES = join(import.meta.dirname, '../../src');
 const PLAIN = 'api/plain-types';
@@ -19,7 +19,7 @@ export async function expandTypes(folder: string): Promise<void> {
     modules.set(join(SOURCES, path.replace('.d.ts', '.ts')), text);
     const plain = relative(dirname(path), PLAIN);
     const changed = text.replaceAll(
-      DERIVED,
+      DERIVED_TYPE,
       (_, _comment, name: string) => `import type { ${name} } from './${plain}.ts';\nexport type { ${name} };`,
     );
     if (changed !== text) await writeFile(join(folder, path), changed);

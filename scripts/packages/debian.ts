@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readAbout, SETTINGS, writeFiles, type About } from './linux-files.ts';
-import type { Parts } from './parts.ts';
+import { readPackageMetadata, SETTINGS_FILES, writePackageFiles, type PackageMetadata } from './linux-files.ts';
+import type { PackageContents } from './package-contents.ts';
 
 const run = promisify(execFile);
 /** Debian's name for each architecture, by Node's name. */
@@ -15,14 +15,14 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: '
  * @param work an empty folder
  * @returns the path of the package
  */
-export async function buildDebian(parts: Parts, work: string, destination: string): Promise<string> {
-  const about = await readAbout();
+export async function buildDebian(parts: PackageContents, work: string, destination: string): Promise<string> {
+  const about = await readPackageMetadata();
   const architecture = ARCHITECTURES[parts.arch] ?? parts.arch;
-  await writeFiles(parts, work);
+  await writePackageFiles(parts, work);
   const meta = join(work, 'DEBIAN');
   await mkdir(meta);
   await writeFile(join(meta, 'control'), controlFile(about, architecture));
-  await writeFile(join(meta, 'conffiles'), `${SETTINGS.join('\n')}\n`);
+  await writeFile(join(meta, 'conffiles'), `${SETTINGS_FILES.join('\n')}\n`);
   for (const [name, script] of [
     ['postinst', about.afterInstall],
     ['prerm', about.beforeRemoval],
@@ -35,7 +35,7 @@ export async function buildDebian(parts: Parts, work: string, destination: strin
   return file;
 }
 
-function controlFile({ version, summary }: About, architecture: string): string {
+function controlFile({ version, summary }: PackageMetadata, architecture: string): string {
   return `Package: quorate
 Version: ${version}
 Architecture: ${architecture}

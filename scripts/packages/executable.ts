@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { rolldown } from 'rolldown';
 import { writeManual } from './manual.ts';
-import { copyProgram, type Parts } from './parts.ts';
+import { copyProgram, type PackageContents } from './package-contents.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
@@ -16,7 +16,7 @@ const ROOT = join(import.meta.dirname, '../..');
  * @param work an empty folder
  * @returns the path of the file
  */
-export async function buildExecutable(parts: Parts, work: string, destination: string): Promise<string> {
+export async function buildExecutable(parts: PackageContents, work: string, destination: string): Promise<string> {
   const program = join(work, 'program');
   await copyProgram(parts, program);
   await writeManual(join(program, 'docs'));

@@ -1,8 +1,8 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { readAbout } from './linux-files.ts';
-import { copyProgram, type Parts } from './parts.ts';
+import { readPackageMetadata } from './linux-files.ts';
+import { copyProgram, type PackageContents } from './package-contents.ts';
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
@@ -38,13 +38,13 @@ export function findImageBuilder(): string | null {
  * @param work an empty folder
  * @returns the path of the archive
  */
-export async function buildImage(parts: Parts, work: string, destination: string): Promise<string> {
+export async function buildImage(parts: PackageContents, work: string, destination: string): Promise<string> {
   const name = findImageBuilder();
   const builder = BUILDERS[name ?? ''];
   if (name === null || builder === undefined) {
     throw new Error('no image builder found: install podman, buildah or docker');
   }
-  const { version } = await readAbout();
+  const { version } = await readPackageMetadata();
   const tag = `quorate:${version.replace('~', '-')}`;
   // This folder replaces the Dockerfile's stage `bundle`, which would bundle the program a second time.
   await copyProgram(parts, join(work, 'opt/quorate'));

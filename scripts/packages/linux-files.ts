@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { writeManual } from './manual.ts';
-import { copyProgram, type Parts } from './parts.ts';
+import { copyProgram, type PackageContents } from './package-contents.ts';
 
 /** What the packages for Linux distributions have in common: the files that they install, and their scripts. */
 
@@ -14,12 +14,12 @@ const MANUAL = '/usr/share/doc/quorate';
 const UNITS = ['quorate', 'quorate-worker'].map((name) => `/usr/lib/systemd/system/${name}.service`);
 
 /** The files with settings. They have the mode 0640, and package managers keep the administrator's changes to them. */
-export const SETTINGS: readonly string[] = ['/etc/quorate/environment', '/etc/quorate/worker-environment'];
-/** All installed paths other than `SETTINGS`. A folder includes its contents. */
-export const FILES: readonly string[] = [PROGRAM, '/usr/bin/quorate', ...UNITS, MANUAL];
+export const SETTINGS_FILES: readonly string[] = ['/etc/quorate/environment', '/etc/quorate/worker-environment'];
+/** All installed paths other than `SETTINGS_FILES`. A folder includes its contents. */
+export const INSTALLED_PATHS: readonly string[] = [PROGRAM, '/usr/bin/quorate', ...UNITS, MANUAL];
 
 /** What a package manager needs to know about the package, besides its files. */
-export interface About {
+export interface PackageMetadata {
   readonly version: string;
   readonly summary: string;
   readonly license: string;
@@ -29,7 +29,7 @@ export interface About {
   readonly beforeRemoval: string;
 }
 
-export async function readAbout(): Promise<About> {
+export async function readPackageMetadata(): Promise<PackageMetadata> {
   const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   return {
     // Package managers sort a version with a tilde before the release, as a pre-release must be.
@@ -48,7 +48,7 @@ interface Manifest {
 }
 
 /** Writes the files of the package below `root`, at the paths that they have below `/` once they are installed. */
-export async function writeFiles(parts: Parts, root: string): Promise<void> {
+export async function writePackageFiles(parts: PackageContents, root: string): Promise<void> {
   await copyProgram(parts, join(root, PROGRAM));
   await add(root, `${PROGRAM}/bin/node`, parts.node, 0o755);
   await mkdir(join(root, 'usr/bin'), { recursive: true });
@@ -66,7 +66,7 @@ export async function writeFiles(parts: Parts, root: string): Promise<void> {
   }
   await add(root, `${PROGRAM}/subgroup`, join(ROOT, 'deploy/systemd/subgroup'), 0o755);
   await add(root, `${PROGRAM}/apparmor-profile`, join(SOURCES, 'apparmor-profile'), 0o644);
-  for (const file of SETTINGS) await add(root, file, join(SOURCES, basename(file)), 0o640);
+  for (const file of SETTINGS_FILES) await add(root, file, join(SOURCES, basename(file)), 0o640);
   await add(root, `${MANUAL}/copyright`, join(ROOT, 'LICENSE'), 0o644);
   for (const file of ['prometheus.yml', 'alerts.yml', 'dashboard.json']) {
     await add(root, `${MANUAL}/monitoring/${file}`, join(ROOT, 'deploy/monitoring', file), 0o644);

@@ -8,7 +8,7 @@ import { buildDebian } from './debian.ts';
 import { buildExecutable } from './executable.ts';
 import { buildImage, findImageBuilder } from './image.ts';
 import { bundleClient } from './libraries.ts';
-import { nodeFor } from './node-binary.ts';
+import { nodeExecutableFor } from './node-binary.ts';
 import { npmPack } from './npm-pack.ts';
 import { buildRpm } from './rpm.ts';
 
@@ -48,7 +48,7 @@ async function buildPackages(kinds: readonly Kind[], destination: string, arch: 
   }
   const forLinux = kinds.filter((kind) => kind in FOR_LINUX) as readonly (keyof typeof FOR_LINUX)[];
   if (forLinux.length === 0) return;
-  const parts = { folder: bundled, node: await nodeFor(arch, await workFor('node')), arch };
+  const parts = { folder: bundled, node: await nodeExecutableFor(arch, await workFor('node')), arch };
   for (const kind of forLinux) console.log(await FOR_LINUX[kind](parts, await workFor(kind), destination));
 }
 

@@ -9,7 +9,7 @@ const run = promisify(execFile);
  * Returns the path of an executable of the running version of Node for an architecture. The executable is downloaded
  * into `work` if the architecture is not that of this machine.
  */
-export async function nodeFor(arch: string, work: string): Promise<string> {
+export async function nodeExecutableFor(arch: string, work: string): Promise<string> {
   const node = arch === process.arch ? process.execPath : await download(arch, work);
   return removeSymbols(node, work);
 }

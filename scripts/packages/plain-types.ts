@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Endpoint } from '../../src/api/endpoints/endpoint.ts';
-import { alternativesOf, type JsonSchema, literalsOf } from './json-schema.ts';
+import { alternativesOf, type ApiJsonSchema, literalsOf } from './api-json-schema.ts';
 
 /**
  * Generates the types of the API as plain TypeScript, from the same schemas with which the server validates requests.
@@ -11,7 +11,7 @@ import { alternativesOf, type JsonSchema, literalsOf } from './json-schema.ts';
  * Matches the declaration of a type that derives from a schema. The groups are its doc comment, its name, and the name
  * of the schema, which a `Merge` type does not have.
  */
-export const DERIVED = /((?:\/\*\*(?:(?!\*\/)[^])*\*\/\n)?)export type (\w+) = (?:Wire<typeof (\w+)>|Merge<.*>);/g;
+export const DERIVED_TYPE = /((?:\/\*\*(?:(?!\*\/)[^])*\*\/\n)?)export type (\w+) = (?:Wire<typeof (\w+)>|Merge<.*>);/g;
 
 /** A schema that gets a type of its own. */
 export interface NamedSchema {
@@ -39,7 +39,7 @@ export async function namedSchemas(modules: ReadonlyMap<string, string>): Promis
   for (const source of modules.keys()) Object.assign(exported, await import(source));
   const named = new Map<string, NamedSchema>();
   for (const [source, text] of modules) {
-    for (const [, comment = '', name = '', schemaName] of text.matchAll(DERIVED)) {
+    for (const [, comment = '', name = '', schemaName] of text.matchAll(DERIVED_TYPE)) {
       if (schemaName === undefined) continue;
       const schema = exported[schemaName];
       if (!(schema instanceof z.ZodType)) throw new Error(`${source}: ${schemaName} is not exported`);
@@ -64,10 +64,10 @@ export function plainTypes(named: ReadonlyMap<string, NamedSchema>, endpoints: r
     },
   });
   const declarations = new Map(
-    [...named].map(([name, { comment }]) => [name, comment + declare(name, schemas[name] as JsonSchema)]),
+    [...named].map(([name, { comment }]) => [name, comment + declare(name, schemas[name] as ApiJsonSchema)]),
   );
   const fields = endpoints.map(({ method, path, summary, responses }, index) => {
-    const schema = schemas[`endpoint ${index}`] as JsonSchema;
+    const schema = schemas[`endpoint ${index}`] as ApiJsonSchema;
     const answersBytes = responses[200]?.mediaType !== undefined;
     const answersJson = schema.properties?.['answer'] !== undefined;
     let answerField = '';
@@ -98,14 +98,14 @@ function partsOf({ params, query, body, responses }: Endpoint): z.ZodType {
   });
 }
 
-function declare(name: string, schema: JsonSchema): string {
+function declare(name: string, schema: ApiJsonSchema): string {
   const type = typeOf(schema);
   return schema.properties !== undefined && schema.anyOf === undefined
     ? `export interface ${name} ${type}`
     : `export type ${name} = ${type};`;
 }
 
-function typeOf(schema: JsonSchema): string {
+function typeOf(schema: ApiJsonSchema): string {
   if (schema.$ref !== undefined) {
     if (/^\w+$/.test(schema.$ref)) return schema.$ref;
     throw new Error(`${schema.$ref}: a schema with an id needs an exported type that derives from it`);
@@ -114,7 +114,7 @@ function typeOf(schema: JsonSchema): string {
   return members?.join(' | ') ?? plainType(schema);
 }
 
-function plainType(schema: JsonSchema): string {
+function plainType(schema: ApiJsonSchema): string {
   const type = String(schema.type ?? 'unknown');
   switch (type) {
     case 'string':
@@ -138,11 +138,11 @@ function inParentheses(type: string): string {
   return /^\w+$/.test(type) ? type : `(${type})`;
 }
 
-function recordType({ propertyNames = {}, additionalProperties }: JsonSchema): string {
-  return `Readonly<Record<${typeOf(propertyNames)}, ${typeOf(additionalProperties as JsonSchema)}>>`;
+function recordType({ propertyNames = {}, additionalProperties }: ApiJsonSchema): string {
+  return `Readonly<Record<${typeOf(propertyNames)}, ${typeOf(additionalProperties as ApiJsonSchema)}>>`;
 }
 
-function objectType({ properties = {}, required = [], additionalProperties }: JsonSchema, extraField = ''): string {
+function objectType({ properties = {}, required = [], additionalProperties }: ApiJsonSchema, extraField = ''): string {
   // A program may write undefined for a field that it leaves out of a request. The schemas of requests can be
   // recognised by being strict, which those of responses are not.
   const orUndefined = additionalProperties === false ? ' | undefined' : '';

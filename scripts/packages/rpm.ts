@@ -2,8 +2,14 @@ import { execFile } from 'node:child_process';
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { FILES, readAbout, SETTINGS, writeFiles, type About } from './linux-files.ts';
-import type { Parts } from './parts.ts';
+import {
+  INSTALLED_PATHS,
+  readPackageMetadata,
+  SETTINGS_FILES,
+  writePackageFiles,
+  type PackageMetadata,
+} from './linux-files.ts';
+import type { PackageContents } from './package-contents.ts';
 
 const run = promisify(execFile);
 /** The name that rpm uses for each architecture, by Node's name. */
@@ -15,10 +21,10 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 
  * @param work an empty folder
  * @returns the path of the package
  */
-export async function buildRpm(parts: Parts, work: string, destination: string): Promise<string> {
-  const about = await readAbout();
+export async function buildRpm(parts: PackageContents, work: string, destination: string): Promise<string> {
+  const about = await readPackageMetadata();
   const architecture = ARCHITECTURES[parts.arch] ?? parts.arch;
-  await writeFiles(parts, join(work, 'files'));
+  await writePackageFiles(parts, join(work, 'files'));
   await writeFile(join(work, 'quorate.spec'), specification(about));
   const flags = ['--define', `_topdir ${work}`, '--target', `${architecture}-linux`];
   await run('rpmbuild', ['-bb', '--quiet', ...flags, join(work, 'quorate.spec')]);
@@ -31,7 +37,7 @@ export async function buildRpm(parts: Parts, work: string, destination: string):
  * Returns the text of the spec file. The files are packaged as they are, so nothing is compiled or stripped. rpm itself
  * finds the libraries that Node needs.
  */
-function specification({ version, summary, license, afterInstall, beforeRemoval }: About): string {
+function specification({ version, summary, license, afterInstall, beforeRemoval }: PackageMetadata): string {
   return `%global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
@@ -61,8 +67,8 @@ ${escape(beforeRemoval)}
 %files
 %defattr(-,root,root)
 %dir /etc/quorate
-${SETTINGS.map((file) => `%attr(0640,root,root) %config(noreplace) ${file}`).join('\n')}
-${FILES.join('\n')}
+${SETTINGS_FILES.map((file) => `%attr(0640,root,root) %config(noreplace) ${file}`).join('\n')}
+${INSTALLED_PATHS.join('\n')}
 `;
 }
 

@@ -137,7 +137,7 @@ export function matchesPattern(pattern: string, value: string): boolean {
  * The record that an identity token was exchanged, which is allowed only once. The record is kept as long as the
  * provider's signature is accepted.
  */
-export interface Exchange {
+export interface TokenExchange {
   /** The hash of the provider and the subject, which are the same for each login of a person or pipeline. */
   readonly identity: string;
   /** The project whose share of `exchangedTokens` the record uses. Absent if it was stored below level 3. */

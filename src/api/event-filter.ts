@@ -2,7 +2,7 @@ import type { GroupId, JobId } from '../base/ids.ts';
 import type { Group } from '../jobs/group.ts';
 import type { JobState } from '../jobs/job.ts';
 import type { EventKind, JobEventView, LayerEventKind } from './views/event-view.ts';
-import { kindOf, type KeptChange, type LayerChange } from './views/to-event-view.ts';
+import { eventKindOf, type KeptChange, type LayerChange } from './views/to-event-view.ts';
 
 /** Selects the events for a reader. An event must match all fields that are given. */
 export interface EventFilter {
@@ -31,7 +31,7 @@ type LayerFilters = {
  * and an id. A deleted job or group is known only by its id, so it matches no filter on another field.
  */
 export function matchesEvent(change: KeptChange, filter: EventFilter, layers: LayerFilters): boolean {
-  if (!filter.kinds.has(kindOf(change))) return false;
+  if (!filter.kinds.has(eventKindOf(change))) return false;
   switch (change.kind) {
     case 'job':
       if (filter.testRun !== undefined || (filter.job !== undefined && filter.job !== change.id)) return false;

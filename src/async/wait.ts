@@ -2,7 +2,7 @@
  * A condition variable: wakes all callers that wait for a change of some state. A notification is not remembered, so
  * check the state before waiting. If that check is asynchronous, call `next` before it and await the promise after it.
  */
-export class Condition {
+export class ConditionVariable {
   // The client uses this class on Node 20, which has no `Promise.withResolvers`.
   #next: Promise<void> | null = null;
   #resolve = (): void => {};

@@ -7,7 +7,7 @@ export const BACKUP_ERROR_LENGTH = 1000;
 /** For this long after a full backup has succeeded or failed, backups without content are not recorded. */
 export const COMPLETE_BACKUP_MS = 31 * 24 * 60 * 60 * 1000;
 /** The key of the only record in the table of the last backups, and in that of the schedule. */
-export const ONLY = 'cluster';
+export const ONLY_RECORD_KEY = 'cluster';
 /** The name under which the secrets of the schedule are encrypted. No real project begins with a blank. */
 export const BACKUP_SECRETS_NAME = { project: ' backups', name: 'schedule' } as const;
 

@@ -38,7 +38,7 @@ export const isPositive = (value: unknown): value is number => isInteger(value) 
 export const isTime = (value: unknown): value is number => isAmount(value) && value >= 0 && value <= MAX_TIMESTAMP;
 
 export const isString = (value: unknown): value is string => typeof value === 'string';
-export const isName = textOf(LIMITS.nameLength);
+export const isName = textUpTo(LIMITS.nameLength);
 export const isId = (value: unknown): value is string =>
   isString(value) && value.length <= MAX_ID_LENGTH && value !== '';
 /** Checks a part of a record's key. Keys join their parts with blanks, so a part must contain none. */
@@ -67,7 +67,7 @@ export function positiveUpTo(max: number): Check<number> {
   return (value): value is number => isPositive(value) && value <= max;
 }
 
-export function textOf(maxLength: number): Check<string> {
+export function textUpTo(maxLength: number): Check<string> {
   return (value): value is string => isString(value) && value.length <= maxLength;
 }
 

@@ -74,7 +74,7 @@ export async function* toUtf8(chunks: AsyncIterable<Uint8Array>, what: string): 
 }
 
 /** A byte that is not valid UTF-8, with its position. */
-export interface Place {
+export interface InvalidUtf8Byte {
   readonly byte: number;
   /** The line and the column count from 1, and the column counts bytes. */
   readonly line: number;
@@ -82,7 +82,7 @@ export interface Place {
 }
 
 /** Returns the first byte that is not valid UTF-8, or null if there is none. */
-export function findInvalidUtf8(bytes: Uint8Array): Place | null {
+export function findInvalidUtf8(bytes: Uint8Array): InvalidUtf8Byte | null {
   if (isValid(bytes)) return null;
   let valid = 0;
   let invalid = bytes.length;
@@ -103,7 +103,7 @@ export function findInvalidUtf8(bytes: Uint8Array): Place | null {
  * Reports an invalid byte.
  * @throws Rejection `invalidRequest`, always
  */
-export function refuseInvalidUtf8({ byte, line, column }: Place, what: string): never {
+export function refuseInvalidUtf8({ byte, line, column }: InvalidUtf8Byte, what: string): never {
   const hex = byte.toString(16).toUpperCase().padStart(2, '0');
   throw new Rejection(
     'invalidRequest',

@@ -13,11 +13,11 @@ export interface LimitGuide {
    */
   readonly effect: 'refuses' | 'cutsHistory';
   /** The ways to make room, the best one first. */
-  readonly remedies: readonly [Remedy, ...Remedy[]];
+  readonly remedies: readonly [LimitRemedy, ...LimitRemedy[]];
 }
 
 /** One way to make room under a limit. */
-export interface Remedy {
+export interface LimitRemedy {
   readonly how: string;
   /** The command to run. The user fills in the words in capitals, and `…` for the other settings of a node. */
   readonly command: string;

@@ -1,7 +1,7 @@
 import { LIMITS } from './limits.ts';
 
 /** How much a project holds, or how much more it wants. */
-export type Holding = readonly [project: string, amount: number];
+export type ProjectAmount = readonly [project: string, amount: number];
 
 /** The holder of what belongs to no project, such as the requests of administrators. No project has this name. */
 export const NO_PROJECT = '*';
@@ -48,7 +48,7 @@ export class Shares {
   }
 
   /** Returns whether the projects may get all of these amounts at once. Negative amounts are released. */
-  hasRoom(limit: number, wanted: readonly Holding[]): boolean {
+  hasRoom(limit: number, wanted: readonly ProjectAmount[]): boolean {
     if (wanted.reduce((sum, [, amount]) => sum + amount, this.total) <= limit) return true;
     const growth = new Map<string, number>();
     for (const [project, amount] of wanted) growth.set(project, (growth.get(project) ?? 0) + amount);

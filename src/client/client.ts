@@ -1,6 +1,6 @@
 import { type AnswerOf, Calls, type JsonEndpoint, type RequestOf } from './http/calls.ts';
 import { findCluster } from './http/find-cluster.ts';
-import { Transport, type TransportOptions } from './http/transport.ts';
+import { Transport, type ClientTransportOptions } from './http/transport.ts';
 import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
 import { JobTreeClient } from './job-tree/job-tree-client.ts';
 import { AuditClient, SecretsClient, TokensClient } from './resources/access-clients.ts';
@@ -15,7 +15,7 @@ import { InvocationsClient, TestRunsClient } from './resources/result-clients.ts
 import { ProjectsClient, QueuesClient, SchedulesClient } from './resources/scheduling-clients.ts';
 import { StorageClient } from './resources/storage-client.ts';
 
-export interface ClientOptions extends Omit<TransportOptions, 'urls'> {
+export interface ClientOptions extends Omit<ClientTransportOptions, 'urls'> {
   /**
    * The addresses of one or more nodes, as `https://HOST:PORT` or `http://HOST:PORT`, which are tried in turn. By
    * default the client uses QUORATE_URL and QUORATE_TOKEN. Without them, a web page uses its own origin, and a program

@@ -10,7 +10,7 @@ import { ApiError } from './http/client-error.ts';
 import type { JobQuery } from './resources/jobs-client.ts';
 
 /** An object that a name or a part of an id may stand for. */
-export interface Candidate {
+export interface ObjectMatch {
   readonly id: string;
   readonly state: string;
   readonly name: string | null;
@@ -44,12 +44,12 @@ export async function findObjects(
   kind: ObjectKind,
   text: string,
   call: CallOptions = {},
-): Promise<readonly Candidate[]> {
+): Promise<readonly ObjectMatch[]> {
   if (text === '' || text.length > LIMITS.nameLength) return [];
-  const matches = ({ id, name, alias }: Candidate): boolean =>
+  const matches = ({ id, name, alias }: ObjectMatch): boolean =>
     name === text || alias === text || endsId(id, text) || (FOUND_BY_PREFIX.has(kind) && beginsId(id, text));
-  const found = new Map<string, Candidate>();
-  const nameless: Candidate[] = [];
+  const found = new Map<string, ObjectMatch>();
+  const nameless: ObjectMatch[] = [];
   const likely = kind === 'job' ? likelyJobs(client, text, call) : likelyObjects(client, kind, text, call);
   for await (const candidate of likely) {
     if (matches(candidate)) found.set(`${candidate.id} ${candidate.project}`, candidate);
@@ -89,7 +89,7 @@ export async function* listObjects(
   call: CallOptions,
   limit: number = LIMITS.listMax,
   search?: string,
-): AsyncGenerator<Candidate, void> {
+): AsyncGenerator<ObjectMatch, void> {
   async function* all<Item>(list: (query: ListQuery) => Promise<Page<Item>>) {
     for (let page = await list({ limit, search }); ; page = await list({ limit, search, cursor: page.nextCursor })) {
       yield* page.items;
@@ -161,7 +161,7 @@ async function* likelyObjects(
   kind: ObjectKind,
   text: string,
   call: CallOptions,
-): AsyncGenerator<Candidate, void> {
+): AsyncGenerator<ObjectMatch, void> {
   try {
     return yield* listObjects(client, kind, call, LIMITS.listMax, text);
   } catch (error) {
@@ -172,7 +172,7 @@ async function* likelyObjects(
 }
 
 /** Yields a superset of the matching jobs. The node selects them, because there are too many jobs to list. */
-async function* likelyJobs(client: QuorateClient, text: string, call: CallOptions): AsyncGenerator<Candidate, void> {
+async function* likelyJobs(client: QuorateClient, text: string, call: CallOptions): AsyncGenerator<ObjectMatch, void> {
   const cursor = text + HIGHEST_ID.slice(text.length);
   if (isJobId(cursor) && beginsId(cursor, text)) {
     for await (const job of listJobs(client, { cursor, limit: CANDIDATES_SHOWN + 1 }, call)) {
@@ -193,7 +193,7 @@ async function* listIfKnown(
   client: QuorateClient,
   query: JobQuery,
   call: CallOptions,
-): AsyncGenerator<Candidate, boolean> {
+): AsyncGenerator<ObjectMatch, boolean> {
   try {
     yield* listJobs(client, query, call);
     return true;
@@ -203,6 +203,10 @@ async function* listIfKnown(
   }
 }
 
-async function* listJobs({ jobs }: QuorateClient, query: JobQuery, call: CallOptions): AsyncGenerator<Candidate, void> {
+async function* listJobs(
+  { jobs }: QuorateClient,
+  query: JobQuery,
+  call: CallOptions,
+): AsyncGenerator<ObjectMatch, void> {
   for await (const { id, state, spec } of jobs.all(query, call)) yield { id, state, name: spec.name ?? null };
 }

@@ -17,10 +17,10 @@ export interface AttemptLimits {
 
 /** The names of the fields in a spec's `limits`. */
 export const LIMIT_NAMES = ['memory', 'cpu', 'processes'] as const;
-export type LimitName = (typeof LIMIT_NAMES)[number];
+export type AttemptLimitName = (typeof LIMIT_NAMES)[number];
 
 /** Returns the names of the limits that are set. */
-export function limitNames({ memoryBytes, cpuQuotaMilli, processes }: AttemptLimits): readonly LimitName[] {
+export function limitNames({ memoryBytes, cpuQuotaMilli, processes }: AttemptLimits): readonly AttemptLimitName[] {
   const values = { memory: memoryBytes, cpu: cpuQuotaMilli, processes };
   return LIMIT_NAMES.filter((name) => values[name] !== null);
 }

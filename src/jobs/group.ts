@@ -109,7 +109,7 @@ export function noteIdle(group: Group, now: Moment): Group {
 }
 
 /** Returns the time at which the group is removed, or null if it does not expire in its current state. */
-export function expiryOf(group: Group): Timestamp | null {
+export function expiryOfGroup(group: Group): Timestamp | null {
   if (group.pipeline) return null;
   if (group.state === 'finished') return group.finishedAt + LIMITS.groupTtlMs;
   if (group.state === 'closed' || group.idleSince === undefined) return null;

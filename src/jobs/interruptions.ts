@@ -1,7 +1,7 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Moment, Timestamp } from '../base/time.ts';
 import { type EndedAttempt, isFinal, type Job } from './job.ts';
-import { finish } from './lifecycle.ts';
+import { finishJobAs } from './lifecycle.ts';
 import type { Precaution } from './plan.ts';
 import { runnerLeft } from './retry.ts';
 
@@ -55,7 +55,7 @@ export function afterInterruption(
   if (last.lostWith === 'removedRunner') return next;
   if (rules === 'byCause' && machine === undefined && !isDeadline) return next;
   const limit = limitReached(job);
-  if (limit !== null) return finish(next, 'lost', `${reason}; ${limit}${earlier}`, now);
+  if (limit !== null) return finishJobAs(next, 'lost', `${reason}; ${limit}${earlier}`, now);
   if (machine === undefined) return next;
   if (isDeadline) return withPrecaution(next, { kind: 'newMachine' });
   const isSuspect = job.past.filter(isInterrupted).length >= Math.min(LIMITS.suspectAfter, job.plan.retry.lostMax);

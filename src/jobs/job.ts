@@ -84,7 +84,7 @@ type LiveBase = AttemptBase & {
   /** The attempt started with the resources that the jobs above this depth lend. Absent if it needed no loan. */
   readonly borrowsAt?: number;
   /** The outputs that a hosted runner has stored before the end of the attempt, if any. */
-  readonly outputs?: Outputs;
+  readonly outputs?: AttemptOutputTree;
 };
 
 export type LiveAttempt =
@@ -101,7 +101,7 @@ export interface AttemptEnd {
   readonly reason: string | null;
   readonly usage: Usage | null;
   /** The outputs that were kept; absent: none. */
-  readonly outputs?: Outputs;
+  readonly outputs?: AttemptOutputTree;
   /** The attempt wrote no output, so it has no log. Absent: it wrote some, or this is unknown. */
   readonly silent?: true;
   /**
@@ -121,7 +121,7 @@ export interface AttemptEnd {
 }
 
 /** The tree of the files that an attempt produced. */
-export interface Outputs {
+export interface AttemptOutputTree {
   /** The digest of its root, for example `sha256:…`. */
   readonly rootDigest: string;
   /** The number of files, folders and symbolic links. */
@@ -163,7 +163,7 @@ export interface PreemptRequest {
  * Resources of a runner that are reserved for a queued job while attempts are preempted for it. Jobs that come later in
  * the queue cannot use them.
  */
-export interface Claim {
+export interface PreemptionClaim {
   readonly at: Timestamp;
   readonly runner: NodeId;
   readonly incarnation: Incarnation;
@@ -246,7 +246,7 @@ export type Wait =
  */
 export type Job =
   | (JobBase & { readonly state: 'waiting' } & Wait)
-  | (JobBase & { readonly state: 'queued'; readonly queuedAt: Timestamp; readonly claim?: Claim })
+  | (JobBase & { readonly state: 'queued'; readonly queuedAt: Timestamp; readonly claim?: PreemptionClaim })
   | (JobBase & {
       readonly state: 'assigned' | 'running';
       readonly current: LiveAttempt;
@@ -283,7 +283,7 @@ export function isUnmet(job: Job): job is UnmetJob {
 }
 
 /** Returns the time at which to check whether the claim is still needed. */
-export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: Claim): Timestamp {
+export function claimReviewAt({ at, reviewAt = at + CLAIM_MS }: PreemptionClaim): Timestamp {
   return reviewAt;
 }
 

@@ -6,7 +6,7 @@ import { type Refusal, refuse } from '../base/refusal.ts';
 import type { Timestamp, Moment } from '../base/time.ts';
 import {
   type AttemptEnd,
-  type Claim,
+  type PreemptionClaim,
   CLAIM_MS,
   type EndedAttempt,
   type FinalJob,
@@ -15,7 +15,7 @@ import {
   type LiveAttempt,
   type LiveJob,
   NO_PAST,
-  type Outputs,
+  type AttemptOutputTree,
   type Placement,
   type QueuedJob,
   type RunnerNames,
@@ -24,7 +24,7 @@ import {
   type UnfinishedJob,
   type WaitingJob,
 } from './job.ts';
-import { type Dependency, type JobPlan, ownPriority } from './plan.ts';
+import { type PlannedDependency, type JobPlan, ownPriority } from './plan.ts';
 import { allowsAnotherAttempt, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -65,7 +65,7 @@ export function submitJob(submission: Submission, now: Moment): QueuedJob | Wait
  */
 export function meetDependency(job: WaitingJob, on: JobId, outcome: FinalState, now: Moment): Job {
   if (job.why !== 'dependencies') return job;
-  if (!dependsOnEnd(job, on, outcome)) return finish(job, 'cancelled', unmetReason(on, outcome), now);
+  if (!dependsOnEnd(job, on, outcome)) return finishJobAs(job, 'cancelled', unmetReason(on, outcome), now);
   const missing = job.missing.filter((id) => id !== on);
   if (missing.length === 0) return queueOrWait(baseOf(job, now), now);
   return isRecordedCount(missing.length) ? { ...job, missing, index: now.index } : { ...job, missing };
@@ -82,7 +82,7 @@ export function dependsOnEnd({ plan }: WaitingJob, on: JobId, outcome: FinalStat
   return dependency !== undefined && isMet(dependency, outcome);
 }
 
-export function isMet({ on }: Dependency, outcome: FinalState): boolean {
+export function isMet({ on }: PlannedDependency, outcome: FinalState): boolean {
   switch (on) {
     case 'succeeded':
       return outcome === 'succeeded';
@@ -161,7 +161,7 @@ export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal
   if (job.index !== index) return refuse('conflict', 'the job has changed in the meantime');
   if (job.state !== 'assigned' || job.current.takesOverFrom === undefined)
     return refuse('wrongState', `the job is ${job.state} and does not wait for a predecessor`);
-  if (job.cancel !== null) return finish(job, 'cancelled', `cancelled by ${job.cancel.by}`, now);
+  if (job.cancel !== null) return finishJobAs(job, 'cancelled', `cancelled by ${job.cancel.by}`, now);
   // The time of the log may have been set back since the job was queued.
   const queuedAt = Math.min(job.current.takesOverFrom.queuedAt, now.at);
   return { ...baseOf(job, now), state: 'queued', queuedAt };
@@ -174,18 +174,18 @@ export interface AttemptReport {
   readonly runner?: NodeId | undefined;
 }
 
-export interface StartReport extends AttemptReport {
+export interface AttemptStartReport extends AttemptReport {
   /** The start time, by the runner's clock. */
   readonly at: Timestamp;
   readonly via?: NodeId;
-  readonly outputs?: Outputs;
+  readonly outputs?: AttemptOutputTree;
 }
 
 /**
  * Records the start of the current attempt. A hosted runner that continues at another member reports the start again
  * there, and the attempt keeps the time of its first start.
  */
-export function startJob(job: Job, report: StartReport, now: Moment): LiveJob | Refusal {
+export function startJob(job: Job, report: AttemptStartReport, now: Moment): LiveJob | Refusal {
   if (!isCurrent(job, report)) return staleAttempt(job, report);
   const { at, via = job.current.via, outputs } = report;
   if (job.current.state === 'running' && via === job.current.via && outputs === undefined) return job;
@@ -212,7 +212,7 @@ export function claimRoom(job: QueuedJob, { runner, incarnation }: Placement, no
 }
 
 /** Extends the claim, because attempts that were preempted for it have not ended yet. */
-export function extendClaim(job: QueuedJob, claim: Claim, now: Moment): QueuedJob {
+export function extendClaim(job: QueuedJob, claim: PreemptionClaim, now: Moment): QueuedJob {
   return { ...job, index: now.index, claim: { ...claim, reviewAt: now.at + CLAIM_MS } };
 }
 
@@ -221,7 +221,7 @@ export function giveUpClaim(job: QueuedJob, now: Moment): QueuedJob {
   return { ...baseOf(job, now), state: 'queued', queuedAt: job.queuedAt };
 }
 
-export interface EndReport extends AttemptReport {
+export interface AttemptEndReport extends AttemptReport {
   readonly startedAt: Timestamp | null;
   readonly endedAt: Timestamp;
   readonly end: AttemptEnd;
@@ -231,7 +231,7 @@ export interface EndReport extends AttemptReport {
  * Records the end of the current attempt. If a cancellation was requested, the job becomes `cancelled` whatever the
  * exit code was. An attempt that ended by itself before it was stopped for another job keeps its own outcome.
  */
-export function endJob(job: Job, report: EndReport, now: Moment, rules: RetryRules): Job | Refusal {
+export function endJob(job: Job, report: AttemptEndReport, now: Moment, rules: RetryRules): Job | Refusal {
   if (isCurrent(job, report)) {
     const { end, endedAt } = report;
     // A runner reports a start before it knows whether the job's environment could be set up. If the end has a
@@ -258,14 +258,14 @@ export function shareJob(job: UnfinishedJob, shared: Shared | null, now: Moment)
 
 /** Cancels a job that was about to be queued, because its group is cancelled. */
 export function cancelBeforeQueueing(job: QueuedJob, by: string, now: Moment): FinalJob {
-  return finish(job, 'cancelled', `cancelled by ${by}`, now);
+  return finishJobAs(job, 'cancelled', `cancelled by ${by}`, now);
 }
 
 export function cancelJob(job: Job, mode: 'any' | 'queued', by: string, now: Moment): Job | Refusal {
   switch (job.state) {
     case 'waiting':
     case 'queued':
-      return finish(job, 'cancelled', `cancelled by ${by}`, now);
+      return finishJobAs(job, 'cancelled', `cancelled by ${by}`, now);
     case 'assigned':
     case 'running':
       if (mode === 'queued')
@@ -276,7 +276,7 @@ export function cancelJob(job: Job, mode: 'any' | 'queued', by: string, now: Mom
   }
 }
 
-export interface Loss {
+export interface AttemptLoss {
   readonly reason: string;
   /**
    * The number of runners that were lost with earlier attempts of the job and did not return. Null when this runner was
@@ -290,7 +290,7 @@ export interface Loss {
 }
 
 /** Records that the runner is lost, and that the outcome of the attempt will never be known. */
-export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }: Loss, now: Moment): Job {
+export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }: AttemptLoss, now: Moment): Job {
   const end: AttemptEnd = { outcome: 'lost', exitCode: null, signal: null, reason, usage: null };
   const times = { startedAt: startedAtOf(job.current), endedAt: now.at };
   const lost = { ...placeOf(job.current), ...end, state: 'ended' as const, ...times };
@@ -298,7 +298,7 @@ export function loseJob(job: LiveJob, { reason, runnersLost, lostWith, waitMs }:
   if (job.cancel !== null || runnersLost === null || runnersLost + 1 < LIMITS.runnersLost)
     return settle(job, attempt, now, { waitMs });
   const why = `the job was on ${runnersLost + 1} runners that were lost, and may have caused that (runnersLost)`;
-  return finish({ ...job, past: [...job.past, attempt] }, 'lost', why, now);
+  return finishJobAs({ ...job, past: [...job.past, attempt] }, 'lost', why, now);
 }
 
 /** Ends a job that has waited for too long. */
@@ -307,7 +307,7 @@ export function expireJob(
   now: Moment,
   reason = 'no runner took it within its queueTimeout',
 ): FinalJob {
-  return finish(job, 'expired', reason, now);
+  return finishJobAs(job, 'expired', reason, now);
 }
 
 /** Queues a job whose reason to wait no longer applies. */
@@ -344,17 +344,17 @@ function settle(
 ): Job {
   const ended = { ...job, past: [...job.past, attempt] };
   const { outcome, reason } = attempt;
-  if (job.cancel !== null) return finish(ended, 'cancelled', `cancelled by ${job.cancel.by}`, now);
+  if (job.cancel !== null) return finishJobAs(ended, 'cancelled', `cancelled by ${job.cancel.by}`, now);
   switch (outcome) {
     case 'succeeded':
     case 'cancelled':
-      return finish(ended, outcome, reason, now);
+      return finishJobAs(ended, outcome, reason, now);
     case 'preempted':
       return requeue(ended, 0, now);
     case 'failed':
     case 'timedOut':
     case 'lost':
-      if (!allowsAnotherAttempt(ended.plan.retry, ended.past, rules)) return finish(ended, outcome, reason, now);
+      if (!allowsAnotherAttempt(ended.plan.retry, ended.past, rules)) return finishJobAs(ended, outcome, reason, now);
       return requeue(ended, waitMs ?? retryDelayMs(ended.plan.retry, ended.past, ended.id, rules), now);
     default:
       return unreachable(outcome);
@@ -379,7 +379,7 @@ function queueOrWait<Base extends { readonly plan: JobPlan }>(base: Base, now: M
 }
 
 /** Makes the job final. */
-export function finish(job: Job, state: FinalState, reason: string | null, now: Moment): FinalJob {
+export function finishJobAs(job: Job, state: FinalState, reason: string | null, now: Moment): FinalJob {
   return { ...baseOf(job, now), state, finalAt: now.at, reason };
 }
 

@@ -30,7 +30,7 @@ export interface JobPlan {
   /** How long the job is kept once it is final. */
   readonly retentionMs: number;
   readonly retry: RetryPlan;
-  readonly dependsOn: readonly Dependency[];
+  readonly dependsOn: readonly PlannedDependency[];
   readonly group: GroupId | null;
   readonly parent: JobId | null;
   /** A job that waits for this one, and need not be its parent. Absent: none. */
@@ -50,7 +50,7 @@ export type Precaution =
   | { readonly kind: 'newMachine' };
 
 /** A job that must end in a certain way first. `failed` stands for any final state except `succeeded`. */
-export interface Dependency {
+export interface PlannedDependency {
   readonly job: JobId;
   readonly on: 'succeeded' | 'failed' | 'finished';
 }
@@ -70,7 +70,7 @@ export interface RetryPlan {
 export const DEFAULT_NAME = 'default';
 export const DEFAULT_PRIORITY = 50;
 const NO_CONSTRAINTS: readonly Constraint[] = [];
-const NO_DEPENDENCIES: readonly Dependency[] = [];
+const NO_DEPENDENCIES: readonly PlannedDependency[] = [];
 const DEFAULT_RETRY: RetryPlan = {
   max: 0,
   on: ['failed', 'timedOut'],
@@ -155,7 +155,7 @@ function constraintsOf(spec: JobSpec): readonly Constraint[] {
   return constraints;
 }
 
-function dependenciesOf(written: JobSpec['dependsOn']): readonly Dependency[] {
+function dependenciesOf(written: JobSpec['dependsOn']): readonly PlannedDependency[] {
   if (written === undefined || written.length === 0) return NO_DEPENDENCIES;
   return written.map(({ job, on }) => ({ job, on: on ?? 'succeeded' }));
 }

@@ -14,7 +14,7 @@ const BUILT_IN_RESOURCES = [
 ] as const;
 
 /** The resources and labels of a runner. */
-export interface Capacity {
+export interface RunnerCapacity {
   readonly total: Resources;
   readonly labels: Readonly<Record<string, string>>;
   readonly exposesDevices?: true;
@@ -33,7 +33,7 @@ interface Readiness {
 export type Wanted = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
 
 /** The demand of a job for one resource. */
-export interface Demand {
+export interface ResourceDemand {
   /** A field of `Resources`, or the name of a custom resource. */
   readonly resource: string;
   /** The amount, in the units of `Resources`. */
@@ -52,7 +52,7 @@ export function takesJobs({ state, paused, stopped }: Readiness): boolean {
 }
 
 /** Whether a runner accepts such jobs, ignoring its current load and its remaining time (`hasTimeFor`). */
-export function accepts(runner: Capacity & Readiness, wanted: Wanted): boolean {
+export function accepts(runner: RunnerCapacity & Readiness, wanted: Wanted): boolean {
   return takesJobs(runner) && meetsConstraints(runner, wanted);
 }
 
@@ -60,18 +60,18 @@ export function accepts(runner: Capacity & Readiness, wanted: Wanted): boolean {
  * Whether the runner is open to the job. A hosted runner with an executor label runs only jobs that ask for an
  * executor.
  */
-export function isOpenTo({ labels, hosted }: Capacity, { constraints }: Pick<Wanted, 'constraints'>): boolean {
+export function isOpenTo({ labels, hosted }: RunnerCapacity, { constraints }: Pick<Wanted, 'constraints'>): boolean {
   if (hosted === undefined || !Object.hasOwn(labels, EXECUTOR_LABEL)) return true;
   return constraints.some(({ label, operator }) => label === EXECUTOR_LABEL && operator === 'in');
 }
 
 /** Whether the job needs devices that the runner cannot guard. A machine that isolates jobs by default counts none. */
-export function withholdsDevices({ exposesDevices, total }: Capacity, wanted: Wanted): boolean {
+export function withholdsDevices({ exposesDevices, total }: RunnerCapacity, wanted: Wanted): boolean {
   if (!exposesDevices || amountOf(wanted.demand.custom, ANDROID_KIND) === 0) return false;
   return amountOf(total.custom, ANDROID_KIND) === 0 || asksForIsolation(wanted);
 }
 
-function meetsConstraints(runner: Capacity, wanted: Wanted): boolean {
+function meetsConstraints(runner: RunnerCapacity, wanted: Wanted): boolean {
   if (withholdsDevices(runner, wanted)) return false;
   if (wanted.project !== undefined && !servesProject(runner, wanted.project)) return false;
   if (runner.devices !== undefined && !hasSuitableDevices(runner, wanted)) return false;
@@ -79,17 +79,17 @@ function meetsConstraints(runner: Capacity, wanted: Wanted): boolean {
 }
 
 /** Returns the resources that all jobs of a runner may use together. */
-export function resourceBounds({ total, hosted }: Capacity): Resources {
+export function resourceBounds({ total, hosted }: RunnerCapacity): Resources {
   return hosted?.resources === 'uncounted' ? PLENTY : total;
 }
 
 /** Returns the maximum number of attempts that a runner holds. */
-export function attemptLimit({ hosted, worker }: Pick<Capacity, 'hosted' | 'worker'>): number {
+export function attemptLimit({ hosted, worker }: Pick<RunnerCapacity, 'hosted' | 'worker'>): number {
   return hosted?.maxJobs ?? Math.min(worker?.jobsLeft ?? Infinity, LIMITS.runnerAttempts);
 }
 
 /** Whether a runner could run such a job if it were idle, even if it is lost or draining now. */
-export function couldHold(runner: Capacity, wanted: Wanted): boolean {
+export function couldHold(runner: RunnerCapacity, wanted: Wanted): boolean {
   return fits(wanted.demand, resourceBounds(runner)) && meetsConstraints(runner, wanted);
 }
 
@@ -99,8 +99,8 @@ export function hasRoom(offer: { readonly free: Resources; readonly attempts: nu
 }
 
 /** Splits a job's demand into one entry for each built-in and each requested custom resource. */
-export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): Demand[] {
-  const demands: Demand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({
+export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): ResourceDemand[] {
+  const demands: ResourceDemand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({
     resource,
     field,
     wanted: demand[resource],

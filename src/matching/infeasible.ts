@@ -7,7 +7,7 @@ import { ANDROID_KIND, deviceCount, DEVICES_WITHHELD } from '../resources/device
 import { constraintsOnDevices, meetsConstraint, suitableDevices } from './device-choice.ts';
 import {
   resourceBounds,
-  type Capacity,
+  type RunnerCapacity,
   couldHold,
   demandsByResource,
   isOpenTo,
@@ -34,7 +34,7 @@ export interface Infeasible {
  *   older members.
  */
 export function whyInfeasible(
-  known: Iterable<Capacity>,
+  known: Iterable<RunnerCapacity>,
   job: WantedOfPool,
   allPools: Iterable<Pool> = [],
   clusterHas: (feature: Feature) => boolean = () => true,
@@ -46,13 +46,13 @@ export function whyInfeasible(
   const marginMs = clusterHas('lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const { project } = wanted;
   const pools = poolsServing(allPools, project);
-  const machineOf = (pool: Pool): Capacity => {
+  const machineOf = (pool: Pool): RunnerCapacity => {
     const { total, labels, devices } = declaredBy(pool);
     return { total, labels, ...(devices && clusterHas('assignedDevices') && { devices }) };
   };
   const fitting = pools.filter((pool) => couldHold(machineOf(pool), wanted));
   if (fitting.some((pool) => outlasts(pool, wanted, marginMs))) return null;
-  const endsEarly = ({ labels, worker }: Capacity): boolean =>
+  const endsEarly = ({ labels, worker }: RunnerCapacity): boolean =>
     marginMs > 0 &&
     worker !== undefined &&
     'endsAt' in worker &&
@@ -111,7 +111,7 @@ export function whyInfeasible(
 }
 
 /** Returns a reason if the constraints leave too few devices of one kind on every runner, and otherwise null. */
-function whyTooFewDevices(runners: readonly Capacity[], wanted: WantedOfPool, none: string): Infeasible | null {
+function whyTooFewDevices(runners: readonly RunnerCapacity[], wanted: WantedOfPool, none: string): Infeasible | null {
   for (const kind of Object.keys(wanted.demand.custom)) {
     const selecting = new Set(runners.flatMap((runner) => constraintsOnDevices(runner, wanted, kind)));
     const most = Math.max(0, ...runners.map((runner) => suitableDevices(runner, wanted, kind).length));

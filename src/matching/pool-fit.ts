@@ -1,7 +1,7 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Pool } from '../pools/pool.ts';
 import { offeredDevices } from '../resources/devices.ts';
-import { type Capacity, couldHold, demandsByResource, type Wanted } from './feasibility.ts';
+import { type RunnerCapacity, couldHold, demandsByResource, type Wanted } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** A job's requirements together with its timeout. A job without a timeout fits into any lifetime. */
@@ -21,7 +21,7 @@ export function poolsServing(pools: Iterable<Pool>, project: string | undefined)
 }
 
 /** Returns the resources, labels and devices that a pool declares for each of its machines. */
-export function declaredBy({ name, settings: { machine } }: Pool): Capacity {
+export function declaredBy({ name, settings: { machine } }: Pool): RunnerCapacity {
   const { total, labels } = machine;
   const devices = offeredDevices(total, labels);
   return { total, labels: { ...labels, [POOL_LABEL]: name }, ...(devices.length > 0 && { devices }) };

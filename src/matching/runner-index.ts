@@ -1,9 +1,9 @@
 import { assert } from '../base/errors.ts';
-import type { Capacity, Wanted } from './feasibility.ts';
+import type { RunnerCapacity, Wanted } from './feasibility.ts';
 import type { Neighbours } from './precaution.ts';
 
 /** Something that is derived from the runners, and updated when it is used. */
-export interface RunnerView<Runner> {
+export interface IndexView<Runner> {
   /** Adds the runner, or updates the view after a change of the runner. */
   put(runner: Runner): void;
   /** Removes the runner, which may be unknown to the view. */
@@ -11,14 +11,14 @@ export interface RunnerView<Runner> {
 }
 
 /** A class of views, and the maximum number of them that the index keeps. */
-export interface ViewKind<Runner, View extends RunnerView<Runner>> {
+export interface ViewKind<Runner, View extends IndexView<Runner>> {
   readonly most: number;
   /** Prevents two kinds with different views from being confused. */
   readonly type: abstract new (...parts: never[]) => View;
 }
 
 interface Kept<Runner> {
-  readonly view: RunnerView<Runner>;
+  readonly view: IndexView<Runner>;
   /** The number of changes in the journal that the view has seen. */
   seen: number;
 }
@@ -32,7 +32,7 @@ const LEAST_JOURNAL = 256;
  * again would be about as cheap. Replicas have different views and orders, so no result of `apply` may depend on them.
  */
 export class RunnerIndex<
-  Runner extends { readonly record: Capacity; readonly claims?: object; readonly neighbours?: Neighbours },
+  Runner extends { readonly record: RunnerCapacity; readonly claims?: object; readonly neighbours?: Neighbours },
 > {
   /** All runners, in no particular order. */
   readonly list: readonly Runner[];
@@ -85,7 +85,7 @@ export class RunnerIndex<
   }
 
   /** Notes that the record of a runner was replaced. */
-  replace(runner: Runner, before: Capacity): void {
+  replace(runner: Runner, before: RunnerCapacity): void {
     if (!this.has(runner)) return;
     const { labels, worker, devices } = runner.record;
     include(this.#withDevices, runner, devices);
@@ -132,7 +132,7 @@ export class RunnerIndex<
   }
 
   /** Brings the view with this key up to date and returns it. Returns null if the index does not keep it. */
-  view<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string): View | null {
+  view<View extends IndexView<Runner>>(kind: ViewKind<Runner, View>, key: string): View | null {
     const kept = this.#views.get(kind)?.get(key);
     if (kept === undefined || !(kept.view instanceof kind.type)) return null;
     const journal = this.#journal;
@@ -147,12 +147,12 @@ export class RunnerIndex<
   }
 
   /** Whether the index has room for another view of this kind. */
-  mayKeep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>): boolean {
+  mayKeep<View extends IndexView<Runner>>(kind: ViewKind<Runner, View>): boolean {
     return (this.#views.get(kind)?.size ?? 0) < kind.most;
   }
 
   /** Stores a view, which must be up to date, and maintains it from now on. */
-  keep<View extends RunnerView<Runner>>(kind: ViewKind<Runner, View>, key: string, view: View): View {
+  keep<View extends IndexView<Runner>>(kind: ViewKind<Runner, View>, key: string, view: View): View {
     const views = this.#views.get(kind) ?? new Map<string, Kept<Runner>>();
     this.#views.set(kind, views.set(key, { view, seen: this.#journal.length }));
     return view;
@@ -192,7 +192,7 @@ export class RunnerIndex<
     if (byValue !== undefined && value !== undefined) byValue.set(value, (byValue.get(value) ?? new Set()).add(runner));
   }
 
-  #leaveLabels(runner: Runner, labels: Capacity['labels']): void {
+  #leaveLabels(runner: Runner, labels: RunnerCapacity['labels']): void {
     for (const [label, value] of Object.entries(labels)) {
       const byValue = this.#byLabel.get(label);
       byValue?.get(value)?.delete(runner);

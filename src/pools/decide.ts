@@ -1,6 +1,6 @@
 import type { Timestamp } from '../base/time.ts';
 import { add, amountOf, fits, mapAmounts, type Resources, subtract } from '../resources/resources.ts';
-import type { Decision, Obstacle, Outlook, PoolInput, WaitingClass } from './decision.ts';
+import type { ScalingDecision, GrowthObstacle, ClassOutlook, PoolInput, WaitingClass } from './decision.ts';
 import { type Bin, PoolPlan } from './pool-plan.ts';
 
 /** Durations are trusted until the first job of a class has waited for this many starts of a machine. */
@@ -10,7 +10,7 @@ const PATIENCE_STARTS = 2;
  * Decides for all pools which machines to add and to remove. Waiting jobs are packed into free room, then into
  * draining and starting machines, then into new machines of the cheapest pool that can grow.
  */
-export function decide({ now, pools, machines, runners, waiting, edits }: PoolInput): Decision {
+export function decideScaling({ now, pools, machines, runners, waiting, edits }: PoolInput): ScalingDecision {
   const byPool = Map.groupBy(machines, ({ pool }) => pool);
   const plans = pools
     .toSorted((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
@@ -65,18 +65,18 @@ function compareClasses(a: WaitingClass, b: WaitingClass): number {
   );
 }
 
-function pack(packing: Packing, waiting: WaitingClass): Outlook {
+function pack(packing: Packing, waiting: WaitingClass): ClassOutlook {
   if (waiting.jobs === 0) return { kind: 'held', coming: [], obstacles: [] };
   const suitable = packing.plans.filter(({ pool }) => waiting.pools.includes(pool.name));
   const places = placesFor(packing, waiting, suitable);
-  const coming: Outlook['coming'][number][] = [];
-  const obstacles: Obstacle[] = [];
+  const coming: ClassOutlook['coming'][number][] = [];
+  const obstacles: GrowthObstacle[] = [];
   let left = places;
   let unassigned = waiting.jobs;
   function assign(plan: PoolPlan | null | undefined, jobs: number): void {
     unassigned -= jobs;
     if (!plan || jobs === 0) return;
-    const resources = add(plan.queued.resources, times(waiting.demand, jobs));
+    const resources = add(plan.queued.resources, multiplyResources(waiting.demand, jobs));
     plan.queued = { jobs: plan.queued.jobs + jobs, resources };
   }
   function fill(bin: Bin, most: number): void {
@@ -134,7 +134,7 @@ function book(bin: Bin, { demand, isApart }: WaitingClass, most: number): number
   if (isAlone) bin.attemptsLeft = Math.min(bin.attemptsLeft, 1);
   const jobs = Math.min(most, bin.attemptsLeft, countFitting(demand, bin.free));
   if (jobs <= 0) return 0;
-  bin.free = subtract(bin.free, times(demand, jobs));
+  bin.free = subtract(bin.free, multiplyResources(demand, jobs));
   bin.attemptsLeft -= jobs;
   bin.isNeeded = true;
   return jobs;
@@ -166,7 +166,10 @@ function countFitting(demand: Resources, free: Resources): number {
 }
 
 /** Returns the total demand of several equal jobs. */
-export function times({ cpuMilli, memoryBytes, gpu, diskBytes, custom }: Resources, count: number): Resources {
+export function multiplyResources(
+  { cpuMilli, memoryBytes, gpu, diskBytes, custom }: Resources,
+  count: number,
+): Resources {
   return {
     cpuMilli: cpuMilli * count,
     memoryBytes: memoryBytes * count,

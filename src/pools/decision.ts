@@ -1,6 +1,6 @@
 import type { Timestamp } from '../base/time.ts';
 import type { Resources } from '../resources/resources.ts';
-import type { Machine } from './machine.ts';
+import type { PoolMachine } from './machine.ts';
 import type { Pool, PoolProblem } from './pool.ts';
 
 /** All that `decide` knows. `buildPoolInput` builds it from the state. */
@@ -12,11 +12,11 @@ export interface PoolInput {
   readonly runners: readonly RunnerRoom[];
   readonly waiting: readonly WaitingClass[];
   /** The last edit of each pool's settings, by the name of the pool. */
-  readonly edits?: ReadonlyMap<string, Edit>;
+  readonly edits?: ReadonlyMap<string, SettingsEdit>;
 }
 
 /** What is known about the present settings of a pool. */
-export interface Edit {
+export interface SettingsEdit {
   readonly at: Timestamp;
   /** Whether a machine has worked with these settings. */
   readonly isProven: boolean;
@@ -32,7 +32,7 @@ export interface RunnerRoom {
 }
 
 export interface MachineInput extends Pick<
-  Machine,
+  PoolMachine,
   'name' | 'pool' | 'revision' | 'state' | 'requestedAt' | 'message'
 > {
   readonly changedAt?: Timestamp;
@@ -71,11 +71,11 @@ export interface WaitingClass {
 }
 
 /** The result of `decide`. */
-export interface Decision {
+export interface ScalingDecision {
   /** The decision for each pool, by its name. */
   readonly pools: ReadonlyMap<string, PoolDecision>;
   /** What the pools do for each class of waiting jobs, by the key of the class. */
-  readonly waiting: ReadonlyMap<string, Outlook>;
+  readonly waiting: ReadonlyMap<string, ClassOutlook>;
   /** When to decide again if the input does not change before. Null means only after a change. */
   readonly decideAt: Timestamp | null;
 }
@@ -84,11 +84,11 @@ export interface PoolDecision {
   /** The number of machines to request now. */
   readonly request: number;
   /** Running machines that shall get no more jobs. */
-  readonly drain: readonly Removal[];
+  readonly drain: readonly MachineRemoval[];
   /** The names of draining machines that are needed again. */
   readonly undrain: readonly string[];
   /** The machines to stop. They have no jobs, and are either draining or have not joined. */
-  readonly stop: readonly Removal[];
+  readonly stop: readonly MachineRemoval[];
   /** The waiting jobs that are meant for this pool, and what they request together. Each job counts for one pool. */
   readonly queued: { readonly jobs: number; readonly resources: Resources };
   /**
@@ -97,13 +97,13 @@ export interface PoolDecision {
   readonly mismatch: string | null;
 }
 
-export interface Removal {
+export interface MachineRemoval {
   readonly machine: string;
   readonly reason: string;
 }
 
 /** What the pools do for a class of jobs. */
-export interface Outlook {
+export interface ClassOutlook {
   /**
    * The prospect of the jobs:
    * - `held`: a pause or a limit holds them.
@@ -117,11 +117,11 @@ export interface Outlook {
   /** The machines that are starting or planned for these jobs. `machine` is null before the request. */
   readonly coming: readonly { readonly pool: string; readonly machine: string | null }[];
   /** Why suitable pools add no machine for the remaining jobs. */
-  readonly obstacles: readonly Obstacle[];
+  readonly obstacles: readonly GrowthObstacle[];
 }
 
 /** The reason why a pool adds no machine. */
-export type Obstacle = { readonly pool: string } & (
+export type GrowthObstacle = { readonly pool: string } & (
   | { readonly kind: 'paused' }
   | { readonly kind: 'unmanaged' }
   /** The pool waits for machines that are late. */

@@ -13,7 +13,7 @@ export const MACHINE_STATES = ['requested', 'starting', 'running', 'draining', '
 export type MachineState = (typeof MACHINE_STATES)[number];
 
 /** A machine of a pool, from before its request until the engine has removed it. */
-export interface Machine {
+export interface PoolMachine {
   /** A name that is never used again. It is a DNS label, so that every engine accepts it. */
   readonly name: string;
   readonly pool: string;
@@ -62,7 +62,7 @@ export interface Machine {
   readonly interrupted?: readonly JobId[];
 }
 
-export function isStarting({ state }: Pick<Machine, 'state'>): boolean {
+export function isStarting({ state }: Pick<PoolMachine, 'state'>): boolean {
   return state === 'requested' || state === 'starting';
 }
 

@@ -1,7 +1,7 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
 import { type Resources, subtract, ZERO } from '../resources/resources.ts';
-import type { Edit, MachineInput, Obstacle, PoolDecision, Removal } from './decision.ts';
+import type { SettingsEdit, MachineInput, GrowthObstacle, PoolDecision, MachineRemoval } from './decision.ts';
 import { isStarting } from './machine.ts';
 import { type Pool, type PoolSettings, machineShare, type SparePeriod } from './pool.ts';
 import { lateToJoinAt } from './problem.ts';
@@ -39,7 +39,7 @@ export class PoolPlan {
   /** Whether jobs wait because the pool is at its maximum. */
   jobsWaitAtMax = false;
   readonly #now: Timestamp;
-  readonly #edit: Edit;
+  readonly #edit: SettingsEdit;
   readonly #machines: readonly MachineInput[];
   /** The machines that must go whatever the demand is, each with the reason. */
   readonly #retired = new Map<MachineInput, string>();
@@ -47,7 +47,12 @@ export class PoolPlan {
   #planned = 0;
   #decideAt = Infinity;
 
-  constructor(pool: Pool, machines: readonly MachineInput[], now: Timestamp, edit: Edit = { at: 0, isProven: false }) {
+  constructor(
+    pool: Pool,
+    machines: readonly MachineInput[],
+    now: Timestamp,
+    edit: SettingsEdit = { at: 0, isProven: false },
+  ) {
     this.pool = pool;
     this.#now = now;
     this.#edit = edit;
@@ -64,7 +69,7 @@ export class PoolPlan {
   }
 
   /** Returns why no further machine can be planned, or null if one can. */
-  obstacle(): Obstacle | null {
+  obstacle(): GrowthObstacle | null {
     const { name: pool, state, manager, problem, settings } = this.pool;
     if (state !== 'active') return { pool, kind: 'paused' };
     if (manager === null) return { pool, kind: 'unmanaged' };
@@ -100,8 +105,8 @@ export class PoolPlan {
       } else if (machine.state === 'draining') undrain.push(machine.name);
     }
     this.#replaceOutdated(removed);
-    const drain: Removal[] = [];
-    const stop: Removal[] = [];
+    const drain: MachineRemoval[] = [];
+    const stop: MachineRemoval[] = [];
     for (const [{ name, state, runner }, reason] of removed) {
       if (state === 'running') drain.push({ machine: name, reason });
       else if ((runner?.jobs ?? 0) === 0) stop.push({ machine: name, reason });

@@ -2,7 +2,7 @@ import type { NodeId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { Isolation } from '../jobs/isolation.ts';
 import { amountOf, type Resources } from '../resources/resources.ts';
-import type { Machine } from './machine.ts';
+import type { PoolMachine } from './machine.ts';
 
 /** The project of the secrets that the options of drivers name. */
 export const POOL_SECRETS_PROJECT = 'pools';
@@ -45,7 +45,7 @@ export interface Pool {
 /** The settings of a pool with all defaults, in the units of the state. */
 export interface PoolSettings {
   readonly driver: DriverSettings;
-  readonly machine: MachineSettings;
+  readonly machine: PoolMachineSettings;
   /** The URLs at which workers reach the API. If absent, `workerUrlsOf` chooses them. */
   readonly urls?: readonly string[];
   /** The certificates that workers check members with, as PEM. */
@@ -74,7 +74,7 @@ export interface PoolSettings {
 }
 
 /** What each machine offers. */
-export interface MachineSettings {
+export interface PoolMachineSettings {
   /** The machine's resources, including its devices. */
   readonly total: Resources;
   /**
@@ -146,7 +146,7 @@ export function indexOfPool({ index, revision }: Pool): number {
 }
 
 /** Returns the time since the engine accepted the machine. */
-export function machineAgeMs({ acceptedAt }: Machine, now: Timestamp): number {
+export function machineAgeMs({ acceptedAt }: PoolMachine, now: Timestamp): number {
   return Math.max(0, now - (acceptedAt ?? now));
 }
 

@@ -1,5 +1,5 @@
 import type { Timestamp } from '../base/time.ts';
-import type { Machine } from './machine.ts';
+import type { PoolMachine } from './machine.ts';
 import type { Pool, PoolProblem } from './pool.ts';
 
 /** After these times a machine is late. */
@@ -21,7 +21,7 @@ export const NOT_STOPPED = 'not stopped yet';
  * longest. The latter follows from the time alone, so it covers every cause, even a manager that does nothing.
  * @param machines all machines of the pool
  */
-export function problemOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem | null {
+export function currentPoolProblem(pool: Pool, machines: readonly PoolMachine[], now: Timestamp): PoolProblem | null {
   if (pool.problem !== null && pool.problem.failures > 0) return pool.problem;
   const [late] = machines.filter((one) => lateAt(pool, one) <= now).sort((a, b) => lateAt(pool, a) - lateAt(pool, b));
   if (late === undefined) return pool.problem;
@@ -33,9 +33,9 @@ export function problemOf(pool: Pool, machines: readonly Machine[], now: Timesta
  * Returns the kind of problem for monitoring. That includes a missing manager and a mismatch, which have fields of
  * their own in the API.
  */
-export function alertOf(pool: Pool, machines: readonly Machine[], now: Timestamp): PoolProblem['kind'] | null {
+export function alertOf(pool: Pool, machines: readonly PoolMachine[], now: Timestamp): PoolProblem['kind'] | null {
   if (pool.manager === null && pool.state !== 'paused' && pool.isHeld !== true) return 'unreachable';
-  return problemOf(pool, machines, now)?.kind ?? (pool.mismatch === undefined ? null : 'machine');
+  return currentPoolProblem(pool, machines, now)?.kind ?? (pool.mismatch === undefined ? null : 'machine');
 }
 
 /**
@@ -44,7 +44,7 @@ export function alertOf(pool: Pool, machines: readonly Machine[], now: Timestamp
  */
 export function lateToJoinAt(
   { startMs, problem }: Pool,
-  { state, requestedAt, message }: Pick<Machine, 'state' | 'requestedAt' | 'message'>,
+  { state, requestedAt, message }: Pick<PoolMachine, 'state' | 'requestedAt' | 'message'>,
 ): Timestamp {
   const kind = problem?.kind;
   const isStalled = state === 'requested' ? kind === 'unreachable' : kind === 'shortage' && message !== undefined;
@@ -52,14 +52,14 @@ export function lateToJoinAt(
   return requestedAt + Math.min(Math.max(LATE.starts * (startMs ?? 0), LATE.leastStartMs), LATE.mostStartMs);
 }
 
-function lateAt(pool: Pool, machine: Machine): Timestamp {
+function lateAt(pool: Pool, machine: PoolMachine): Timestamp {
   const { state, changedAt, message } = machine;
   if (state === 'running' || state === 'draining') return Infinity;
   if (state !== 'stopping') return lateToJoinAt(pool, machine);
   return changedAt + (message?.startsWith(NOT_STOPPED) === true ? LATE.failedStopMs : LATE.stopMs);
 }
 
-export function describeLate({ name, state, id, worker, message }: Machine): Pick<PoolProblem, 'kind' | 'message'> {
+export function describeLate({ name, state, id, worker, message }: PoolMachine): Pick<PoolProblem, 'kind' | 'message'> {
   const said = message === undefined ? '' : `: ${message}`;
   if (state === 'requested')
     return { kind: 'unreachable', message: `the engine has not answered the request for ${name}${said}` };

@@ -1,5 +1,5 @@
 import type { Timestamp } from '../base/time.ts';
-import type { Edit, MachineInput, Obstacle } from './decision.ts';
+import type { SettingsEdit, MachineInput, GrowthObstacle } from './decision.ts';
 import { isStarting } from './machine.ts';
 import type { Pool } from './pool.ts';
 
@@ -14,14 +14,14 @@ const OVERDUE_MS = 30 * 60_000;
 
 export interface ReplacementInput {
   readonly pool: Pool;
-  readonly edit: Edit;
+  readonly edit: SettingsEdit;
   /** All machines of the pool. */
   readonly machines: readonly MachineInput[];
   /** The outdated machines that would otherwise go on taking jobs, the most valuable first. */
   readonly serving: readonly MachineInput[];
   /** The number of machines that are about to be requested. */
   readonly planned: number;
-  readonly obstacle: Obstacle | null;
+  readonly obstacle: GrowthObstacle | null;
   readonly hasPassed: (time: Timestamp) => boolean;
 }
 
@@ -58,6 +58,6 @@ export function nextReplacement(input: ReplacementInput): readonly MachineInput[
  * Returns the time from which waiting jobs can cancel the drain of an outdated machine. Each drain may last at least
  * twice as long as the previous one, so some drain eventually outlasts the jobs.
  */
-export function drainedUntil({ changedAt = 0 }: MachineInput, edit: Edit): Timestamp {
+export function drainedUntil({ changedAt = 0 }: MachineInput, edit: SettingsEdit): Timestamp {
   return changedAt + Math.max(LEAST_DRAIN_MS, changedAt - edit.at);
 }

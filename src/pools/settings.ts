@@ -10,7 +10,7 @@ import { deviceAmounts, deviceLabels } from '../resources/devices.ts';
 import { devices } from '../resources/resource-settings.ts';
 import { mapAmounts, toMilli } from '../resources/resources.ts';
 import { driverSchema, toDriverSettings } from './driver-settings.ts';
-import type { MachineSettings, PoolSettings, SparePeriod } from './pool.ts';
+import type { PoolMachineSettings, PoolSettings, SparePeriod } from './pool.ts';
 
 /** The settings of a pool as users write them, and their conversion to and from the form of the state. */
 
@@ -267,7 +267,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
   };
 }
 
-function toMachineSettings(given: PoolFile['machine']): MachineSettings {
+function toMachineSettings(given: PoolFile['machine']): PoolMachineSettings {
   const { cpu, memory, gpu = 0, disk = 0, custom, labels, devices: texts, isolation, privileged } = given;
   const own = devices.parse(texts ?? []);
   const offered = (isolation ?? ['process']).map((one) => [isolationLabel(one), OFFERED] as const);

@@ -3,18 +3,18 @@ import type { EndedAttempt } from '../jobs/job.ts';
 import { projectAbove } from './project-settings.ts';
 
 /** What the kept jobs of a project and of everything below it have stored. */
-export interface StoredBytes {
+export interface ProjectStoredBytes {
   /** The size of the jobs' output files. */
   readonly files: number;
   readonly logs: number;
 }
 
-export const NOTHING_STORED: StoredBytes = { files: 0, logs: 0 };
+export const NOTHING_STORED: ProjectStoredBytes = { files: 0, logs: 0 };
 
 /** Content to which names refer. */
 type Named = Pick<ContentName, 'project' | 'digest' | 'bytes'>;
 
-export function plus(a: StoredBytes, b: StoredBytes): StoredBytes {
+export function addStoredBytes(a: ProjectStoredBytes, b: ProjectStoredBytes): ProjectStoredBytes {
   return { files: a.files + b.files, logs: a.logs + b.logs };
 }
 
@@ -22,7 +22,7 @@ export function plus(a: StoredBytes, b: StoredBytes): StoredBytes {
  * Returns what these attempts have stored. Attempts that ended before the cluster counted bytes have no `logBytes`, and
  * are neither added nor subtracted.
  */
-export function storedBy(attempts: readonly EndedAttempt[]): StoredBytes {
+export function storedBy(attempts: readonly EndedAttempt[]): ProjectStoredBytes {
   let files = 0;
   let logs = 0;
   for (const { outputs, outputsLost, logBytes } of attempts) {

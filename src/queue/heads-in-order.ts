@@ -5,7 +5,7 @@ import type { JobClass } from './job-classes.ts';
 import { orderKey } from './order-key.ts';
 
 /** The next job of a class. */
-export interface Head {
+export interface ClassHead {
   readonly jobClass: JobClass;
   readonly job: QueuedJob;
   readonly key: number;
@@ -18,7 +18,7 @@ export interface Head {
  * reached. The classes must not change during the iteration.
  */
 export class HeadsInOrder {
-  readonly #heads: MergedQueue<Head>;
+  readonly #heads: MergedQueue<ClassHead>;
 
   /** @param classes in the order of their first jobs */
   constructor(classes: Iterable<JobClass, undefined>) {
@@ -26,12 +26,12 @@ export class HeadsInOrder {
   }
 
   /** Returns the first head. It stays the same until it is advanced or dropped. */
-  next(): Head | null {
+  next(): ClassHead | null {
     return this.#heads.peek() ?? null;
   }
 
   /** Moves on to the next job of its class. */
-  advance(head: Head): void {
+  advance(head: ClassHead): void {
     this.drop(head);
     const { jobClass } = head;
     const rest = head.rest ?? withoutFirst(jobClass.jobs.values());
@@ -40,12 +40,12 @@ export class HeadsInOrder {
   }
 
   /** Skips the remaining jobs of its class. */
-  drop(head: Head): void {
+  drop(head: ClassHead): void {
     assert(this.#heads.pop() === head, 'only the first head can be taken');
   }
 }
 
-function* firstHeads(classes: Iterable<JobClass, undefined>): Generator<Head, undefined> {
+function* firstHeads(classes: Iterable<JobClass, undefined>): Generator<ClassHead, undefined> {
   for (const jobClass of classes) {
     const job = jobClass.jobs.first();
     assert(job !== undefined, 'a listed class holds a job');

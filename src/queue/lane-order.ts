@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { BuildRota } from './build-rota.ts';
-import { type Head, HeadsInOrder } from './heads-in-order.ts';
+import { type ClassHead, HeadsInOrder } from './heads-in-order.ts';
 import type { JobClass } from './job-classes.ts';
 import type { Lane } from './lane.ts';
 
@@ -27,7 +27,7 @@ interface BuildTurn {
   /** The first build of the rota. */
   readonly build: HeadsInOrder;
   /** The next action of that build. */
-  readonly head: Head;
+  readonly head: ClassHead;
 }
 
 /**
@@ -102,7 +102,7 @@ export class LaneOrder {
   }
 
   /** Returns the first job that was neither passed nor served. */
-  #firstOf(heads: HeadsInOrder): Head | null {
+  #firstOf(heads: HeadsInOrder): ClassHead | null {
     for (let head = heads.next(); head !== null; head = heads.next()) {
       if (this.#passed.has(head.jobClass.key)) heads.drop(head);
       else if (this.#served.has(head.job)) heads.advance(head);

@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { projectAbove } from '../projects/project-settings.ts';
-import { NO_USE, type Use, withOneLess, withOneMore } from './use.ts';
+import { NO_USE, type ResourceUse, withOneLess, withOneMore } from './use.ts';
 
 /** What the jobs of a project and of everything below it use, over all queues. */
 export interface ProjectAccount {
@@ -10,7 +10,7 @@ export interface ProjectAccount {
   readonly above: ProjectAccount | null;
   /** The number of jobs that neither run nor are final. */
   readonly queued: number;
-  readonly use: Use;
+  readonly use: ResourceUse;
 }
 
 type Mutable = { -readonly [Key in keyof ProjectAccount]: ProjectAccount[Key] } & { readonly above: Mutable | null };
@@ -41,14 +41,14 @@ export class ProjectUse {
   }
 
   /** Adds a live attempt. */
-  take({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
+  addAttempt({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
     for (let account: Mutable | null = this.#open(project); account !== null; account = account.above) {
       account.use = withOneMore(account.use, demand);
     }
   }
 
   /** The reverse of `take`. */
-  giveBack({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
+  removeAttempt({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
     for (let account: Mutable | null = this.#get(project); account !== null; account = account.above) {
       assert(account.use.running > 0, 'a project counts its live attempts');
       account.use = withOneLess(account.use, demand);

@@ -11,7 +11,15 @@ import {
   type SharingSettings,
   weightOfShare,
 } from './share-account.ts';
-import { type Capacity, dominantShare, NO_USE, type Use, useOfOne, withOneLess, withOneMore } from './use.ts';
+import {
+  type ClusterCapacity,
+  dominantShare,
+  NO_USE,
+  type ResourceUse,
+  useOfOne,
+  withOneLess,
+  withOneMore,
+} from './use.ts';
 
 /** The usage of one project in one queue. */
 export interface ProjectInQueue extends Account {
@@ -20,7 +28,7 @@ export interface ProjectInQueue extends Account {
 }
 
 export interface QueueAccount {
-  use: Use;
+  use: ResourceUse;
   /** The number of jobs that are queued or have a live attempt. */
   jobs: number;
   readonly projects: Map<string, ProjectInQueue>;
@@ -36,13 +44,13 @@ export class QueueUse {
   readonly shares: ShareAccount = openShare('', null);
   readonly #settings: SharingSettings;
   readonly #queues = new Map<string, QueueAccount>();
-  #capacity: Capacity = { runners: 0, total: ZERO };
+  #capacity: ClusterCapacity = { runners: 0, total: ZERO };
 
   constructor(settings: SharingSettings) {
     this.#settings = settings;
   }
 
-  get capacity(): Capacity {
+  get capacity(): ClusterCapacity {
     return this.#capacity;
   }
 
@@ -50,11 +58,11 @@ export class QueueUse {
     return this.#queues;
   }
 
-  useOf(queue: string): Use {
+  useOf(queue: string): ResourceUse {
     return this.#queues.get(queue)?.use ?? NO_USE;
   }
 
-  useOfProject({ queue, project }: Owner): Use {
+  useOfProject({ queue, project }: Owner): ResourceUse {
     return this.#queues.get(queue)?.projects.get(project)?.use ?? NO_USE;
   }
 
@@ -98,7 +106,7 @@ export class QueueUse {
   }
 
   /** Adds the resources of a live attempt, between `open` and `close`. */
-  take({ queue, project, demand, priority }: JobPlan): void {
+  addAttempt({ queue, project, demand, priority }: JobPlan): void {
     const [account, own] = this.#accountsOf({ queue, project });
     account.livePriorities.set(priority, (account.livePriorities.get(priority) ?? 0) + 1);
     account.use = withOneMore(account.use, demand);
@@ -109,7 +117,7 @@ export class QueueUse {
   }
 
   /** The reverse of `take`. */
-  giveBack({ queue, project, demand, priority }: JobPlan): void {
+  removeAttempt({ queue, project, demand, priority }: JobPlan): void {
     const [account, own] = this.#accountsOf({ queue, project });
     const left = (account.livePriorities.get(priority) ?? 0) - 1;
     assert(left >= 0, 'a queue counts its live attempts by priority');

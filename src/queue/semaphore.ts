@@ -6,7 +6,7 @@ import { SortedRun } from './sorted-run.ts';
  * Limits how many jobs of a resource group or group are queued or running at the same time. The others wait in queue
  * order.
  */
-export class Semaphore<Job extends Ordered> {
+export class JobSemaphore<Job extends Ordered> {
   readonly capacity: number;
   /** Jobs that hold a permit: they are queued or have a live attempt. */
   readonly holders = new Set<JobId>();

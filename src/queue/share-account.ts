@@ -2,11 +2,11 @@ import { assert } from '../base/errors.ts';
 import { DEFAULT_NAME } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
 import type { ProjectSettings } from '../projects/project-settings.ts';
-import { addUse, NO_USE, subtractUse, type Use } from './use.ts';
+import { addUse, NO_USE, subtractUse, type ResourceUse } from './use.ts';
 
 /** The usage of one owner of jobs. */
 export interface Account {
-  use: Use;
+  use: ResourceUse;
   /**
    * The virtual time of start-time fair queueing (Goyal et al. 1996): the sum of what was started, divided by the
    * weight. It decides between accounts with equal shares. It is not part of the replicated state, so replicas may

@@ -7,10 +7,10 @@ import type { Lane } from './lane.ts';
 import type { JobQueue } from './queue-order.ts';
 import type { QueueUse } from './queue-use.ts';
 import { pathOfShare, type ShareAccount, type SharingSettings, weightOfShare } from './share-account.ts';
-import { dominantShare, isFull, NO_USE, type Use } from './use.ts';
+import { dominantShare, isFull, NO_USE, type ResourceUse } from './use.ts';
 
 /** The queue and the project that a job belongs to. */
-export type Owner = Pick<JobPlan, 'queue' | 'project'>;
+export type JobOwner = Pick<JobPlan, 'queue' | 'project'>;
 
 /** The values that decide whose turn it is, the most important first. */
 export interface Rank {
@@ -28,7 +28,7 @@ export interface Rank {
 export interface LaneTurn extends Rank {
   readonly lane: Lane;
   readonly above: ShareTurn;
-  readonly use: Use;
+  readonly use: ResourceUse;
   /** The lane's next job. */
   readonly head: NonNullable<ReturnType<Lane['first']>>;
 }
@@ -39,7 +39,7 @@ export interface ShareTurn extends Rank {
   /** The parent, or null for the whole cluster. */
   readonly above: ShareTurn | null;
   readonly weight: number;
-  readonly use: Use;
+  readonly use: ResourceUse;
   /** The children in fair-share order, without projects that are at a limit of their queue. */
   readonly below: Pick<IndexedHeap<LaneEntry | ShareEntry>, 'peek' | 'values'>;
   /**
@@ -104,7 +104,7 @@ export class TurnOrder {
   }
 
   /** Notes a change of the queued jobs, the usage or the account of a project. */
-  change({ queue, project }: Owner): void {
+  change({ queue, project }: JobOwner): void {
     const projects = this.#changesOf(queue);
     if (projects === undefined || projects.has(project)) return;
     projects.add(project);
@@ -143,7 +143,7 @@ export class TurnOrder {
   }
 
   /** Returns the innermost share with queued jobs that contains this project in this queue. */
-  shareOf({ queue, project }: Owner): ShareTurn {
+  shareOf({ queue, project }: JobOwner): ShareTurn {
     this.#update();
     return this.#findShare(queue, project);
   }
@@ -194,7 +194,7 @@ export class TurnOrder {
     for (const project of projects) this.#updateLane(entry, { queue: name, project }, lanes?.get(project));
   }
 
-  #updateLane(queue: QueueEntry, owner: Owner, lane: Lane | undefined): void {
+  #updateLane(queue: QueueEntry, owner: JobOwner, lane: Lane | undefined): void {
     this.updates += 1;
     const { project } = owner;
     const known = queue.byProject.get(project);
@@ -217,7 +217,7 @@ export class TurnOrder {
     this.#touch(entry.above);
   }
 
-  #addLane(queue: QueueEntry, owner: Owner, now: Omit<LaneEntry, 'above' | 'heapIndex'>): LaneEntry {
+  #addLane(queue: QueueEntry, owner: JobOwner, now: Omit<LaneEntry, 'above' | 'heapIndex'>): LaneEntry {
     let above = this.#root;
     above.lanes += 1;
     for (const name of pathOfShare(this.#sources, owner.queue, owner.project)) {
@@ -285,7 +285,7 @@ export class TurnOrder {
     return account;
   }
 
-  #shareOf(use: Use, weight: number): number {
+  #shareOf(use: ResourceUse, weight: number): number {
     return shareOf(use, this.#sources.use.capacity) / weight;
   }
 }
@@ -310,7 +310,7 @@ function openRoot(): ShareEntry {
 }
 
 /** Returns the dominant share of this use, or 0 if nothing runs. */
-export function shareOf(use: Use, capacity: QueueUse['capacity']): number {
+export function shareOf(use: ResourceUse, capacity: QueueUse['capacity']): number {
   return use.running === 0 ? 0 : dominantShare(use, capacity);
 }
 

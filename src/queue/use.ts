@@ -3,7 +3,7 @@ import { LIMITS } from '../base/limits.ts';
 import { add, amountOf, type Resources, subtract, ZERO } from '../resources/resources.ts';
 
 /** The number of live attempts, and the resources that they use. */
-export interface Use {
+export interface ResourceUse {
   readonly running: number;
   readonly taken: Resources;
   /** The processors that the attempts count for beyond `taken`, because they request less than `countedCpuMilli`. */
@@ -12,10 +12,10 @@ export interface Use {
   readonly extraMemoryBytes: number;
 }
 
-export const NO_USE: Use = { running: 0, taken: ZERO, extraCpuMilli: 0, extraMemoryBytes: 0 };
+export const NO_USE: ResourceUse = { running: 0, taken: ZERO, extraCpuMilli: 0, extraMemoryBytes: 0 };
 
 /** Returns the use of one attempt. */
-export function useOfOne(demand: Resources): Use {
+export function useOfOne(demand: Resources): ResourceUse {
   return {
     running: 1,
     taken: demand,
@@ -24,7 +24,7 @@ export function useOfOne(demand: Resources): Use {
   };
 }
 
-export function addUse(a: Use, b: Use): Use {
+export function addUse(a: ResourceUse, b: ResourceUse): ResourceUse {
   return {
     running: a.running + b.running,
     taken: add(a.taken, b.taken),
@@ -33,7 +33,7 @@ export function addUse(a: Use, b: Use): Use {
   };
 }
 
-export function subtractUse(a: Use, b: Use): Use {
+export function subtractUse(a: ResourceUse, b: ResourceUse): ResourceUse {
   return {
     running: a.running - b.running,
     taken: subtract(a.taken, b.taken),
@@ -42,16 +42,16 @@ export function subtractUse(a: Use, b: Use): Use {
   };
 }
 
-export function withOneMore(use: Use, demand: Resources): Use {
+export function withOneMore(use: ResourceUse, demand: Resources): ResourceUse {
   return addUse(use, useOfOne(demand));
 }
 
-export function withOneLess(use: Use, demand: Resources): Use {
+export function withOneLess(use: ResourceUse, demand: Resources): ResourceUse {
   return subtractUse(use, useOfOne(demand));
 }
 
 /** The total resources of all runners. */
-export interface Capacity {
+export interface ClusterCapacity {
   readonly runners: number;
   readonly total: Resources;
 }
@@ -61,7 +61,10 @@ export interface Capacity {
  * 2011). The maximum number of attempts of the runners counts as a resource, so that jobs have a share even where no
  * resources are counted.
  */
-export function dominantShare({ running, taken, extraCpuMilli }: Use, { runners, total }: Capacity): number {
+export function dominantShare(
+  { running, taken, extraCpuMilli }: ResourceUse,
+  { runners, total }: ClusterCapacity,
+): number {
   let share = Math.max(
     part(running, runners * LIMITS.runnerAttempts),
     part(taken.cpuMilli + extraCpuMilli, total.cpuMilli),
@@ -87,14 +90,14 @@ export interface LimitInTheWay {
  * How jobs count against limits. With `roundedUp`, each counts as at least `countedCpuMilli` and `countedMemoryBytes`,
  * so that a limit also holds for jobs that request little or nothing.
  */
-export type Counting = 'requested' | 'roundedUp';
+export type UseCounting = 'requested' | 'roundedUp';
 
 /** Returns the first limit that one more job would exceed, or null. */
 export function limitInTheWay(
-  { running, taken, extraCpuMilli, extraMemoryBytes }: Use,
+  { running, taken, extraCpuMilli, extraMemoryBytes }: ResourceUse,
   limits: QueueLimits,
   demand: Resources,
-  counting: Counting,
+  counting: UseCounting,
 ): LimitInTheWay | null {
   function passingAmount(limit: 'cpuMilli' | 'memoryBytes', minimum: number, extra: number): LimitInTheWay | null {
     const most = limits[limit];
@@ -118,13 +121,17 @@ export function limitInTheWay(
  * limit if one more job would exceed it, and otherwise null. The limit is needed because jobs that request no processor
  * always fit on a runner, so fair share never holds them back.
  */
-export function capacityInTheWay({ extraCpuMilli }: Use, { total }: Capacity, demand: Resources): LimitInTheWay | null {
+export function capacityInTheWay(
+  { extraCpuMilli }: ResourceUse,
+  { total }: ClusterCapacity,
+  demand: Resources,
+): LimitInTheWay | null {
   if (total.cpuMilli < LIMITS.countedCpuMilli) return null;
   return passing('cpuMilli', useOfOne(demand).extraCpuMilli, extraCpuMilli, total.cpuMilli);
 }
 
 /** Whether no further job may start, whatever its demand is. */
-export function isFull({ running }: Use, limits: QueueLimits): boolean {
+export function isFull({ running }: ResourceUse, limits: QueueLimits): boolean {
   return limits.running !== null && running >= limits.running;
 }
 

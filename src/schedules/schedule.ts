@@ -135,7 +135,7 @@ export function changeSchedule(
   const timing = keepsTimes ? schedule.timing : timingOf(changed, now);
   if (changed.mode === 'active' || changed.buffered === null) return { ...changed, timing };
   const { due } = changed.buffered;
-  return note({ ...changed, timing, buffered: null }, { due, at: now.at, outcome: 'skipped' }, now);
+  return recordFiring({ ...changed, timing, buffered: null }, { due, at: now.at, outcome: 'skipped' }, now);
 }
 
 function timingOf({ mode }: Pick<ScheduleSettings, 'mode'>, now: Moment): Timing {
@@ -156,7 +156,7 @@ export function failToPlan(schedule: Schedule, code: RejectionCode, message: str
 }
 
 /** Records and counts a firing. */
-export function note(schedule: Schedule, firing: Firing, now: Moment): Schedule {
+export function recordFiring(schedule: Schedule, firing: Firing, now: Moment): Schedule {
   return {
     ...schedule,
     counts: count(schedule.counts, firing),

@@ -56,7 +56,7 @@ function startBlocker(state: ClusterState, deadlocks: Deadlocks): readonly Comma
   const firstOfEachPlan = new Map(queued.toReversed().map((one) => [one.plan, one]));
   for (const job of [...firstOfEachPlan.values()].slice(0, MOST_JOBS)) {
     if ((startedByTeam.get(job.plan.project.split('/')[0])?.length ?? 0) >= LIMITS.childDepth) continue;
-    const command = loans.take(job, BELOW_ALL);
+    const command = loans.borrow(job, BELOW_ALL);
     if (command !== null) return [command];
   }
   return null;

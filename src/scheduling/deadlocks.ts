@@ -6,7 +6,7 @@ import { couldHold, demandsByResource } from '../matching/feasibility.ts';
 import { classKey } from '../queue/job-classes.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
-import { type Allocation, type ClusterState, isLive, roomInPools, settingsOf } from '../state/index.ts';
+import { type Allocation, type ClusterState, isLive, roomInPools, queueSettingsOf } from '../state/index.ts';
 import {
   asHost,
   findLimit,
@@ -25,7 +25,7 @@ import {
 type Waits = 'declared' | 'presumed';
 
 /** What keeps a job from starting or ending, however long it waits. */
-export interface Obstacle {
+export interface DeadlockCause {
   /** What the job needs, for example "the resource group deploy". */
   readonly needs: string;
   /** The jobs that hold what is needed. */
@@ -52,7 +52,7 @@ export class Deadlocks {
   readonly #stuck: Set<LiveJob>;
   #stuckAt: ReadonlyMap<string, readonly LiveJob[]> = new Map();
   /** Equal queued jobs share an entry, and so do those that wait for one semaphore. */
-  readonly #obstacles = new Map<object | string, Map<number, Obstacle | null>>();
+  readonly #obstacles = new Map<object | string, Map<number, DeadlockCause | null>>();
   readonly #classes = new Map<JobPlan, string>();
 
   constructor(state: ClusterState, waits: Waits) {
@@ -109,9 +109,9 @@ export class Deadlocks {
     return isLive(job) ? this.#stuck.has(job) : steps < MOST_STEPS && this.#obstacleOf(job, steps + 1) !== null;
   }
 
-  #obstacleOf(job: QueuedJob | WaitingJob, steps: number): Obstacle | null {
+  #obstacleOf(job: QueuedJob | WaitingJob, steps: number): DeadlockCause | null {
     const key = job.state === 'queued' ? this.#classOf(job.plan) : (this.#state.relations.semaphoreOf(job) ?? job);
-    const known = this.#obstacles.get(key) ?? new Map<number, Obstacle | null>();
+    const known = this.#obstacles.get(key) ?? new Map<number, DeadlockCause | null>();
     this.#obstacles.set(key, known);
     const depth = depthOf(job);
     if (!known.has(depth))
@@ -126,7 +126,7 @@ export class Deadlocks {
     return key;
   }
 
-  #ofWaiting(job: WaitingJob, steps: number): Obstacle | null {
+  #ofWaiting(job: WaitingJob, steps: number): DeadlockCause | null {
     const blocked = (ids: Iterable<JobId>): UnfinishedJob[] =>
       [...ids].flatMap((id) => this.#state.jobs.get(id) ?? []).filter((other) => this.#isBlocked(other, steps));
     if (job.why === 'dependencies') {
@@ -146,9 +146,10 @@ export class Deadlocks {
    * Returns the obstacle of a queued job, or null. Anything that would also keep the job from starting in an empty
    * cluster is not a deadlock, because an operator can change it.
    */
-  #ofQueued(plan: JobPlan, depth: number): Obstacle | null {
+  #ofQueued(plan: JobPlan, depth: number): DeadlockCause | null {
     const state = this.#state;
-    if (settingsOf(state, plan.queue).state !== 'open' || findLimit(state, plan, () => NO_USE) !== null) return null;
+    if (queueSettingsOf(state, plan.queue).state !== 'open' || findLimit(state, plan, () => NO_USE) !== null)
+      return null;
     const lent = withoutLent(() => [...this.#stuck].filter((lender) => depthOf(lender) < depth));
     const coveredBy = (covers: (other: JobPlan) => boolean) => [...this.#stuck].filter((job) => covers(job.plan));
     const limit = findLimit(state, plan, (_, covers) => {
@@ -164,7 +165,7 @@ export class Deadlocks {
    * Returns an obstacle if stuck lenders leave the job no room on any runner, and otherwise null. Lost and draining
    * runners count, because they may come back, and so do the machines that pools can add.
    */
-  #onRunners(plan: JobPlan, depth: number): Obstacle | null {
+  #onRunners(plan: JobPlan, depth: number): DeadlockCause | null {
     const by: LiveJob[] = [];
     const needs = new Set<string>();
     const hosts = hostsOf(this.#state, plan);

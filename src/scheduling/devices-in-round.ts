@@ -25,7 +25,7 @@ export class DevicesInRound {
     );
   }
 
-  take(allocation: Allocation, requirements: DeviceRequirements): void {
+  allocate(allocation: Allocation, requirements: DeviceRequirements): void {
     const { record } = allocation;
     if (requestedKinds(record, requirements).length === 0) return;
     const holdings = this.#holdingsAt(allocation);

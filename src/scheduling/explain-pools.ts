@@ -2,11 +2,11 @@ import type { Timestamp } from '../base/time.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { whyInfeasible } from '../matching/infeasible.ts';
 import { poolsServing } from '../matching/pool-fit.ts';
-import { decide } from '../pools/decide.ts';
-import type { Outlook } from '../pools/decision.ts';
-import { isStarting, type Machine } from '../pools/machine.ts';
+import { decideScaling } from '../pools/decide.ts';
+import type { ClassOutlook } from '../pools/decision.ts';
+import { isStarting, type PoolMachine } from '../pools/machine.ts';
 import type { Pool, PoolProblem } from '../pools/pool.ts';
-import { problemOf } from '../pools/problem.ts';
+import { currentPoolProblem } from '../pools/problem.ts';
 import type { ClusterState } from '../state/index.ts';
 import { buildPoolInput, waitingClassKey } from './pool-demand.ts';
 
@@ -22,7 +22,7 @@ export const POOL_OUTLOOKS = [
 ] as const;
 
 /** What one pool does for a queued job. */
-export interface PoolOutlook {
+export interface PoolExplanation {
   readonly name: string;
   /** Why the pool requests no further machine for the job, or `open` if nothing prevents that. */
   readonly outlook: (typeof POOL_OUTLOOKS)[number];
@@ -45,11 +45,11 @@ export function explainPools(
   plan: JobPlan,
   queue: 'holds' | 'admits',
   now: Timestamp,
-): PoolOutlook[] {
+): PoolExplanation[] {
   const pools = poolsServing(state.pools.values(), plan.project);
   if (pools.length === 0) return [];
   const machinesOf = Map.groupBy(state.machines.values(), ({ pool }) => pool);
-  const decided = decide(buildPoolInput(state, now)).waiting.get(waitingClassKey(state, plan));
+  const decided = decideScaling(buildPoolInput(state, now)).waiting.get(waitingClassKey(state, plan));
   return pools
     .sort((a, b) => a.settings.cost - b.settings.cost || (a.name < b.name ? -1 : 1))
     .map((pool) => {
@@ -71,7 +71,7 @@ export function explainPools(
       // Only the manager remembers machines that have ended. If they suited this job, it would have requested one.
       if (outlook === 'open' && machines.length === 0 && pool.mismatch !== undefined)
         return { name, outlook: 'unsuitable', reason: pool.mismatch };
-      const problem = problemOf(pool, machines, now);
+      const problem = currentPoolProblem(pool, machines, now);
       return { name, outlook, ...startingOf(machines), ...(problem !== null && { problem }) };
     });
 }
@@ -79,10 +79,10 @@ export function explainPools(
 /** @param decided may be missing for a job far back in its class */
 function outlookOf(
   { name, state, manager, problem, settings }: Pool,
-  machines: readonly Machine[],
-  decided: Outlook | undefined,
+  machines: readonly PoolMachine[],
+  decided: ClassOutlook | undefined,
   now: Timestamp,
-): PoolOutlook['outlook'] {
+): PoolExplanation['outlook'] {
   if (state === 'paused') return 'paused';
   if (manager === null) return 'unmanaged';
   if (problem !== null && problem.retryAt > now) return 'backingOff';
@@ -93,7 +93,7 @@ function outlookOf(
   return obstacle.kind === 'atMax' ? 'full' : 'open';
 }
 
-function startingOf(machines: readonly Machine[]): Pick<PoolOutlook, 'starting'> {
+function startingOf(machines: readonly PoolMachine[]): Pick<PoolExplanation, 'starting'> {
   const starting = machines.filter(isStarting);
   const [oldest] = starting.sort((a, b) => a.requestedAt - b.requestedAt);
   if (oldest === undefined) return {};

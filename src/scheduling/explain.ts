@@ -28,10 +28,10 @@ import {
   type Spared,
   sparedBecause,
 } from '../state/placement/index.ts';
-import { type Allocation, type ClusterState, isLive, projectSettingsOf, settingsOf } from '../state/index.ts';
+import { type Allocation, type ClusterState, isLive, projectSettingsOf, queueSettingsOf } from '../state/index.ts';
 import { Deadlocks } from './deadlocks.ts';
-import { explainPools, type PoolOutlook } from './explain-pools.ts';
-import { findObstacles, type Obstacle } from './obstacles.ts';
+import { explainPools, type PoolExplanation } from './explain-pools.ts';
+import { findObstacles, type RunnerObstacle } from './obstacles.ts';
 import { isHeldByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
@@ -72,14 +72,14 @@ type StateExplanation =
       /** The number of runners where the job fits now. */
       readonly fitting: number;
       readonly reasons: readonly Reason[];
-      readonly obstacles: readonly Obstacle[];
+      readonly obstacles: readonly RunnerObstacle[];
       /**
        * The numbers of workers that are excluded for reasons specific to workers, if there are any. These are not among
        * `reasons`, because programs of 0.2.0 fail on kinds of reasons that they do not know.
        */
       readonly workers?: { readonly otherProjects: number; readonly endingSoon: number; readonly precaution?: number };
       /** What the pools do for the job. Absent if no pool serves its project. */
-      readonly pools?: readonly PoolOutlook[];
+      readonly pools?: readonly PoolExplanation[];
       readonly turn: TurnOfJob;
       /**
        * The runner whose resources it claims, and the number of attempts there that are still stopping for it. Null: it
@@ -169,7 +169,7 @@ interface LowerPriority {
 }
 
 /** Explains why a job is in its current state. Returns null for a job that is final or unknown. */
-export function explain(
+export function explainJobState(
   state: ClusterState,
   id: JobId,
   now: Timestamp = state.cluster?.clock ?? 0,
@@ -294,7 +294,7 @@ function explainTurn(state: ClusterState, plan: JobPlan): TurnOfJob {
   const shareOf = (share: ShareAccount | undefined) => dominantShare(share?.use ?? NO_USE, use.capacity);
   return {
     queue,
-    weight: settingsOf(state, queue).weight,
+    weight: queueSettingsOf(state, queue).weight,
     queueShare: shareOf(ofQueue),
     project,
     projectWeight: projectSettingsOf(state, project).weight,
@@ -305,7 +305,7 @@ function explainTurn(state: ClusterState, plan: JobPlan): TurnOfJob {
 /** Returns the pause and the limits that keep a job from starting on any runner. */
 export function queueReasons(state: ClusterState, plan: JobPlan, runners: number): Reason[] {
   const { queue, project, demand } = plan;
-  const settings = settingsOf(state, queue);
+  const settings = queueSettingsOf(state, queue);
   const reasons: Reason[] = settings.state === 'paused' ? [{ kind: 'paused', queue, runners }] : [];
   const ofQueue = limitInTheWay(state.use.useOf(queue), settings.limits, demand, countingOf(state));
   if (ofQueue !== null) reasons.push({ kind: 'limit', of: 'queue', name: queue, ...ofQueue, runners });

@@ -2,12 +2,12 @@ import { assert } from '../base/errors.ts';
 import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueSettings } from '../jobs/queue-settings.ts';
-import { type ClusterState, settingsOf } from '../state/index.ts';
+import { type ClusterState, queueSettingsOf } from '../state/index.ts';
 import type { JobClass } from '../queue/job-classes.ts';
 import { LaneOrder } from '../queue/lane-order.ts';
-import type { Owner } from '../queue/turn-order.ts';
+import type { JobOwner } from '../queue/turn-order.ts';
 import { withOneLess, withOneMore } from '../queue/use.ts';
-import { type Holder, LimitsInRound } from './limits-in-round.ts';
+import { type LimitOwner, LimitsInRound } from './limits-in-round.ts';
 import type { NearTurns } from './reservation.ts';
 import { type OpenedLane, type OpenedShare, SharesInRound } from './shares-in-round.ts';
 
@@ -24,7 +24,7 @@ export type QueueState = Pick<
 >;
 
 /** The next job in fair-share order. */
-export interface Turn {
+export interface JobTurn {
   readonly job: QueuedJob;
   readonly jobClass: JobClass;
   readonly strategy: QueueSettings['strategy'];
@@ -59,14 +59,14 @@ export class FairShareOrder {
   }
 
   /** Returns the same job until it is served or passed. */
-  next(): Turn | null {
+  next(): JobTurn | null {
     for (;;) {
       const lane = this.#shares.firstLane();
       const head = lane === null ? null : orderOf(lane).next();
       if (lane === null || head === null) return null;
       const { job, jobClass } = head;
       const holder = this.#limits.inTheWay(job.plan, jobClass.demand);
-      if (holder === null) return { job, jobClass, strategy: settingsOf(this.#shared, job.plan.queue).strategy };
+      if (holder === null) return { job, jobClass, strategy: queueSettingsOf(this.#shared, job.plan.queue).strategy };
       const share = this.#countHeld(lane, holder);
       if (share === null) this.pass();
       else this.#leaveOut(share);
@@ -118,13 +118,13 @@ export class FairShareOrder {
   /**
    * Returns the strategy for placing a job out of order, or null if a limit or a paused queue prevents the placement.
    */
-  strategyFor(owner: Owner, { demand }: Pick<JobClass, 'demand'>): QueueSettings['strategy'] | null {
-    const { state, strategy } = settingsOf(this.#shared, owner.queue);
+  strategyFor(owner: JobOwner, { demand }: Pick<JobClass, 'demand'>): QueueSettings['strategy'] | null {
+    const { state, strategy } = queueSettingsOf(this.#shared, owner.queue);
     return state === 'open' && this.#limits.inTheWay(owner, demand) === null ? strategy : null;
   }
 
   /** Counts a job that was placed out of order. `next` must not be called afterwards. */
-  serveOutOfTurn(owner: Owner, { demand }: Pick<JobClass, 'demand'>): void {
+  serveOutOfTurn(owner: JobOwner, { demand }: Pick<JobClass, 'demand'>): void {
     this.#limits.count(owner, demand, withOneMore);
   }
 
@@ -132,7 +132,7 @@ export class FairShareOrder {
    * Counts a class that a limit holds back. Returns the share that the limit applies to once it has held back more than
    * `MOST_HELD` classes, and otherwise null.
    */
-  #countHeld(lane: OpenedLane, { of, name }: Holder): OpenedShare | null {
+  #countHeld(lane: OpenedLane, { of, name }: LimitOwner): OpenedShare | null {
     const key = `${of} ${name}`;
     const held = (this.#held.get(key) ?? 0) + 1;
     this.#held.set(key, held);

@@ -1,7 +1,7 @@
 // The decisions of the leader about queued jobs, and their explanations.
 export { DeadlockWatch } from './deadlock-watch.ts';
-export { POOL_OUTLOOKS, type PoolOutlook } from './explain-pools.ts';
-export { explain } from './explain.ts';
+export { POOL_OUTLOOKS, type PoolExplanation } from './explain-pools.ts';
+export { explainJobState } from './explain.ts';
 export { followOn, type FollowOnOptions } from './follow-on.ts';
 export { jobsForHosted } from './jobs-for-hosted.ts';
 export { loadBeyondJobs, type LoadOf } from './measured-load.ts';

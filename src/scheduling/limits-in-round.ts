@@ -1,17 +1,17 @@
 import type { JobPlan } from '../jobs/plan.ts';
 import type { QueueLimits } from '../jobs/queue-settings.ts';
-import type { Owner, ShareTurn } from '../queue/turn-order.ts';
-import { isFull, limitInTheWay, NO_USE, type Use } from '../queue/use.ts';
+import type { JobOwner, ShareTurn } from '../queue/turn-order.ts';
+import { isFull, limitInTheWay, NO_USE, type ResourceUse } from '../queue/use.ts';
 import { countingOf, ownLimitInTheWay } from '../state/placement/index.ts';
 import type { ClusterState } from '../state/index.ts';
 
 type Limited = Pick<ClusterState, 'cluster' | 'queues' | 'projects' | 'use' | 'projectUse'>;
-type Change = (use: Use, demand: JobPlan['demand']) => Use;
+type Change = (use: ResourceUse, demand: JobPlan['demand']) => ResourceUse;
 
 /**
  * The owner of a limit that keeps a job from starting. `lane` stands for the limit that a queue sets for each project.
  */
-export interface Holder {
+export interface LimitOwner {
   readonly of: 'queue' | 'lane' | 'project';
   readonly name: string;
 }
@@ -20,14 +20,14 @@ export interface Holder {
 export class LimitsInRound {
   readonly #state: Limited;
   /** The use of accounts that the round has changed. */
-  readonly #changed = new Map<{ readonly use: Use }, Use>();
+  readonly #changed = new Map<{ readonly use: ResourceUse }, ResourceUse>();
 
   constructor(state: Limited) {
     this.#state = state;
   }
 
   /** Counts a job that starts (`withOneMore`) or ends (`withOneLess`). */
-  count({ queue, project }: Owner, demand: JobPlan['demand'], change: Change): void {
+  count({ queue, project }: JobOwner, demand: JobPlan['demand'], change: Change): void {
     const { queues, projects, use, projectUse } = this.#state;
     if (queues.has(queue)) {
       const account = use.queues.get(queue);
@@ -41,17 +41,17 @@ export class LimitsInRound {
   }
 
   /** Returns the owner of the limit that keeps such a job from starting now, or null if no limit does. */
-  inTheWay(owner: Owner, demand: JobPlan['demand']): Holder | null {
+  inTheWay(owner: JobOwner, demand: JobPlan['demand']): LimitOwner | null {
     return this.#find(owner, (limits, account, of) => this.#exceeds(of, this.#useOf(account), limits, demand));
   }
 
   /** Whether such a job may start if nothing else runs. */
-  couldAllow(owner: Owner, demand: JobPlan['demand']): boolean {
+  couldAllow(owner: JobOwner, demand: JobPlan['demand']): boolean {
     return this.#find(owner, (limits, _, of) => this.#exceeds(of, NO_USE, limits, demand)) === null;
   }
 
   /** Whether no further job of this project in this queue may start, whatever its demand is. */
-  isFullFor(owner: Owner): boolean {
+  isFullFor(owner: JobOwner): boolean {
     return this.#find(owner, (limits, account) => isFull(this.#useOf(account), limits)) !== null;
   }
 
@@ -65,15 +65,19 @@ export class LimitsInRound {
     return limits !== undefined && isFull(this.#useOf(account), limits);
   }
 
-  #exceeds(of: Holder['of'], use: Use, limits: QueueLimits, demand: JobPlan['demand']): boolean {
+  #exceeds(of: LimitOwner['of'], use: ResourceUse, limits: QueueLimits, demand: JobPlan['demand']): boolean {
     if (of === 'project') return ownLimitInTheWay(this.#state, use, limits, demand) !== null;
     return limitInTheWay(use, limits, demand, countingOf(this.#state)) !== null;
   }
 
   #find(
-    { queue, project }: Owner,
-    isHeldBy: (limits: QueueLimits, account: { readonly use: Use } | undefined, of: Holder['of']) => boolean,
-  ): Holder | null {
+    { queue, project }: JobOwner,
+    isHeldBy: (
+      limits: QueueLimits,
+      account: { readonly use: ResourceUse } | undefined,
+      of: LimitOwner['of'],
+    ) => boolean,
+  ): LimitOwner | null {
     const { queues, projects, use, projectUse } = this.#state;
     const settings = queues.get(queue);
     if (settings !== undefined) {
@@ -90,11 +94,11 @@ export class LimitsInRound {
     return null;
   }
 
-  #change(account: { readonly use: Use } | undefined, demand: JobPlan['demand'], change: Change): void {
+  #change(account: { readonly use: ResourceUse } | undefined, demand: JobPlan['demand'], change: Change): void {
     if (account !== undefined) this.#changed.set(account, change(this.#useOf(account), demand));
   }
 
-  #useOf(account: { readonly use: Use } | undefined): Use {
+  #useOf(account: { readonly use: ResourceUse } | undefined): ResourceUse {
     return account === undefined ? NO_USE : (this.#changed.get(account) ?? account.use);
   }
 }

@@ -9,7 +9,7 @@ import { countNeighbour, isSuspect, meetsPrecautions, type Neighbours } from '..
 import { hasTimeFor } from '../matching/worker.ts';
 import { orderKey } from '../queue/order-key.ts';
 import { pathOfShare } from '../queue/share-account.ts';
-import { dominantShare, NO_USE, type Use, withOneMore } from '../queue/use.ts';
+import { dominantShare, NO_USE, type ResourceUse, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
 import {
   type Allocation,
@@ -17,7 +17,7 @@ import {
   type Command,
   isLive,
   projectSettingsOf,
-  settingsOf,
+  queueSettingsOf,
   someRunnerCouldHold,
 } from '../state/index.ts';
 import {
@@ -31,7 +31,7 @@ import {
   lendersAmong,
   lends,
   permitsWithLoans,
-  type Room,
+  type RunnerVacancy,
   withoutLent,
 } from '../state/placement/index.ts';
 import { DevicesInRound } from './devices-in-round.ts';
@@ -89,13 +89,13 @@ export function lendProcessors(state: ClusterState, options: LoanOptions): Assig
       candidates.push({ ...first, share });
       continue;
     }
-    const command = loans.take(first.job, depthOf(first.job));
+    const command = loans.borrow(first.job, depthOf(first.job));
     if (command === null) continue;
     commands.push(command);
     assigned.add(command.job);
     offerNext(first.rest);
   }
-  return [...commands, ...loans.takeAtHosts(assigned).take(MOST_LOANS - commands.length)];
+  return [...commands, ...loans.borrowAtHosts(assigned).take(MOST_LOANS - commands.length)];
 }
 
 /**
@@ -130,7 +130,7 @@ export class Loans {
   readonly #lendersAt: ReadonlyMap<NodeId, readonly LiveJob[]>;
   /** The runners on which a job may find more room than an ordinary round offers it. */
   readonly #promising: readonly Allocation[];
-  readonly #rooms = new Map<Allocation, Room>();
+  readonly #rooms = new Map<Allocation, RunnerVacancy>();
   /**
    * The neighbours at each runner, including the jobs of this round, because `assign` does not check the precautions of
    * a borrower.
@@ -139,7 +139,7 @@ export class Loans {
   readonly #devices: DevicesInRound;
   readonly #placed: JobPlan[] = [];
   /** The use of each top-level project that this round has changed. */
-  readonly #uses = new Map<string, Use>();
+  readonly #uses = new Map<string, ResourceUse>();
   /** Where the next search among many runners begins. */
   #start = 0;
   /** The work done so far, in comparisons. */
@@ -177,7 +177,7 @@ export class Loans {
    * Places nested jobs on the workers of their lenders, where those run a limited number of jobs. Equal jobs differ in
    * their hosts, so one that fits nowhere says nothing about the nested jobs of other lenders.
    */
-  *takeAtHosts(assigned: Set<JobId>): Generator<Assign, undefined> {
+  *borrowAtHosts(assigned: Set<JobId>): Generator<Assign, undefined> {
     for (const host of this.#promising.filter(({ record }) => record.worker?.jobsLeft !== undefined)) {
       const lenders = this.#lendersAt.get(host.record.id) ?? [];
       for (const id of lenders.values().flatMap((lender) => this.#state.nested.below(lender.id))) {
@@ -185,7 +185,7 @@ export class Loans {
         if (this.checks >= MAX_CHECKS) return undefined;
         const job = this.#state.jobs.get(id);
         if (job?.state !== 'queued' || assigned.has(id)) continue;
-        const command = this.take(job, depthOf(job), [host]);
+        const command = this.borrow(job, depthOf(job), [host]);
         // The end of a job there causes another round.
         if (command === null && this.#roomAt(host).attempts > lenders.length) break;
         if (command === null) continue;
@@ -197,9 +197,9 @@ export class Loans {
   }
 
   /** Places a job on the resources that jobs above this depth lend. Returns null if those are not enough. */
-  take(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
+  borrow(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
     const { plan } = job;
-    if (settingsOf(this.#state, plan.queue).state !== 'open') return null;
+    if (queueSettingsOf(this.#state, plan.queue).state !== 'open') return null;
     const withPlaced: Counted = (use, covers) => {
       this.checks += this.#placed.length + this.#lenders.length;
       return this.#placed.filter(covers).reduce((sum, { demand }) => withOneMore(sum, demand), use);
@@ -283,13 +283,13 @@ export class Loans {
       countNeighbour(neighbours, plan, 1);
       this.#neighbours.set(allocation, neighbours);
     }
-    this.#devices.take(allocation, plan);
+    this.#devices.allocate(allocation, plan);
     this.#placed.push(plan);
     const project = this.#teamOf(plan);
     this.#uses.set(project, withOneMore(this.#useOf(project), plan.demand));
   }
 
-  #roomAt(allocation: Allocation): Room {
+  #roomAt(allocation: Allocation): RunnerVacancy {
     return this.#rooms.get(allocation) ?? { free: allocation.free, attempts: allocation.jobs.size };
   }
 
@@ -297,7 +297,7 @@ export class Loans {
     return pathOfShare(this.#state, queue, project)[1] ?? project;
   }
 
-  #useOf(project: string): Use {
+  #useOf(project: string): ResourceUse {
     return this.#uses.get(project) ?? this.#state.projectUse.accounts.get(project)?.use ?? NO_USE;
   }
 }

@@ -9,7 +9,7 @@ import type { Allocation, ClusterState } from '../state/index.ts';
 const PERIOD_MS = 60_000;
 
 /** What decides on which runners a job may start: its class, and its project and timeout if workers ask for them. */
-export interface Need extends Wanted {
+export interface PlacementNeed extends Wanted {
   /** A key that is equal for equal needs within one period. It is the key of the class if nothing else matters. */
   readonly key: string;
   readonly timeoutMs: number | null;
@@ -27,7 +27,7 @@ export function needOf(
   { cluster, runnerIndex }: Cluster,
   { key, demand, constraints }: Wanted & { readonly key: string },
   job: Partial<Pick<JobPlan, 'project' | 'timeoutMs' | 'precaution'>>,
-): Need {
+): PlacementNeed {
   const now = cluster?.clock ?? 0;
   const timeoutMs = runnerIndex.hasEnds ? (job.timeoutMs ?? null) : null;
   const timed = timeoutMs === null ? key : `${key}\ntimeout ${timeoutMs} ${periodOf(now)}`;
@@ -42,12 +42,12 @@ export function needOf(
  * Returns the need for a view that is kept. The result matches every runner that meets the need at any time in this
  * period.
  */
-export function lasting(need: Need): Need {
+export function needForPeriod(need: PlacementNeed): PlacementNeed {
   return { ...need, now: need.timeoutMs === null ? 0 : periodOf(need.now) };
 }
 
 /** Whether the runner accepts such a job now or when its other jobs have ended. */
-export function admits(allocation: Allocation, job: Omit<Need, 'key' | 'now'>, now: Timestamp): boolean {
+export function admits(allocation: Allocation, job: Omit<PlacementNeed, 'key' | 'now'>, now: Timestamp): boolean {
   const { record, jobs } = allocation;
   return (
     jobs.size < (record.worker?.jobsLeft ?? Infinity) &&

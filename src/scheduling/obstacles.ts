@@ -36,7 +36,7 @@ export const PLAIN_OBSTACLES = [
 ] as const;
 
 /** What keeps some runners from starting a job. */
-export type Obstacle = { readonly runners: number } & (
+export type RunnerObstacle = { readonly runners: number } & (
   | { readonly kind: (typeof PLAIN_OBSTACLES)[number] }
   | { readonly kind: 'constraint'; readonly constraint: string }
   /**
@@ -54,7 +54,7 @@ export type Obstacle = { readonly runners: number } & (
 
 interface Check {
   readonly excludes: (runner: Allocation) => boolean;
-  readonly obstacleOf: (excluded: readonly Allocation[]) => Obstacle;
+  readonly obstacleOf: (excluded: readonly Allocation[]) => RunnerObstacle;
 }
 
 /**
@@ -68,7 +68,7 @@ export function findObstacles(
   runners: readonly Allocation[],
   plan: JobPlan,
   now: Timestamp,
-): Obstacle[] {
+): RunnerObstacle[] {
   const stages: readonly (readonly Check[])[] = [
     [check('otherProjects', ({ record }) => !servesProject(record, plan.project))],
     [check('executor', ({ record }) => !isOpenTo(record, plan))],
@@ -91,7 +91,7 @@ export function findObstacles(
       (runner, kind) => freeDevices(runner.record, plan, kind, holdingsAt(state, runner))?.length ?? Infinity,
     ),
   ];
-  const obstacles: Obstacle[] = [];
+  const obstacles: RunnerObstacle[] = [];
   let left = runners;
   for (const stage of stages) {
     for (const { excludes, obstacleOf } of widestFirst(stage, left)) {

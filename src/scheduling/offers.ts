@@ -10,7 +10,7 @@ import { hasRoom, attemptLimit, takesJobs, type Wanted } from '../matching/feasi
 import type { Warmth } from '../matching/warm-runners.ts';
 import { DevicesInRound } from './devices-in-round.ts';
 import type { LoadOf } from './measured-load.ts';
-import { admits, type Need } from './need.ts';
+import { admits, type PlacementNeed } from './need.ts';
 import { COMPARE_ALL_UP_TO, costAt, pickBest, probe, type Random, type Offer, savingOf } from './rank.ts';
 import { mayUse } from './reservation.ts';
 import { type Effort, mayHaveRoom } from './room-views.ts';
@@ -27,7 +27,7 @@ export interface RunnerOffer extends Offer {
  * The search for runners for one need: random probes while most runners have room, then a list of those that may have.
  */
 export interface Search {
-  readonly need: Need;
+  readonly need: PlacementNeed;
   /**
    * The runners that may have room, or null while random probes still succeed. Runners that turn out to have none are
    * removed.
@@ -138,7 +138,7 @@ export class Offers implements Effort {
   }
 
   /** Allocates resources for a job with this need. Returns null if the job fits nowhere. */
-  take(search: Search, { spec }: QueuedJob, strategy: Strategy): Placement | null {
+  allocate(search: Search, { spec }: QueuedJob, strategy: Strategy): Placement | null {
     const { need } = search;
     const drawn = this.#draw(search);
     if (drawn.length === 0) return null;
@@ -152,7 +152,7 @@ export class Offers implements Effort {
   }
 
   /** Allocates resources that are claimed only by jobs that come after this one. Returns null if there are none. */
-  takeClaimed(job: QueuedJob): Placement | null {
+  allocateClaimedByLater(job: QueuedJob): Placement | null {
     for (const allocation of this.#claims.keys()) {
       if (this.#fitsAmongClaims(allocation, job)) return this.#place(this.#offer(allocation), job.plan);
     }
@@ -169,7 +169,7 @@ export class Offers implements Effort {
   }
 
   /** Allocates the resources that the job claims. Returns null if it has no claim, or if they are not free yet. */
-  takeOwn(job: QueuedJob): Placement | null {
+  allocateOwnClaim(job: QueuedJob): Placement | null {
     const allocation = this.#claimOf(job);
     if (allocation === null || !this.#fitsAmongClaims(allocation, job)) return null;
     this.dropClaim(job);
@@ -197,7 +197,7 @@ export class Offers implements Effort {
   }
 
   /** Reserves a runner: it accepts no job with a smaller demand until one with this demand fits. */
-  keep(allocation: Allocation, demand: Resources): void {
+  reserve(allocation: Allocation, demand: Resources): void {
     this.#kept.set(allocation, [...(this.#kept.get(allocation) ?? []), demand]);
     this.#keptDemands.add(demand);
   }
@@ -225,7 +225,7 @@ export class Offers implements Effort {
 
   #place(offer: RunnerOffer, wanted: Wanted): Placement {
     assert(offer.attempts < attemptLimitOf(offer.allocation), 'a job is placed only on a runner with a free slot');
-    this.#devices.take(offer.allocation, wanted);
+    this.#devices.allocate(offer.allocation, wanted);
     offer.free = subtract(offer.free, wanted.demand);
     offer.attempts += 1;
     return placementAt(offer.allocation);
@@ -247,7 +247,7 @@ export class Offers implements Effort {
     return this.#drawFrom(search.candidates, need);
   }
 
-  #drawFrom(candidates: Allocation[], need: Need): readonly Allocation[] {
+  #drawFrom(candidates: Allocation[], need: PlacementNeed): readonly Allocation[] {
     const drawn: Allocation[] = [];
     while (candidates.length > COMPARE_ALL_UP_TO && drawn.length < 2) {
       const position = Math.floor(this.#options.random() * candidates.length);
@@ -262,7 +262,7 @@ export class Offers implements Effort {
     return candidates;
   }
 
-  #canTake(allocation: Allocation, need: Need): boolean {
+  #canTake(allocation: Allocation, need: PlacementNeed): boolean {
     const canTake =
       this.#hasRoom(allocation, need) && admits(allocation, need, need.now) && this.#devices.areFree(allocation, need);
     if (!canTake) this.looks += 1;

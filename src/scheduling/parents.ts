@@ -1,5 +1,5 @@
 import { ZERO, fits } from '../resources/resources.ts';
-import { type Allocation, type ClusterState, settingsOf } from '../state/index.ts';
+import { type Allocation, type ClusterState, queueSettingsOf } from '../state/index.ts';
 import { accepts, hasRoom, takesJobs } from '../matching/feasibility.ts';
 import { lends } from '../state/placement/index.ts';
 import { Deadlocks } from './deadlocks.ts';
@@ -26,7 +26,7 @@ export function isAllHeldByParents(state: ClusterState): boolean {
   if (ready.length === 0 || !ready.every((allocation) => isHeldByParents(state, allocation))) return false;
   let waiting = 0;
   for (const { name, lanes } of state.queue.queues.values()) {
-    if (settingsOf(state, name).state !== 'open') continue;
+    if (queueSettingsOf(state, name).state !== 'open') continue;
     for (const lane of lanes.values()) {
       const plan = lane.first()?.job.plan;
       if (plan === undefined) continue;

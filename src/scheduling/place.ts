@@ -3,19 +3,19 @@ import type { Placement, QueuedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import type { JobSpec } from '../jobs/spec.ts';
-import { type Allocation, type ClusterState, type Command, settingsOf } from '../state/index.ts';
+import { type Allocation, type ClusterState, type Command, queueSettingsOf } from '../state/index.ts';
 import { hasFreeDevices, nothingWaitsAhead, roomFor } from '../state/placement/index.ts';
 import { hasRoom } from '../matching/feasibility.ts';
 import { classKey, type JobClass } from '../queue/job-classes.ts';
 import { type LendPermit, lendPermits, lendProcessors } from './loans.ts';
 import type { LoadOf } from './measured-load.ts';
-import { admits, type Need, needOf } from './need.ts';
+import { admits, type PlacementNeed, needOf } from './need.ts';
 import { MOST_UNPLACED, preempt } from './preemption.ts';
 import { COMPARE_ALL_UP_TO, pickBest, probe, type Random } from './rank.ts';
 import { demandsKeeping, reserve } from './reservation.ts';
 import { mayHaveRoom } from './room-views.ts';
 import { costOf, type Search, offerOf, Offers, placementAt, type Runners, withWarm } from './offers.ts';
-import { type QueueState, type Turn, FairShareOrder } from './fair-share-order.ts';
+import { type QueueState, type JobTurn, FairShareOrder } from './fair-share-order.ts';
 
 /** The maximum number of comparisons of a job class with a runner in one call, about ten milliseconds. */
 const MAX_CHECKS = 2_000_000;
@@ -74,9 +74,9 @@ interface Round {
   priority: number;
   readonly commands: Assign[];
   /** The first jobs that did not fit. */
-  readonly unplaced: Turn[];
+  readonly unplaced: JobTurn[];
   /** Jobs that did not fit only because of what workers accept. */
-  readonly misfits: Turn[];
+  readonly misfits: JobTurn[];
   /** The keys of classes that fit nowhere, whatever their project and timeout are. */
   readonly fitNowhere: Set<string>;
 }
@@ -117,7 +117,8 @@ function placeQueued(state: Schedulable, options: ScheduleOptions): Round {
   const { offers } = round;
   for (let turn = nextTurn(round); turn !== null; turn = nextTurn(round)) {
     reserveRunners(round, turn);
-    const placement = offers.takeOwn(turn.job) ?? takeFreeRoom(round, turn) ?? offers.takeClaimed(turn.job);
+    const placement =
+      offers.allocateOwnClaim(turn.job) ?? takeFreeRoom(round, turn) ?? offers.allocateClaimedByLater(turn.job);
     if (placement === null) leaveQueued(round, turn);
     else assign(round, turn, placement);
   }
@@ -143,7 +144,7 @@ function beginRound(state: Schedulable, options: ScheduleOptions): Round {
 }
 
 /** Returns the next job to consider, or null when the round is over. */
-function nextTurn(round: Round): Turn | null {
+function nextTurn(round: Round): JobTurn | null {
   if (round.commands.length >= round.options.limit || isFutile(round)) return null;
   if (exceedsChecks(round)) {
     round.order.isCutShort = true;
@@ -156,19 +157,19 @@ function nextTurn(round: Round): Turn | null {
 
 function takeFreeRoom(
   round: Round,
-  { job, jobClass, strategy }: Pick<Turn, 'job' | 'jobClass' | 'strategy'>,
+  { job, jobClass, strategy }: Pick<JobTurn, 'job' | 'jobClass' | 'strategy'>,
 ): Placement | null {
   if (round.fitNowhere.has(jobClass.key)) return null;
-  return round.offers.take(searchFor(needOf(round.state, jobClass, job.plan), round), job, strategy);
+  return round.offers.allocate(searchFor(needOf(round.state, jobClass, job.plan), round), job, strategy);
 }
 
-function assign({ commands, offers, order }: Round, { job }: Turn, placement: Placement): void {
+function assign({ commands, offers, order }: Round, { job }: JobTurn, placement: Placement): void {
   commands.push(assignment(job, placement));
   offers.dropClaim(job);
   order.serve();
 }
 
-function leaveQueued(round: Round, turn: Turn): void {
+function leaveQueued(round: Round, turn: JobTurn): void {
   const { state, order, offers, unplaced } = round;
   if (unplaced.length < MOST_UNPLACED) unplaced.push(turn);
   order.pass();
@@ -180,7 +181,7 @@ function assignment(job: QueuedJob, placement: Placement): Assign {
   return { kind: 'assign', job: job.id, attempt: attemptOf(job), placement };
 }
 
-function searchFor(need: Need, { searches }: Round): Search {
+function searchFor(need: PlacementNeed, { searches }: Round): Search {
   const known = searches.get(need.key);
   if (known !== undefined) return known;
   const made = { need, candidates: null };
@@ -204,7 +205,7 @@ function exceedsChecks({ state, options: { only }, offers, order }: Round): bool
 }
 
 /** Reserves runners before the first job of each priority: jobs of higher priorities have been considered by then. */
-function reserveRunners(round: Round, { job }: Turn): void {
+function reserveRunners(round: Round, { job }: JobTurn): void {
   const { state } = round;
   const { only, limit } = round.options;
   // Hosted runners are not in the list of runners that reservations compare, so each would be reserved at once.
@@ -217,9 +218,9 @@ function reserveRunners(round: Round, { job }: Turn): void {
   if (near === null) return;
   if (only === undefined) {
     for (const { allocation, demand } of reserve(state, near, priority, limit)) {
-      round.offers.keep(allocation, demand);
+      round.offers.reserve(allocation, demand);
     }
-  } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.keep(only, demand);
+  } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.reserve(only, demand);
 }
 
 /** Places the jobs that are exceptions to the fair-share order. */
@@ -230,7 +231,7 @@ function placeOutOfTurn(round: Round): void {
 }
 
 /** Lets other jobs of a class use workers that end before the timeout of the job that was passed. */
-function placeShorter(round: Round, { job: passed, jobClass }: Turn): void {
+function placeShorter(round: Round, { job: passed, jobClass }: JobTurn): void {
   const { state, options, order, offers, commands } = round;
   const { project } = passed.plan;
   if (!offers.hasRoom(searchFor(needOf(state, jobClass, { project }), round))) return;
@@ -281,7 +282,7 @@ function placeClaimants({ options, offers, order, commands }: Round): void {
   for (const job of offers.claimants) {
     if (placed.has(job.id)) continue;
     const mayStart = commands.length < options.limit && order.strategyFor(job.plan, job.plan) !== null;
-    const placement = mayStart ? offers.takeOwn(job) : null;
+    const placement = mayStart ? offers.allocateOwnClaim(job) : null;
     if (placement !== null) commands.push(assignment(job, placement));
     order.serveOutOfTurn(job.plan, job.plan);
   }
@@ -312,7 +313,7 @@ export function placeOne(
   const offers = withWarm(state, findCandidates(state, plan, canTake, random), warm, canTake).map((allocation) =>
     offerOf(allocation, roomFor(job, allocation), load),
   );
-  const best = pickBest(offers, costOf(plan.demand, settingsOf(state, plan.queue).strategy, warm), random);
+  const best = pickBest(offers, costOf(plan.demand, queueSettingsOf(state, plan.queue).strategy, warm), random);
   return best === null ? null : placementAt(best.allocation);
 }
 

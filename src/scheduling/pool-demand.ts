@@ -8,9 +8,9 @@ import { couldHold, demandsByResource, attemptLimit, takesJobs } from '../matchi
 import { poolsFor } from '../matching/pool-fit.ts';
 import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
-import { times } from '../pools/decide.ts';
+import { multiplyResources } from '../pools/decide.ts';
 import type { MachineInput, PoolInput, RunnerRoom, WaitingClass } from '../pools/decision.ts';
-import type { Machine } from '../pools/machine.ts';
+import type { PoolMachine } from '../pools/machine.ts';
 import { classKey } from '../queue/job-classes.ts';
 import { orderKey } from '../queue/order-key.ts';
 import { addUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
@@ -22,7 +22,7 @@ import {
   liveJobsOn,
   mayGrow,
   type RunnerRecord,
-  settingsOf,
+  queueSettingsOf,
 } from '../state/index.ts';
 import { lendersAmong, lends } from '../state/placement/index.ts';
 import { LimitsInRound } from './limits-in-round.ts';
@@ -88,7 +88,7 @@ export function buildPoolInput(state: ClusterState, now: Timestamp, history = ne
     const canRun =
       pools.some((pool) => suitable.includes(pool.name) && pool.manager !== null && mayGrow(pool, now)) ||
       usable.some(({ id }) => runsOn(id));
-    const isPaused = settingsOf(state, plan.queue).state === 'paused';
+    const isPaused = queueSettingsOf(state, plan.queue).state === 'paused';
     const jobs = isPaused ? 0 : admit(state, canRun ? limits : new LimitsInRound(state), group);
     const pace = history.paceOf(plan);
     const key = waitingClassKey(state, plan);
@@ -136,7 +136,7 @@ function roomAfterLoans({ record, free, jobs: own }: Allocation, borrowers: read
 
 function toMachineInput(
   state: ClusterState,
-  machine: Machine,
+  machine: PoolMachine,
   roomAt: (allocation: Allocation) => Room,
   now: Timestamp,
 ): MachineInput {
@@ -163,7 +163,7 @@ function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size 
     limits.count(plan, demand, (use) =>
       addUse(use, {
         running: jobs,
-        taken: times(demand, jobs),
+        taken: multiplyResources(demand, jobs),
         extraCpuMilli: one.extraCpuMilli * jobs,
         extraMemoryBytes: one.extraMemoryBytes * jobs,
       }),

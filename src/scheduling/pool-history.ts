@@ -2,8 +2,8 @@ import type { JobId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import { ISOLATION_PROBLEM_LABEL } from '../jobs/isolation.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import type { Edit, WaitingClass } from '../pools/decision.ts';
-import { type Machine, PROVEN_MS } from '../pools/machine.ts';
+import type { SettingsEdit, WaitingClass } from '../pools/decision.ts';
+import { type PoolMachine, PROVEN_MS } from '../pools/machine.ts';
 import { classKey } from '../queue/job-classes.ts';
 import { type Allocation, type ClusterState, isLive, type RunnerRecord } from '../state/index.ts';
 
@@ -25,9 +25,9 @@ export class PoolHistory {
   #runningByClass = new Map<string, number>();
   readonly #durations = new Map<string, { readonly meanMs: number; readonly samples: number }>();
   readonly #offers = new Map<string, Offers>();
-  readonly #edits = new Map<string, Edit & { readonly revision: number }>();
+  readonly #edits = new Map<string, SettingsEdit & { readonly revision: number }>();
 
-  get edits(): ReadonlyMap<string, Edit> {
+  get edits(): ReadonlyMap<string, SettingsEdit> {
     return this.#edits;
   }
 
@@ -120,7 +120,7 @@ interface Offers {
 }
 
 interface Joined {
-  readonly machine: Machine;
+  readonly machine: PoolMachine;
   readonly allocation: Allocation;
 }
 

@@ -7,7 +7,7 @@ import { type Allocation, type ClusterState, type Command, isLive } from '../sta
 import { admits } from './need.ts';
 import { COMPARE_ALL_UP_TO, type Random } from './rank.ts';
 import type { Offers } from './offers.ts';
-import type { QueueState, Turn, FairShareOrder } from './fair-share-order.ts';
+import type { QueueState, JobTurn, FairShareOrder } from './fair-share-order.ts';
 import {
   ancestorsOf,
   chooseVictims,
@@ -38,18 +38,18 @@ type Preemptable = QueueState &
   Pick<ClusterState, 'jobs' | 'allocations' | 'allocationList' | 'successors' | 'stopping'>;
 
 /** The result of a round of the scheduler. */
-export interface Outlook {
+export interface RoundResult {
   readonly offers: Offers;
   readonly order: FairShareOrder;
   /** The first jobs that did not fit, in fair-share order. */
-  readonly unplaced: readonly Turn[];
+  readonly unplaced: readonly JobTurn[];
   /** The jobs that the round has assigned. They are still queued in the state. */
   readonly assigned: readonly { readonly job: JobId }[];
   readonly random: Random;
 }
 
 /** The search for the jobs of one class. */
-interface VictimSearch extends Pick<Outlook, 'offers' | 'random'> {
+interface VictimSearch extends Pick<RoundResult, 'offers' | 'random'> {
   readonly stopping: ReadonlySet<LiveJob>;
   /** The lowest priority that a victim can have. */
   readonly lowest: number;
@@ -63,7 +63,7 @@ interface Choice {
 }
 
 /** Chooses attempts to preempt for jobs that did not fit. Each decision is taken into account for the next. */
-export function preempt(state: Preemptable, { offers, order, unplaced, assigned, random }: Outlook): Preempt[] {
+export function preempt(state: Preemptable, { offers, order, unplaced, assigned, random }: RoundResult): Preempt[] {
   const commands: Preempt[] = [];
   const stopping = new Set<LiveJob>();
   const lowest = lowestPriority(state);

@@ -5,7 +5,7 @@ import type { Wanted } from '../matching/feasibility.ts';
 import { CLASSES_PER_LANE } from '../queue/front-classes.ts';
 import type { Lane } from '../queue/lane.ts';
 import type { QueuedJob } from '../jobs/job.ts';
-import { type Need, needOf } from './need.ts';
+import { type PlacementNeed, needOf } from './need.ts';
 import { clearlyFitsOnMoreThan, shortfallOf, shortfallsIn } from './shortfalls.ts';
 
 /**
@@ -43,7 +43,7 @@ export interface RunnerReservation {
 
 /** Jobs with the same demand, the first of which has waited for long. */
 interface Kind {
-  readonly wanted: Need;
+  readonly wanted: PlacementNeed;
   /** `next` if one of them is next in fair-share order. */
   readonly turn: 'next' | 'near';
   readonly waitingSince: Timestamp;

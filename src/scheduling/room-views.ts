@@ -1,11 +1,11 @@
 import { hasRoom } from '../matching/feasibility.ts';
-import { ListedSet, type RunnerView } from '../matching/runner-index.ts';
+import { ListedSet, type IndexView } from '../matching/runner-index.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
-import { admits, lasting, type Need } from './need.ts';
+import { admits, needForPeriod, type PlacementNeed } from './need.ts';
 import { COMPARE_ALL_UP_TO } from './rank.ts';
 
 /** The runners for which a condition holds. */
-class Selection implements RunnerView<Allocation> {
+class Selection implements IndexView<Allocation> {
   readonly #selected = new ListedSet<Allocation>();
   readonly #holds: (runner: Allocation) => boolean;
 
@@ -48,19 +48,23 @@ export interface Effort {
  * Returns all runners that have room for such a job, and usually few others. Claims and reservations are ignored. The
  * list is valid until the state changes.
  */
-export function mayHaveRoom(index: ClusterState['runnerIndex'], need: Need, effort: Effort): readonly Allocation[] {
+export function mayHaveRoom(
+  index: ClusterState['runnerIndex'],
+  need: PlacementNeed,
+  effort: Effort,
+): readonly Allocation[] {
   const known = index.view(BY_NEED, need.key);
   if (known !== null) return known.list;
   const among = narrow(index, need, effort);
   if (among.length <= COMPARE_ALL_UP_TO || !index.mayKeep(BY_NEED)) return among;
   effort.looks += among.length;
-  const kept = lasting(need);
+  const kept = needForPeriod(need);
   const view = new Selection(among, (runner) => hasRoom(roomAt(runner), kept) && admits(runner, kept, kept.now));
   return index.keep(BY_NEED, need.key, view).list;
 }
 
 /** Returns the shortest list of runners that any one resource or constraint of the need leaves. */
-function narrow(index: ClusterState['runnerIndex'], need: Need, effort: Effort) {
+function narrow(index: ClusterState['runnerIndex'], need: PlacementNeed, effort: Effort) {
   const { demand } = need;
   let among = index.list;
   for (const resource of RESOURCES) {

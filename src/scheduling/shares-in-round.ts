@@ -10,7 +10,7 @@ import {
   type ShareTurn,
   type TurnOrder,
 } from '../queue/turn-order.ts';
-import { type Capacity, type Use, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
+import { type ClusterCapacity, type ResourceUse, useOfOne, withOneLess, withOneMore } from '../queue/use.ts';
 import type { LimitsInRound } from './limits-in-round.ts';
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
@@ -20,7 +20,7 @@ export interface OpenedLane extends Mutable<Rank> {
   readonly before: LaneTurn;
   readonly above: OpenedShare;
   readonly weight: number;
-  use: Use;
+  use: ResourceUse;
   /** The lane's next job, or null if no job is left. */
   head: NextInLane | null;
   /**
@@ -36,7 +36,7 @@ export interface OpenedShare extends Mutable<Rank> {
   /** The parent, or null for the whole cluster. */
   readonly above: OpenedShare | null;
   readonly weight: number;
-  use: Use;
+  use: ResourceUse;
   /** The children in their current order. The queue is created when the share is reached. */
   below: MergedQueue<Opened> | null;
 }
@@ -50,14 +50,14 @@ type Before = LaneTurn | ShareTurn;
  */
 export class SharesInRound {
   readonly #turns: TurnOrder;
-  readonly #capacity: Capacity;
+  readonly #capacity: ClusterCapacity;
   readonly #limits: LimitsInRound;
   readonly #root: OpenedShare;
   /** The lanes and shares that were reached so far, by their turn before the round. */
   readonly #opened = new Map<Before, Opened>();
 
   /** @param ending jobs whose resources no longer count */
-  constructor(turns: TurnOrder, capacity: Capacity, limits: LimitsInRound, ending: readonly JobPlan[]) {
+  constructor(turns: TurnOrder, capacity: ClusterCapacity, limits: LimitsInRound, ending: readonly JobPlan[]) {
     this.#turns = turns;
     this.#capacity = capacity;
     this.#limits = limits;

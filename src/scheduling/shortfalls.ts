@@ -1,10 +1,10 @@
 import { assert } from '../base/errors.ts';
-import type { RunnerView } from '../matching/runner-index.ts';
+import type { IndexView } from '../matching/runner-index.ts';
 import { type HeapEntry, IndexedHeap } from '../queue/indexed-heap.ts';
 import { amountOf, fits, type Resources } from '../resources/resources.ts';
 import { unclaimed } from '../state/placement/index.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
-import { admits, lasting, type Need } from './need.ts';
+import { admits, needForPeriod, type PlacementNeed } from './need.ts';
 import { COMPARE_ALL_UP_TO } from './rank.ts';
 
 interface Entry extends HeapEntry {
@@ -13,8 +13,8 @@ interface Entry extends HeapEntry {
 }
 
 /** The runners that could ever run one kind of job, ordered by their shortfall for its demand. */
-class Shortfalls implements RunnerView<Allocation> {
-  readonly #need: Need;
+class Shortfalls implements IndexView<Allocation> {
+  readonly #need: PlacementNeed;
   readonly #entries = new Map<Allocation, Entry>();
   // Ties are broken in an order that is the same on all nodes.
   readonly #heap = new IndexedHeap<Entry>(
@@ -23,7 +23,7 @@ class Shortfalls implements RunnerView<Allocation> {
   /** The number of runners that have room now. */
   roomy = 0;
 
-  constructor(among: readonly Allocation[], need: Need) {
+  constructor(among: readonly Allocation[], need: PlacementNeed) {
     this.#need = need;
     for (const allocation of among) this.put(allocation);
   }
@@ -71,7 +71,7 @@ const TOLERATED_FULL = 16;
  * milliseconds, so the function does that for at most one new kind. For further kinds it compares a sample, which stays
  * the same while no runner comes or goes.
  */
-export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) => Shortfalls {
+export function shortfallsIn(index: ClusterState['runnerIndex']): (need: PlacementNeed) => Shortfalls {
   const { list } = index;
   let hasOrdered = false;
   return (need) => {
@@ -81,7 +81,7 @@ export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) =
     const among = index.labelled(need, list.length) ?? list;
     if (index.mayKeep(KEPT) && (!hasOrdered || among.length <= SAMPLE)) {
       hasOrdered ||= among.length > SAMPLE;
-      return index.keep(KEPT, need.key, new Shortfalls(among, lasting(need)));
+      return index.keep(KEPT, need.key, new Shortfalls(among, needForPeriod(need)));
     }
     const sample = new Shortfalls([], need);
     const step = Math.ceil(among.length / SAMPLE);
@@ -97,7 +97,7 @@ export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Need) =
  * Whether a quick search finds more than `count` runners with room, which spares a cluster with much room from ordering
  * its runners. The search gives up when most runners that it has seen have no room.
  */
-export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocation[], need: Need): boolean {
+export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocation[], need: PlacementNeed): boolean {
   if (runners.length <= count) return false;
   let roomy = 0;
   let full = 0;
@@ -113,7 +113,7 @@ export function clearlyFitsOnMoreThan(count: number, runners: readonly Allocatio
  * Returns the largest share of a runner's resources that must still be freed for a demand: zero or less if it fits now,
  * and Infinity if it never will.
  */
-export function shortfallOf(allocation: Allocation, need: Need): number {
+export function shortfallOf(allocation: Allocation, need: PlacementNeed): number {
   const { record } = allocation;
   const { demand } = need;
   const free = unclaimed(allocation);

@@ -12,7 +12,7 @@ import type { SpaceKind } from './kinds.ts';
 export type Age = 'expired' | 'usual' | 'recent' | 'arriving';
 
 /** What a project has of one kind and age. When a holding loses bytes, its oldest content goes. */
-export interface Holding {
+export interface SpaceHolding {
   readonly project: string;
   readonly kind: SpaceKind;
   readonly age: Age;
@@ -20,7 +20,7 @@ export interface Holding {
 }
 
 /** The bytes that one holding must give up. */
-export interface Loss<Held extends Holding = Holding> {
+export interface SpaceLoss<Held extends SpaceHolding = SpaceHolding> {
   readonly holding: Held;
   readonly bytes: number;
 }
@@ -44,16 +44,16 @@ const RECENT_PART = 1 / 2;
  * from the holdings and asks again.
  * @returns the loss of the largest holding first; none if nothing can give way
  */
-export function chooseLosses<Held extends Holding>(
+export function chooseLosses<Held extends SpaceHolding>(
   holdings: readonly Held[],
   { bytes, least, capacityBytes, quotas }: Pressure,
-): readonly Loss<Held>[] {
+): readonly SpaceLoss<Held>[] {
   const ofAge = (age: Age): readonly Held[] => holdings.filter((holding) => holding.age === age && holding.bytes > 0);
   const usual = ofAge('usual');
   const recent = ofAge('recent');
   const arriving = ofAge('arriving');
   const protectedBytes = Math.floor(capacityBytes * RECENT_PART);
-  const endFlood = (newer: readonly Held[], allowed: number, older: readonly Held[]): readonly Loss<Held>[] =>
+  const endFlood = (newer: readonly Held[], allowed: number, older: readonly Held[]): readonly SpaceLoss<Held>[] =>
     divideLoss(newer, Math.min(bytes, sumOf(newer) - allowed)).map((loss) => passToOlder(loss, older));
   const steps = [
     () => divideLoss(ofAge('expired'), bytes),
@@ -72,7 +72,7 @@ export function chooseLosses<Held extends Holding>(
 }
 
 /** Divides a loss among holdings. The projects that hold most lose first, and within a project the largest kinds. */
-function divideLoss<Held extends Holding>(holdings: readonly Held[], bytes: number): readonly Loss<Held>[] {
+function divideLoss<Held extends SpaceHolding>(holdings: readonly Held[], bytes: number): readonly SpaceLoss<Held>[] {
   const projects = new Shares();
   for (const holding of holdings) projects.add(holding.project, holding.bytes);
   const surplus = projects.surplus(Math.max(0, projects.total - bytes));
@@ -83,7 +83,10 @@ function divideLoss<Held extends Holding>(holdings: readonly Held[], bytes: numb
   });
 }
 
-function divideAmongKinds<Held extends Holding>(holdings: readonly Held[], bytes: number): readonly Loss<Held>[] {
+function divideAmongKinds<Held extends SpaceHolding>(
+  holdings: readonly Held[],
+  bytes: number,
+): readonly SpaceLoss<Held>[] {
   const kinds = new Shares();
   for (const holding of holdings) kinds.add(holding.kind, holding.bytes);
   const surplus = kinds.surplus(kinds.total - bytes);
@@ -94,7 +97,7 @@ function divideAmongKinds<Held extends Holding>(holdings: readonly Held[], bytes
  * Moves a loss to an older holding of the same project and kind, if there is one, because the oldest content always
  * goes first.
  */
-function passToOlder<Held extends Holding>(loss: Loss<Held>, older: readonly Held[]): Loss<Held> {
+function passToOlder<Held extends SpaceHolding>(loss: SpaceLoss<Held>, older: readonly Held[]): SpaceLoss<Held> {
   const holding = older.find(({ project, kind }) => project === loss.holding.project && kind === loss.holding.kind);
   return holding === undefined ? loss : { holding, bytes: Math.min(loss.bytes, holding.bytes) };
 }
@@ -103,11 +106,11 @@ function passToOlder<Held extends Holding>(loss: Loss<Held>, older: readonly Hel
  * Returns the losses of the first project whose outputs exceed its limit. That can happen because outputs are stored
  * after their jobs were accepted.
  */
-function lossesOverQuota<Held extends Holding>(
+function lossesOverQuota<Held extends SpaceHolding>(
   holdings: readonly Held[],
   quotas: Pressure['quotas'],
   bytes: number,
-): readonly Loss<Held>[] {
+): readonly SpaceLoss<Held>[] {
   const outputs = holdings.filter(({ kind }) => kind === 'outputs');
   for (const [project, quota] of quotas) {
     const own = outputs.filter((holding) => isInProject(holding.project, project));
@@ -117,6 +120,6 @@ function lossesOverQuota<Held extends Holding>(
   return [];
 }
 
-function sumOf(holdings: readonly Holding[]): number {
+function sumOf(holdings: readonly SpaceHolding[]): number {
   return holdings.reduce((sum, { bytes }) => sum + bytes, 0);
 }

@@ -17,11 +17,11 @@ export type { NewName } from './commands/names.ts';
 export { imageExpiryOf } from './images/unused-images.ts';
 export type { ArchivedLog, Command, Idempotency } from './proposal.ts';
 export type { ChangeSet, CommandResult } from './tables/change-set.ts';
-export { ALL, endOf } from './tables/index-rules.ts';
+export { ALL, idEndTerm } from './tables/index-rules.ts';
 export type { RestoreReport } from './tables/layer-hooks.ts';
 export type { LayerEvents, ValuesOf } from './tables/layer-types.ts';
 export { limitOf } from './tables/limit-of.ts';
-export { among, beginningWith, type Listing, matchesId, withSimilarId } from './tables/newest-records.ts';
+export { narrowToTerms, beginningWith, type RecordListing, matchesId, withSimilarId } from './tables/newest-records.ts';
 export { nameAtLevel } from './tables/project-table.ts';
 export {
   countsByState,
@@ -33,4 +33,4 @@ export {
   oldestQueued,
 } from './tables/queries.ts';
 export type { RunnerRecord, TokenRecord } from './tables/records.ts';
-export { type Allocation, ClusterState, isLive, projectSettingsOf, settingsOf } from './tables/state.ts';
+export { type Allocation, ClusterState, isLive, projectSettingsOf, queueSettingsOf } from './tables/state.ts';

@@ -6,7 +6,7 @@ import { attemptOf } from '../jobs/lifecycle.ts';
 import { NestedJobs } from '../queue/nested-jobs.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
-import { machinesOf, termsOf } from './cluster/machines.ts';
+import { machinesOf, workerTermsOf } from './cluster/machines.ts';
 import { lends } from './placement/lending.ts';
 import { checkResources } from './resource-invariants.ts';
 import { waitEndsAt } from './tables/derived.ts';
@@ -78,7 +78,7 @@ function checkMachines(state: ClusterState): void {
     if (worker === undefined) continue;
     assert(worker.machine === machine, 'a worker and its credential name the same machine');
     assert(
-      String(worker.projects) === String(termsOf(state, credential)?.projects),
+      String(worker.projects) === String(workerTermsOf(state, credential)?.projects),
       'a worker serves the projects of its pool',
     );
   }

@@ -7,8 +7,8 @@ export { withoutPools } from './admission/limited-jobs.ts';
 export { isUnprotectedJob } from './admission/protected-refs.ts';
 export { apply, type ProposalResults } from './apply.ts';
 export { proposedPrincipal } from './audit-command.ts';
-export { isKeyNeeded, keysOf, sealedTexts, tagOf } from './cluster/keys.ts';
-export { hostsWorker, spellAsPool, termsOf } from './cluster/machines.ts';
+export { isKeyNeeded, keysOf, sealedTexts, sealedTagOf } from './cluster/keys.ts';
+export { hostsWorker, spellAsPool, workerTermsOf } from './cluster/machines.ts';
 export { membersWithEngine, urlsInUse, withPlatform, workerUrlsOf } from './cluster/pool-members.ts';
 export {
   decodeContent,
@@ -21,7 +21,7 @@ export {
   type RecordFormat,
 } from './codec.ts';
 export { type AssignCommand, type EndedCommand, type StartedCommand, toStoredEnd } from './commands/attempts.ts';
-export { type Access, ACCESSES_MAX } from './commands/audit.ts';
+export { type AuditedAccess, ACCESSES_MAX } from './commands/audit.ts';
 export type { DependencyOutcome } from './commands/cancel-and-retry.ts';
 export { SET_BACK_FROM_MS, WAITS_PER_COMMAND } from './commands/clock.ts';
 export { memoryAfterRaise } from './commands/cluster.ts';
@@ -36,7 +36,7 @@ export type { LoseRunnerCommand } from './commands/runners.ts';
 export { startBuffered } from './commands/schedule-firings.ts';
 export { countUnfinished } from './commands/schedules.ts';
 export { contentOf } from './content/content-of.ts';
-export { type Detached, detachOriginal, type Succession } from './content/detach-original.ts';
+export { type Detached, detachOriginal, type RestoreTerms } from './content/detach-original.ts';
 export { dropLost, type Dropped } from './content/drop-lost.ts';
 export { manifestOf, restoredWith } from './images/replaced-images.ts';
 export { findUnusedImage, unrecordedMs, type UnusedReason } from './images/unused-images.ts';
@@ -57,7 +57,7 @@ export {
   type DesiredRole,
   type KeysRecord,
   logKey,
-  type LogRecord,
+  type LogLocationRecord,
   type NodeRecord,
   type WorkerCredentialRecord,
 } from './tables/records.ts';

@@ -6,7 +6,7 @@ import { add, amountOf, type Resources, ZERO } from '../resources/resources.ts';
 import { projectAbove } from '../projects/project-settings.ts';
 import { pathOfShare, type ShareAccount } from '../queue/share-account.ts';
 import { compareTurns, type LaneTurn, type ShareTurn, TurnOrder } from '../queue/turn-order.ts';
-import { NO_USE, type Use, withOneMore } from '../queue/use.ts';
+import { NO_USE, type ResourceUse, withOneMore } from '../queue/use.ts';
 import { type Allocation, type ClusterState, isLive } from './tables/state.ts';
 
 /** Checks that the queue, the accounts of queues and projects, and the room of runners agree with the jobs. */
@@ -171,7 +171,10 @@ function checkProjectUse({ projectUse, jobs }: ClusterState): void {
   }
 }
 
-function isUseOf({ running, taken, extraCpuMilli, extraMemoryBytes }: Use, own: readonly UnfinishedJob[]): boolean {
+function isUseOf(
+  { running, taken, extraCpuMilli, extraMemoryBytes }: ResourceUse,
+  own: readonly UnfinishedJob[],
+): boolean {
   const sum = own.filter(isLive).reduce((all, { plan }) => withOneMore(all, plan.demand), NO_USE);
   return (
     running === sum.running &&

@@ -1,5 +1,5 @@
 import type { BatchEnd } from './report.ts';
-import type { Member, Task } from './task.ts';
+import type { TaskMember, Task } from './task.ts';
 import type { Attachment, BatchResults, CaseResult, Test, TestResult } from './test.ts';
 import { hasFailure } from './verdicts.ts';
 
@@ -30,7 +30,7 @@ export function resultsOf(
   { members }: Task,
   outcome: BatchOutcome,
   batch: { readonly tasks: number; readonly ms: number },
-): ReadonlyMap<Member, TestResult> | null {
+): ReadonlyMap<TaskMember, TestResult> | null {
   const { end, results, unfinished, hasFailed } = outcome;
   const found = new Map(members.flatMap((member) => mapEntry(member, results.get(member.test.id))));
   const missing = members.filter((member) => !found.has(member));
@@ -59,7 +59,7 @@ export function withNoteOnNeighbours(result: TestResult): TestResult {
   return { ...result, cases: result.cases.map(note) };
 }
 
-function mapEntry(member: Member, result: TestResult | undefined): readonly (readonly [Member, TestResult])[] {
+function mapEntry(member: TaskMember, result: TestResult | undefined): readonly (readonly [TaskMember, TestResult])[] {
   return result === undefined ? [] : [[member, result]];
 }
 

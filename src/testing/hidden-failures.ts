@@ -1,12 +1,12 @@
 import type { BatchOutcome } from './batch-outcome.ts';
-import { failedPatterns, keepsFailing, type Member } from './task.ts';
+import { failedPatterns, keepsFailing, type TaskMember } from './task.ts';
 import type { TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 /** Records what a process has shown about the tests of a unit. It must be called before their results are recorded. */
 export function noteEvidence(
-  members: readonly Member[],
-  resultOf: (member: Member) => TestResult | undefined,
+  members: readonly TaskMember[],
+  resultOf: (member: TaskMember) => TestResult | undefined,
   { end, hasFailed, mayHideError }: BatchOutcome,
 ): void {
   const hasOmitted = members.some(({ omitted }) => omitted.length > 0);
@@ -23,13 +23,13 @@ export function noteEvidence(
  * Returns the tests that share a process with quarantined cases, and were not seen to pass without them. The exit code
  * that the quarantined cases explain could then have a second cause.
  */
-export function unconfirmedMembers(members: readonly Member[], rules: VerdictRules): readonly Member[] {
-  const unitOf = ({ test }: Member): string => test.unit ?? test.id;
-  const hasQuarantined = ({ test, runs }: Member): boolean =>
+export function unconfirmedMembers(members: readonly TaskMember[], rules: VerdictRules): readonly TaskMember[] {
+  const unitOf = ({ test }: TaskMember): string => test.unit ?? test.id;
+  const hasQuarantined = ({ test, runs }: TaskMember): boolean =>
     runs.some(hasFailure) && judge(test, '', runs, rules).some(({ verdict }) => verdict === 'quarantined');
   const quarantinedUnits = new Set(members.filter(hasQuarantined).map(unitOf));
   // Leaving out a quarantined case also leaves out its namesakes in the other tests of its unit.
-  const hasLostCases = (member: Member): boolean =>
+  const hasLostCases = (member: TaskMember): boolean =>
     member.evidence === 'omittedTooMuch' &&
     quarantinedUnits.has(unitOf(member)) &&
     !isWhollyQuarantined(member.test, rules);
@@ -40,7 +40,7 @@ export function unconfirmedMembers(members: readonly Member[], rules: VerdictRul
  * Returns whether a test has quarantined cases, and its other cases were not seen to pass in a process without a
  * failure.
  */
-function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: VerdictRules): boolean {
+function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: VerdictRules): boolean {
   if (evidence === 'complete' || !runs.some(hasFailure) || isWhollyQuarantined(test, rules)) return false;
   const cases = judge(test, '', runs, rules);
   return (test.name === null || cases.length > 1) && cases.some(({ verdict }) => verdict === 'quarantined');
@@ -50,7 +50,7 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: Member, rules: Verdic
  * Returns whether every attempt of a test has failed, and omitting the failed cases cannot change that. Each single
  * case may still look flaky, because different cases fail each time.
  */
-export function failsInTurns(member: Member, rules: VerdictRules): boolean {
+export function failsInTurns(member: TaskMember, rules: VerdictRules): boolean {
   const { test, runs, evidence } = member;
   if (evidence === 'complete' || runs.length < 2 || !runs.every(hasFailure)) return false;
   const mayPassWithoutThem = failedPatterns(member).length > 0 && !keepsFailing(member);

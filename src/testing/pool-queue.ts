@@ -4,9 +4,9 @@ import { Estimates } from './estimates.ts';
 import { failsInTurns } from './hidden-failures.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
-import { addsTo, besideFailure, failedPatterns, type Member, newTask, type Task, unitsOf } from './task.ts';
+import { addsTo, besideFailure, failedPatterns, type TaskMember, newTask, type Task, unitsOf } from './task.ts';
 import { type History, qualifiedName, type Test } from './test.ts';
-import { hasFailure, isWhollyQuarantined, judge, type Run, type VerdictRules } from './verdicts.ts';
+import { hasFailure, isWhollyQuarantined, judge, type RecordedRun, type VerdictRules } from './verdicts.ts';
 
 export interface QueueOptions extends Strategies, VerdictRules {
   readonly tests: readonly Test[];
@@ -20,7 +20,7 @@ export interface QueueOptions extends Strategies, VerdictRules {
 }
 
 /** The worker that requests a batch, and the others of its pool. */
-export interface Demand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
+export interface BatchDemand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
   readonly workerId: string;
   readonly workerIds: readonly string[];
   readonly machine: string;
@@ -29,7 +29,7 @@ export interface Demand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStar
 }
 
 /** The tasks that a batch runs. */
-export interface Selection {
+export interface BatchSelection {
   readonly tasks: readonly Task[];
   /**
    * An earlier batch that is repeated for the sake of `tasks`, or null. The results of its other tasks do not count
@@ -39,7 +39,7 @@ export interface Selection {
 }
 
 /** Where a task has run. */
-export interface Circumstances extends Pick<Selection, 'repeats'> {
+export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
   readonly batch: number;
   readonly machine: string;
   /** The tasks of the batch if they shared a process, and otherwise null. */
@@ -57,7 +57,7 @@ export class PoolQueue {
    * Parts of batches that hung or crashed, and repetitions of batches. Each runs as a batch of its own, the last one
    * first.
    */
-  readonly #parts: Selection[] = [];
+  readonly #parts: BatchSelection[] = [];
   #retriesLeft: number;
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
@@ -78,12 +78,12 @@ export class PoolQueue {
   }
 
   /** All tests, in the order of the list. */
-  get members(): readonly Member[] {
+  get members(): readonly TaskMember[] {
     return this.#tasks.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
   }
 
   /** The tests that have a verdict, in the order of the list. */
-  get decided(): readonly Member[] {
+  get decided(): readonly TaskMember[] {
     const closed = this.#tasks.filter(({ queued, batched }) => queued + batched === 0);
     return closed.flatMap(({ members }) => members).sort((a, b) => a.position - b.position);
   }
@@ -121,7 +121,7 @@ export class PoolQueue {
    * Removes the tasks of the next batch from the queue, and returns them by priority. Returns null if there are none
    * now.
    */
-  take({ workerId, workerIds, machine, machines, deviceType, ...others }: Demand): Selection | null {
+  takeBatch({ workerId, workerIds, machine, machines, deviceType, ...others }: BatchDemand): BatchSelection | null {
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
@@ -172,7 +172,11 @@ export class PoolQueue {
    * excused yet: it is flaky only if the task also passes among them.
    * @param runs the result of each test; some may lack one, as after a crash
    */
-  complete(task: Task, runs: ReadonlyMap<Member, Run>, { batch, machine, neighbours, repeats }: Circumstances): void {
+  complete(
+    task: Task,
+    runs: ReadonlyMap<TaskMember, RecordedRun>,
+    { batch, machine, neighbours, repeats }: Circumstances,
+  ): void {
     const { passes, dropsUnneeded, retries } = this.#options;
     if (task.neighbours !== null && repeats === null && this.#excusesFailure(runs)) {
       task.passesAlone = true;
@@ -234,7 +238,7 @@ export class PoolQueue {
   }
 
   /** Handles a run whose worker was lost. It is queued again, up to `lostRetries` times. */
-  lose(task: Task, repeats: Selection['repeats']): void {
+  lose(task: Task, repeats: BatchSelection['repeats']): void {
     task.losses += 1;
     if (task.losses > this.#options.lostRetries) task.batched -= 1;
     else if (repeats === null) this.putBack(task);
@@ -270,7 +274,7 @@ export class PoolQueue {
   }
 
   /** Runs these tasks in two halves, to find the one that hangs or crashes. */
-  split(tasks: readonly Task[], repeats: Selection['repeats']): void {
+  split(tasks: readonly Task[], repeats: BatchSelection['repeats']): void {
     const middle = tasks.length >> 1;
     const halves = [tasks.slice(middle), tasks.slice(0, middle)].filter((half) => half.length > 0);
     this.#parts.push(...halves.map((half) => ({ tasks: half, repeats })));
@@ -309,7 +313,7 @@ export class PoolQueue {
    * Moves some tests of a task into a new, queued task. Returns null and does nothing if they are none or all of its
    * tests.
    */
-  #detach(task: Task, members: readonly Member[]): Task | null {
+  #detach(task: Task, members: readonly TaskMember[]): Task | null {
     const [first, ...others] = members;
     const [kept, ...rest] = new Set(task.members).difference(new Set(members));
     if (first === undefined || kept === undefined) return null;
@@ -340,14 +344,14 @@ export class PoolQueue {
     return members.flatMap(({ test, runs }) => this.#failedCases(test, runs)).length >= maxFailures;
   }
 
-  #excusesFailure(runs: ReadonlyMap<Member, Run>): boolean {
+  #excusesFailure(runs: ReadonlyMap<TaskMember, RecordedRun>): boolean {
     return runs.entries().some(([{ test, runs: before }, run]) => {
       const after = new Set(this.#failedCases(test, [...before, run]));
       return this.#failedCases(test, before).some((name) => !after.has(name));
     });
   }
 
-  #failedCases(test: Test, runs: readonly Run[]): readonly string[] {
+  #failedCases(test: Test, runs: readonly RecordedRun[]): readonly string[] {
     return judge(test, '', runs, this.#options).flatMap((report) =>
       report.verdict === 'failed' ? qualifiedName(report) : [],
     );

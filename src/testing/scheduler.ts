@@ -2,11 +2,11 @@ import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
 import { failsInTurns, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
-import { PoolQueue, type QueueOptions, type Selection } from './pool-queue.ts';
+import { PoolQueue, type QueueOptions, type BatchSelection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
-import { type Rest, unitsToTake } from './take-over.ts';
-import { addsTo, besideFailure, type Member, type Task } from './task.ts';
+import { type BatchRest, unitsToTake } from './take-over.ts';
+import { addsTo, besideFailure, type TaskMember, type Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -68,7 +68,7 @@ export interface TakeOver {
   readonly last: number;
 }
 
-interface RunningBatch extends Selection {
+interface RunningBatch extends BatchSelection {
   /** The tasks in the order in which they run, without those that other workers have taken over. */
   tasks: readonly Task[];
   /** All tasks that the batch began with, including those that were taken over or only accompany a repetition. */
@@ -164,7 +164,7 @@ export class Scheduler {
     const runningMs = this.#runningIn(pool).map(([, running]) => restOf(running, queue, now).ms);
     const hasStarted = startedMs !== null;
     const workers = machines.length + starting;
-    const selection = queue.take({
+    const selection = queue.takeBatch({
       workerId: worker.id,
       workerIds: joined.map(({ id }) => id),
       machine,
@@ -394,7 +394,7 @@ export class Scheduler {
     return { cases, batches: [...this.#batches] };
   }
 
-  #casesOf(pool: string, members: readonly Member[]): readonly CaseReport[] {
+  #casesOf(pool: string, members: readonly TaskMember[]): readonly CaseReport[] {
     const judged = members.flatMap(({ test, runs }) => judge(test, pool, runs, this.#options));
     return numberRepeated([...judged, ...this.#outsideOfTests().filter((error) => error.pool === pool)]);
   }
@@ -406,7 +406,7 @@ export class Scheduler {
     return all.has('incomplete') || lacksPass ? 'incomplete' : 'passed';
   }
 
-  #failingInTurns({ members }: PoolQueue): readonly Member[] {
+  #failingInTurns({ members }: PoolQueue): readonly TaskMember[] {
     return members.filter((member) => failsInTurns(member, this.#options));
   }
 
@@ -425,7 +425,7 @@ export class Scheduler {
   /** Queues the tasks again whose failures only stand for a missing result, and returns them. */
   #retryWithoutResult(
     { worker, tests }: Batch,
-    found: ReadonlyMap<Task, ReadonlyMap<Member, TestResult> | null>,
+    found: ReadonlyMap<Task, ReadonlyMap<TaskMember, TestResult> | null>,
     { results }: BatchOutcome,
   ): readonly Task[] {
     const queue = this.#queueOf(worker.pool);
@@ -495,7 +495,7 @@ export class Scheduler {
  * Estimates what a running batch has left to do. The more a batch or its current unit is overdue, the longer it is
  * likely to continue.
  */
-function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now: number): Rest {
+function restOf({ tasks, dueMs, progress }: RunningBatch, queue: PoolQueue, now: number): BatchRest {
   const [currentMs = 0, ...waitingMs] = tasks.slice(progress?.ended).map((task) => queue.expectedMs(task));
   if (progress === null) return { ms: Math.abs(dueMs - now), waitingMs };
   return { ms: waitingMs.reduce((sum, ms) => sum + ms, Math.abs(progress.sinceMs + currentMs - now)), waitingMs };
@@ -522,7 +522,7 @@ function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: 
  * Returns the tests of a task as the framework is to run them. Omitted cases also stay out of the retries after a
  * recheck, where they would hide its failure again.
  */
-function membersToRun({ members, recheck, runsWithSuite }: Task): readonly Member[] {
+function membersToRun({ members, recheck, runsWithSuite }: Task): readonly TaskMember[] {
   if (runsWithSuite) return members.map((member) => ({ ...member, test: { ...member.test, runsWithSuite } }));
   if (recheck !== 'running' && members.every(({ omitted }) => omitted.length === 0)) return members;
   return members.map((member) => ({ ...member, test: { ...member.test, omits: member.omitted.flat() } }));

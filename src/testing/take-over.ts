@@ -1,5 +1,5 @@
 /** The work that a running batch is expected to have left. */
-export interface Rest {
+export interface BatchRest {
   readonly ms: number;
   /** The duration of each unit that may not have started. */
   readonly waitingMs: readonly number[];
@@ -12,7 +12,7 @@ export const TAKE_OVER_CHECK_MS = 250;
 const MIN_STARTUPS = 1.25;
 
 /** Returns how many units an idle worker should take from the end of a batch, so that both workers end together. */
-export function unitsToTake({ ms: restMs, waitingMs }: Rest, startupMs: number): number {
+export function unitsToTake({ ms: restMs, waitingMs }: BatchRest, startupMs: number): number {
   // Taking over helps only if the last unit would begin earlier on the idle worker than in its present batch.
   if (restMs - (waitingMs.at(-1) ?? 0) <= MIN_STARTUPS * startupMs) return 0;
   let leftMs = (restMs - startupMs) / 2;

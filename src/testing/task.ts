@@ -1,17 +1,17 @@
 import { durationOf } from './estimates.ts';
 import type { History, Sample, Test, TestResult } from './test.ts';
-import { hasFailure, type Run } from './verdicts.ts';
+import { hasFailure, type RecordedRun } from './verdicts.ts';
 
 /** How often a test is repeated without its failed cases. Each time, other cases that depend on those may fail. */
 const MAX_OMISSIONS = 5;
 
 /** The state of one test in one pool. */
-export interface Member {
+export interface TaskMember {
   readonly test: Test;
   readonly samples: readonly Sample[];
   /** The position of the test in the list of tests. */
   readonly position: number;
-  readonly runs: Run[];
+  readonly runs: RecordedRun[];
   usualMs: number | null;
   /** For each recheck of the test, the patterns of the cases that had failed just before. */
   readonly omitted: (readonly string[])[];
@@ -25,7 +25,7 @@ export interface Member {
 /** A unit in one pool: tests that are scheduled and retried together. */
 export interface Task {
   /** The tests of the unit, in the order of the list. */
-  members: readonly [Member, ...Member[]];
+  members: readonly [TaskMember, ...TaskMember[]];
   /** The history of all these tests together. */
   readonly samples: readonly Sample[];
   /** For each run of the task, its batch and whether a test has failed. */
@@ -59,11 +59,11 @@ export interface Task {
 
 /** Groups tests into units, and returns the members of each in the order of the list. */
 export function unitsOf(tests: readonly Test[], history: History): readonly Task['members'][] {
-  const members = tests.map((test, position): Member => {
+  const members = tests.map((test, position): TaskMember => {
     const samples = history(test);
     return { test, samples, position, runs: [], omitted: [], evidence: 'none', usualMs: durationOf(samples) };
   });
-  return [...Map.groupBy(members, ({ test }) => test.unit ?? test).values()] as [Member, ...Member[]][];
+  return [...Map.groupBy(members, ({ test }) => test.unit ?? test).values()] as [TaskMember, ...TaskMember[]][];
 }
 
 export function newTask(members: Task['members'], queued: number): Task {
@@ -85,14 +85,14 @@ export function newTask(members: Task['members'], queued: number): Task {
 }
 
 /** Returns whether a further result is worth recording: it has failed, or has more cases than any earlier run. */
-export function addsTo({ runs }: Member, result: TestResult): boolean {
+export function addsTo({ runs }: TaskMember, result: TestResult): boolean {
   return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
 /**
  * Returns the patterns of the cases that failed in a test's last run, or none unless it can run without all of them.
  */
-export function failedPatterns({ runs }: Member): readonly string[] {
+export function failedPatterns({ runs }: TaskMember): readonly string[] {
   const patterns = runs.at(-1)?.cases.flatMap(({ status, pattern }) => (status === 'failed' ? [pattern] : [])) ?? [];
   return patterns.every((pattern) => pattern !== undefined) ? patterns : [];
 }
@@ -101,8 +101,9 @@ export function failedPatterns({ runs }: Member): readonly string[] {
  * Returns the tests that can run without the failure of a task's last run: those that passed there, and those whose
  * failed cases can be omitted. Returns none if that run did not fail.
  */
-export function besideFailure({ members, runs }: Task): readonly Member[] {
-  const hasPassed = (run: Run): boolean => !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
+export function besideFailure({ members, runs }: Task): readonly TaskMember[] {
+  const hasPassed = (run: RecordedRun): boolean =>
+    !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
   if (!runs.at(-1)?.hasFailed) return [];
   return members.filter(
     (member) => member.runs.slice(-1).some(hasPassed) || (failedPatterns(member).length > 0 && !keepsFailing(member)),
@@ -110,12 +111,12 @@ export function besideFailure({ members, runs }: Task): readonly Member[] {
 }
 
 /** Returns whether omitting a test's failed cases has not helped, as when their names differ in each process. */
-export function keepsFailing({ omitted }: Member): boolean {
+export function keepsFailing({ omitted }: TaskMember): boolean {
   return omitted.length >= MAX_OMISSIONS;
 }
 
 /** Returns one sample for each earlier run of a unit, which adds up the first attempts of its tests. */
-function combinedSamples(members: readonly Member[]): readonly Sample[] {
+function combinedSamples(members: readonly TaskMember[]): readonly Sample[] {
   const runs = new Map<number, Sample>();
   for (const { samples } of members) {
     for (const [index, { at, ms, passed }] of samples.entries()) {

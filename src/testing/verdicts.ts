@@ -3,7 +3,7 @@ import type { Strategies } from './strategies.ts';
 import { type CaseResult, qualifiedName, type Test, type TestResult } from './test.ts';
 
 /** The result of a test, with the index of the batch that ran it. */
-export interface Run extends TestResult {
+export interface RecordedRun extends TestResult {
   readonly batch: number;
 }
 
@@ -19,7 +19,12 @@ export function isWhollyQuarantined(test: Test, { isQuarantined }: VerdictRules)
 }
 
 /** Returns each case of a test once, with its verdict and its attempts from all runs. */
-export function judge(test: Test, pool: string, runs: readonly Run[], rules: VerdictRules): readonly CaseReport[] {
+export function judge(
+  test: Test,
+  pool: string,
+  runs: readonly RecordedRun[],
+  rules: VerdictRules,
+): readonly CaseReport[] {
   const common = { test: test.id, pool };
   if (runs.length === 0)
     return [{ ...common, suite: test.suite, name: test.name ?? test.id, verdict: 'notRun', attempts: [] }];
@@ -91,7 +96,7 @@ function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult
  */
 function attemptIn(
   test: Test,
-  { batch, cases }: Run,
+  { batch, cases }: RecordedRun,
   found: CaseResult | undefined,
   { outside, execution, isSummary }: CaseResult,
 ): CaseReport['attempts'] {

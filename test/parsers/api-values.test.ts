@@ -41,7 +41,7 @@ import { splitAddresses } from '../../src/client/http/find-cluster.ts';
 import { readEvents } from '../../src/client/streams/event-stream.ts';
 import { parseDigest, parseFileName, parseName } from '../../src/content/cas/digest.ts';
 import { parsePipelineNumber } from '../../src/api/wording/pipeline-number.ts';
-import { clusterImage, fullName } from '../../src/content/images/image-name.ts';
+import { clusterImage, qualifiedImageName } from '../../src/content/images/image-name.ts';
 import { parseManifest } from '../../src/content/images/manifest.ts';
 import { pathPattern } from '../../src/jobs/path-pattern.ts';
 import { parseTraceparent } from '../../src/jobs/traceparent.ts';
@@ -101,7 +101,7 @@ describeParsers([
   {
     name: 'image names',
     samples: ['cluster/team/app:1', `quay.io:443/a/b@sha256:${HASH}`],
-    parse: text((name) => [clusterImage(name), fullName(name)]),
+    parse: text((name) => [clusterImage(name), qualifiedImageName(name)]),
   },
   {
     name: 'image manifests',
@@ -225,7 +225,7 @@ describeParsers([
   {
     name: 'addresses of members',
     samples: ['10.0.0.1:8751', '/dns4/a.example/tcp/8751'],
-    parse: text(libp2p.parseAddress),
+    parse: text(libp2p.parseAsMultiaddr),
   },
   {
     name: 'targets in S3',

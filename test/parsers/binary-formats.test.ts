@@ -9,7 +9,7 @@ import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-fi
 import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
 import { jsonWithChecksum, parseWithChecksum } from '../../node/platform/fs/json-checksum.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
-import { BadFrame, FrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
+import { BadFrame, PeerFrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
 import { decodeRpcFrame, encodeRpcFrame } from '../../node/platform/libp2p/rpc-channel.ts';
 import { singleChunk } from '../../node/platform/streams/single-chunk.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/runner/protocol/frames.ts';
@@ -31,7 +31,7 @@ import {
   encodeSnapshot,
 } from '../../node/server/storage/log-layout.ts';
 import { seal, unseal } from '../../node/server/storage/sealed.ts';
-import type { Row } from '../../node/server/storage/state-database.ts';
+import type { DatabaseRow } from '../../node/server/storage/state-database.ts';
 import { decodeSegment, encodeSegment } from '../../layers/test-runs/run/history/segment.ts';
 import { EXEC } from '../../node/worker/exec/exec-here.ts';
 import { decodeFrame, encodeFrame as encodeSessionFrame } from '../../node/worker/protocol/frames.ts';
@@ -89,7 +89,7 @@ async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   return Buffer.concat(all);
 }
 
-async function* rows(): AsyncGenerator<Row> {
+async function* rows(): AsyncGenerator<DatabaseRow> {
   for (let at = 0; at < 5; at++) yield [`j${jobId(at)}`, Buffer.from(`value ${at}`)];
 }
 
@@ -331,7 +331,7 @@ describeParsers([
   {
     name: 'frames between members',
     samples: [Buffer.concat([Buffer.from('one'), Buffer.from('two')].map(prefixLength))],
-    parse: (bytes) => new FrameDecoder(() => {}, { maxFrameBytes: 1024 }).push(bytes),
+    parse: (bytes) => new PeerFrameDecoder(() => {}, { maxFrameBytes: 1024 }).push(bytes),
     refusal: BadFrame,
   },
   {

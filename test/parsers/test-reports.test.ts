@@ -3,7 +3,7 @@ import { detectFramework } from '../../layers/test-runs/run/detect-framework.ts'
 import { parseManifest } from '../../layers/test-runs/run/frameworks/android/apk.ts';
 import { parseDex } from '../../layers/test-runs/run/frameworks/android/dex.ts';
 import { parseInstrumentation } from '../../layers/test-runs/run/frameworks/android/instrumentation-output.ts';
-import type { Framework, StepResult } from '../../layers/test-runs/run/frameworks/common/framework.ts';
+import type { Framework, TestStepResult } from '../../layers/test-runs/run/frameworks/common/framework.ts';
 import * as plugin from '../../layers/test-runs/run/frameworks/common/plugin-events.ts';
 import { linesIn } from '../../layers/test-runs/run/frameworks/common/step-files.ts';
 import { fillTemplate, findPlaceholders } from '../../layers/test-runs/run/frameworks/generic/generic.ts';
@@ -35,7 +35,11 @@ const go = await framework('go', 'test');
 const cargo = await framework('cargo', 'test');
 const nextest = await framework('cargo', 'nextest', 'run');
 
-function ofStep(name: string, read: (step: StepResult) => unknown, others?: Record<string, string>): Parser['parse'] {
+function ofStep(
+  name: string,
+  read: (step: TestStepResult) => unknown,
+  others?: Record<string, string>,
+): Parser['parse'] {
   return inFiles(name, ({ folder }) => read({ exitCode: 0, output: '', folder, root: '/project' }), others);
 }
 

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import type { Report } from '../../node/cli/commands/doctor/doctor.ts';
+import type { DoctorReport } from '../../node/cli/commands/doctor/doctor.ts';
 import type { CheckName, Finding } from '../../node/doctor/report/finding.ts';
 
 /** The doctor listens on the addresses of a node, so tests give it some that no other program has. */
@@ -14,7 +14,7 @@ export function lineOf(finding: Finding): string {
 
 /** @param output of `quorate doctor --json` @returns the lines of one check */
 export function linesOf(output: string, check: CheckName): string {
-  const { machine, cluster } = JSON.parse(output) as Report;
+  const { machine, cluster } = JSON.parse(output) as DoctorReport;
   return [...machine, ...cluster]
     .filter((finding) => finding.check === check)
     .map(lineOf)

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { JsonSchema } from '../../scripts/packages/json-schema.ts';
+import type { ApiJsonSchema } from '../../scripts/packages/api-json-schema.ts';
 import { PythonClasses } from './reference-pages/python-types.ts';
 
-const objectWith = (properties: Record<string, JsonSchema>): JsonSchema => ({ type: 'object', properties });
+const objectWith = (properties: Record<string, ApiJsonSchema>): ApiJsonSchema => ({ type: 'object', properties });
 const pair = objectWith({ left: objectWith({ a: { type: 'string' } }), right: objectWith({ b: { type: 'string' } }) });
 
 it.each([

@@ -12,7 +12,7 @@ export interface BuildProps {
 /** The polling interval for builds, whose changes the event stream of the cluster does not report. */
 export const POLL_MS = 2000;
 
-export function titleOf({ command, id }: InvocationView): string {
+export function buildPageTitle({ command, id }: InvocationView): string {
   return command === null ? `Build ${id}` : `bazel ${command}`;
 }
 

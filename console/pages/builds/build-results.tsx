@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { BuildResultView, InvocationView } from '../../../src/api/views/generated-layer-types.ts';
 import type { Page } from '../../../src/api/views/views.ts';
-import { formatDuration } from '../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { useParameters } from '../../routing/location.ts';
@@ -105,7 +105,7 @@ function ResultTable({ results, label, none }: ResultTableProps): VNode {
                 title: 'Duration',
                 kind: 'number',
                 isOptional: true,
-                cell: ({ durationMs = 0 }) => durationMs > 0 && formatDuration(durationMs),
+                cell: ({ durationMs = 0 }) => durationMs > 0 && formatShortDuration(durationMs),
               },
             ]}
           />

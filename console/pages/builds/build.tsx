@@ -9,7 +9,7 @@ import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
 import { Empty, Facts, Page, Section, Tabs } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Ago, Duration, useNow } from '../../ui/time.tsx';
-import { BazelCommand, type BuildProps, BuildState, CacheHits, POLL_MS, titleOf } from './build-facts.tsx';
+import { BazelCommand, type BuildProps, BuildState, CacheHits, POLL_MS, buildPageTitle } from './build-facts.tsx';
 import { Failures, Output, Results } from './build-results.tsx';
 import { BuildTable } from './builds.tsx';
 
@@ -35,7 +35,7 @@ export function BuildPage({ id }: { readonly id: string }): VNode {
   const build = query.value?.items.length === 1 ? query.value.items[0] : undefined;
   return (
     <Page
-      title={build === undefined ? 'Build' : titleOf(build)}
+      title={build === undefined ? 'Build' : buildPageTitle(build)}
       trail={[['Builds', pathTo(['builds'])]]}
       status={build && <BuildState build={build} />}
     >

@@ -8,7 +8,7 @@ import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago, Duration } from '../../ui/time.tsx';
-import { BazelCommand, BuildState, CacheHits, POLL_MS, titleOf } from './build-facts.tsx';
+import { BazelCommand, BuildState, CacheHits, POLL_MS, buildPageTitle } from './build-facts.tsx';
 
 const PAGE_SIZE = 50;
 const STATES: readonly InvocationView['state'][] = ['running', 'succeeded', 'failed', 'ended'];
@@ -67,7 +67,9 @@ export function BuildTable({
         {
           title: 'Command',
           kind: 'main',
-          cell: (build) => <a href={pathTo(['builds', build.id], { project: build.project })}>{titleOf(build)}</a>,
+          cell: (build) => (
+            <a href={pathTo(['builds', build.id], { project: build.project })}>{buildPageTitle(build)}</a>
+          ),
         },
         { title: 'Project', isOptional: true, cell: ({ project }) => project },
         { title: 'User', isOptional: true, cell: ({ user }) => user },

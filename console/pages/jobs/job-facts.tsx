@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { lastAttemptTimes } from '../../../src/api/views/attempt-times.ts';
 import type { JobDefinitionView } from '../../../src/api/views/generated-layer-types.ts';
 import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
-import { formatDuration, formatQuantity, formatSeconds, formatSize } from '../../../src/api/wording/format.ts';
+import { formatShortDuration, formatQuantity, formatSeconds, formatSize } from '../../../src/api/wording/format.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
 import { runnerName, shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
@@ -100,7 +100,7 @@ function Waited({ job, readyAt }: { readonly job: JobView; readonly readyAt: num
   const spans = jobSpans(job, readyAt);
   const isWaiting = spans[0]?.kind === 'waiting' && spans[0].to === null;
   const { waiting } = shownTimes({ spans }, useNow(isWaiting));
-  return <span class="nowrap">{isWaiting ? formatSeconds(waiting) : formatDuration(waiting)}</span>;
+  return <span class="nowrap">{isWaiting ? formatSeconds(waiting) : formatShortDuration(waiting)}</span>;
 }
 
 function NamedMachine({ attempt }: { readonly attempt: AttemptView }): VNode {
@@ -166,7 +166,7 @@ export function Attempts({ job }: { readonly job: JobView }): VNode {
     {
       title: 'CPU time',
       kind: 'number',
-      cell: ({ usage }) => usage && formatDuration(usage.cpuUserMs + usage.cpuSystemMs),
+      cell: ({ usage }) => usage && formatShortDuration(usage.cpuUserMs + usage.cpuSystemMs),
     },
     bytesColumn('Peak memory', (usage) => usage.memoryPeakBytes ?? usage.maxRssBytes),
     bytesColumn('Read', (usage) => usage.readBytes),

@@ -8,7 +8,7 @@ import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { JobList } from '../../shared/job-table.tsx';
 import { SubmitJob } from '../../shared/submit-job.tsx';
-import type { JobFilter } from '../../shared/use-jobs.ts';
+import type { ConsoleJobFilter } from '../../shared/use-jobs.ts';
 import { Command } from '../../ui/command.tsx';
 import { type Filter, Filters } from '../../ui/filters.tsx';
 import { Loaded } from '../../ui/problem.tsx';
@@ -41,7 +41,7 @@ export function JobsPage(): VNode {
   const { searchParams } = useLocation();
   const isSet = ({ name }: Filter): boolean => Boolean(searchParams.get(name));
   const given = [...FILTERS, ...LINKED_FILTERS].filter(isSet);
-  const filter: JobFilter = Object.fromEntries(
+  const filter: ConsoleJobFilter = Object.fromEntries(
     given.map(({ name }) => [name, name === 'label' ? searchParams.getAll(name) : searchParams.get(name)]),
   );
   return (
@@ -55,7 +55,7 @@ export function JobsPage(): VNode {
 }
 
 /** Replaces the names and short ids in a filter with full ids. A text without a match is left for the node to judge. */
-async function withIds(filter: JobFilter, signal: AbortSignal): Promise<JobFilter> {
+async function withIds(filter: ConsoleJobFilter, signal: AbortSignal): Promise<ConsoleJobFilter> {
   const exact = { ...filter };
   for (const [name, kind] of OBJECT_FILTERS) {
     const text = filter[name];

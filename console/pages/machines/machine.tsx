@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Condition } from '../../../src/api/views/runner-summary.ts';
+import type { RunnerCondition } from '../../../src/api/views/runner-summary.ts';
 import type { RunnerView } from '../../../src/api/views/runner-view.ts';
 import { formatNumber, formatSize } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
@@ -8,7 +8,7 @@ import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo, useLocation } from '../../routing/location.ts';
 import { JobTable } from '../../shared/job-table.tsx';
-import { CONDITION_TONES, machineName } from '../../shared/machine-table.tsx';
+import { CONDITION_TONES, shownMachineName } from '../../shared/machine-table.tsx';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { Empty, Facts, Meter, Page, Section } from '../../ui/page.tsx';
@@ -34,7 +34,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
     <Page
       title={
         runner
-          ? machineName({ id, name: runner.worker?.name ?? runner.hosted?.name ?? runner.labels['host'] ?? null })
+          ? shownMachineName({ id, name: runner.worker?.name ?? runner.hosted?.name ?? runner.labels['host'] ?? null })
           : 'Machine'
       }
       trail={[['Machines', pathTo(['machines'])]]}
@@ -56,7 +56,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
   );
 }
 
-function machineCondition({ state, paused, stopped, running }: RunnerView): Condition {
+function machineCondition({ state, paused, stopped, running }: RunnerView): RunnerCondition {
   if (state === 'lost') return 'lost';
   if (paused !== undefined) return 'paused';
   if (stopped !== undefined) return 'stopped';

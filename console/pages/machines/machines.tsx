@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
-import type { Condition, RunnerSummary } from '../../../src/api/views/runner-summary.ts';
+import type { RunnerCondition, RunnerSummary } from '../../../src/api/views/runner-summary.ts';
 import { formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Query, useQuery } from '../../api/use-query.ts';
 import { navigate, pathTo, useLocation } from '../../routing/location.ts';
-import { CONDITION_TONES, HowToAddMachine, machineName, MachineTable } from '../../shared/machine-table.tsx';
+import { CONDITION_TONES, HowToAddMachine, shownMachineName, MachineTable } from '../../shared/machine-table.tsx';
 import { Filters } from '../../ui/filters.tsx';
 import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
@@ -17,7 +17,7 @@ const LIVE_MACHINES = 100;
 
 /** The largest number of machines for which the map has large cells. */
 const LARGE_CELLS = 150;
-const MARKS: Readonly<Record<Condition, string>> = {
+const MARKS: Readonly<Record<RunnerCondition, string>> = {
   busy: '',
   idle: '',
   draining: '↓',
@@ -77,7 +77,7 @@ function Machines({ all }: { readonly all: readonly RunnerSummary[] }): VNode {
 }
 
 function sortKey(machine: RunnerSummary): string {
-  return `${machineName(machine)} ${machine.id}`;
+  return `${shownMachineName(machine)} ${machine.id}`;
 }
 
 /**
@@ -105,7 +105,7 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
                   style={{ backgroundSize: `100% ${filledPercent(one)}%` }}
                   data-id={one.id}
                   data-mark={MARKS[one.condition]}
-                  title={`${machineName(one)}: ${one.condition}, ${formatQuantity(one.jobs, 'job')}, ${formatNumber(one.cpuUsed)} of ${formatQuantity(one.cpu, 'CPU')}`}
+                  title={`${shownMachineName(one)}: ${one.condition}, ${formatQuantity(one.jobs, 'job')}, ${formatNumber(one.cpuUsed)} of ${formatQuantity(one.cpu, 'CPU')}`}
                 />
               ))}
             </div>
@@ -113,7 +113,7 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
         ))}
       </div>
       <small class="row machine-legend" aria-hidden="true">
-        {(Object.keys(MARKS) as Condition[]).map((condition) => (
+        {(Object.keys(MARKS) as RunnerCondition[]).map((condition) => (
           <span class="row">
             <span
               class={`machine-cell ${cellTone(condition)}`}
@@ -128,7 +128,7 @@ function MachineMap({ machines }: { readonly machines: readonly RunnerSummary[] 
   );
 }
 
-function cellTone(condition: Condition): string {
+function cellTone(condition: RunnerCondition): string {
   return condition === 'idle' ? 'off' : CONDITION_TONES[condition];
 }
 

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
+import { formatShortDuration, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineName } from '../../../src/api/wording/pipeline-number.ts';
 import { can } from '../../api/user.ts';
@@ -109,7 +109,7 @@ function* concernsOfWork(
   const waitMs = oldestQueued === null ? 0 : now - Date.parse(oldestQueued.submittedAt);
   if (oldestQueued !== null && waitMs > LONG_WAIT_MS) {
     const { id, name } = oldestQueued;
-    const text = `is queued, ${formatDuration(waitMs)} after it was submitted`;
+    const text = `is queued, ${formatShortDuration(waitMs)} after it was submitted`;
     yield { tone: 'warn', subject: `Job ${name ?? shortId(id)}`, text, href: pathTo(['jobs', id]) };
   }
   // A newer pipeline of the same ref replaces a failure.

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { LoadHistoryView } from '../../../src/api/views/load-view.ts';
-import { formatDuration, formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
+import { formatShortDuration, formatNumber, formatQuantity } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineLabel } from '../../../src/api/wording/pipeline-number.ts';
 import { canSomewhere } from '../../api/user.ts';
@@ -66,7 +66,7 @@ function Figures({ load: { running, queued, cpu, oldestQueued, runners }, lastHo
       </Figure>
       <Figure title="Failed in the last hour" value={lastHour.failed} href={pathTo(['jobs'], { state: 'failed' })}>
         of {formatQuantity(lastHour.finished, 'finished job')}
-        {lastHour.unknownMinutes > 0 && `; ${formatDuration(60_000 * lastHour.unknownMinutes)} not recorded`}
+        {lastHour.unknownMinutes > 0 && `; ${formatShortDuration(60_000 * lastHour.unknownMinutes)} not recorded`}
       </Figure>
       {runners && (
         <Figure title="Machines that take jobs" value={working ?? 0} href={pathTo(['machines'])}>

@@ -10,7 +10,7 @@ import { Problem } from '../../ui/problem.tsx';
 import { type Column, Table } from '../../ui/table.tsx';
 import { CaseLink } from '../tests/case-attempts.tsx';
 import { failureSummary } from '../tests/cases.ts';
-import { type FailedRun, failedRuns, type Plan } from './plan.ts';
+import { type FailedRun, failedRuns, type ShownPlan } from './plan.ts';
 
 const CASES_SHOWN = 10;
 
@@ -32,7 +32,7 @@ export function FailedTests({
   plan,
   runs,
 }: {
-  readonly plan: Plan;
+  readonly plan: ShownPlan;
   readonly runs: readonly TestRunView[];
 }): VNode | null {
   const failed = failedRuns(plan, runs);

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { PipelineJobView, PipelineView } from '../../../src/api/views/generated-layer-types.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
-import { Action, Field, type Values } from '../../ui/action.tsx';
+import { Action, Field, type FormValues } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { jobCommand } from './job-command.ts';
 
@@ -75,7 +75,7 @@ export function JobAction({
     );
   }
   if (status !== 'manual') return null;
-  const command = (values: Values): string =>
+  const command = (values: FormValues): string =>
     commandLine(
       jobCommand(
         'play',
@@ -83,7 +83,7 @@ export function JobAction({
         linesOf(values).flatMap((line) => ['--variable', line]),
       ),
     );
-  const play = async (values: Values): Promise<void> => {
+  const play = async (values: FormValues): Promise<void> => {
     await client.pipelines.play(id, { job: name, variables: Object.fromEntries(linesOf(values).map(variableOf)) });
   };
   return (
@@ -99,7 +99,7 @@ export function JobAction({
   );
 }
 
-function linesOf({ variables = '' }: Values): readonly string[] {
+function linesOf({ variables = '' }: FormValues): readonly string[] {
   return variables.split(/\r?\n/).filter((line) => line.trim() !== '');
 }
 

@@ -9,7 +9,7 @@ interface Props {
   readonly pipeline: PipelineView;
 }
 
-export function titleOf(pipeline: PipelineView): string {
+export function pipelinePageTitle(pipeline: PipelineView): string {
   return pipelineLabel(pipeline) || `Pipeline ${shortId(pipeline.id)}`;
 }
 

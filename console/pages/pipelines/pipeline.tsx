@@ -24,8 +24,8 @@ import { type Column, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
 import { FailedTests } from './failed-tests.tsx';
 import { PipelineActions } from './pipeline-actions.tsx';
-import { PipelineCounts, PipelineState, titleOf } from './pipeline-state.tsx';
-import { failedJobs, needsOf, type Plan, shownStatus, stateOf } from './plan.ts';
+import { PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
+import { failedJobs, needsOf, type ShownPlan, shownStatus, shownJobState } from './plan.ts';
 import { Stages } from './stages.tsx';
 
 const PAGE_JOBS = 1000;
@@ -54,7 +54,7 @@ export function PipelinePage({ id }: { readonly id: string }): VNode {
   const pipeline = query.value;
   return (
     <Page
-      title={pipeline === undefined ? 'Pipeline' : titleOf(pipeline)}
+      title={pipeline === undefined ? 'Pipeline' : pipelinePageTitle(pipeline)}
       trail={[['Pipelines', pathTo(['pipelines'])]]}
       status={pipeline && <PipelineState pipeline={pipeline} />}
       actions={pipeline && <PipelineActions pipeline={pipeline} />}
@@ -91,7 +91,7 @@ function Details({ pipeline }: Props): VNode {
   );
 }
 
-function PipelineFacts({ pipeline, plan }: Props & { readonly plan: Plan | null }): VNode {
+function PipelineFacts({ pipeline, plan }: Props & { readonly plan: ShownPlan | null }): VNode {
   const { author, url } = plan?.commit ?? {};
   const { id, project, name, title, ref, commit, source, job, createdAt, finishedAt } = pipeline;
   return (
@@ -113,7 +113,7 @@ function PipelineFacts({ pipeline, plan }: Props & { readonly plan: Plan | null 
   );
 }
 
-function Views({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
+function Views({ pipeline, plan }: Props & { readonly plan: ShownPlan }): VNode {
   const { id } = pipeline;
   const runs = useQuery([id], (signal) => client.testRuns.list({ pipeline: id, limit: MOST_TEST_RUNS }, { signal }), {
     on: (event) => event.kind === 'testRun' && event.testRun?.pipeline === id,
@@ -139,7 +139,7 @@ function Views({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
   );
 }
 
-async function readPlan(id: string, signal: AbortSignal): Promise<Plan> {
+async function readPlan(id: string, signal: AbortSignal): Promise<ShownPlan> {
   let page = await client.pipelines.jobs(id, { limit: PAGE_JOBS }, { signal });
   const items = [...page.items];
   while (page.nextCursor !== null) {
@@ -149,7 +149,7 @@ async function readPlan(id: string, signal: AbortSignal): Promise<Plan> {
   return { ...page, items };
 }
 
-function Failures({ plan }: { readonly plan: Plan }): VNode | null {
+function Failures({ plan }: { readonly plan: ShownPlan }): VNode | null {
   const failed = failedJobs(plan);
   if (failed.length === 0) return null;
   return (
@@ -166,7 +166,7 @@ function Failures({ plan }: { readonly plan: Plan }): VNode | null {
   );
 }
 
-function Overview({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
+function Overview({ pipeline, plan }: Props & { readonly plan: ShownPlan }): VNode {
   return (
     <>
       <Stages pipeline={pipeline} plan={plan} />
@@ -189,7 +189,7 @@ function Overview({ pipeline, plan }: Props & { readonly plan: Plan }): VNode {
 
 interface PipelinePictureProps {
   readonly id: string;
-  readonly plan: Plan;
+  readonly plan: ShownPlan;
   readonly picture: typeof Timeline;
 }
 
@@ -205,7 +205,7 @@ function PipelinePicture({ id, plan, picture: Picture }: PipelinePictureProps): 
     return plan.items.map((item): Bar => ({
       id: item.name,
       label: item.name,
-      state: stateOf(item),
+      state: shownJobState(item),
       needs: needs.get(item.name) ?? [],
       spans: spans.get(item.job ?? '') ?? ownSpans(item),
       ...(item.job !== null && { href: pathTo(['jobs', item.job]) }),

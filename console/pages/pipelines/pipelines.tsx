@@ -10,7 +10,7 @@ import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
-import { PipelineCounts, PipelineState, titleOf } from './pipeline-state.tsx';
+import { PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
 
 const PAGE_PIPELINES = 50;
 
@@ -25,7 +25,11 @@ const FILTERS: readonly Filter[] = [
 
 const COLUMNS: readonly Column<PipelineView>[] = [
   { title: 'Status', cell: (pipeline) => <PipelineState pipeline={pipeline} /> },
-  { title: 'Pipeline', kind: 'main', cell: (one) => <a href={pathTo(['pipelines', one.id])}>{titleOf(one)}</a> },
+  {
+    title: 'Pipeline',
+    kind: 'main',
+    cell: (one) => <a href={pathTo(['pipelines', one.id])}>{pipelinePageTitle(one)}</a>,
+  },
   { title: 'Jobs', isOptional: true, cell: (pipeline) => <PipelineCounts pipeline={pipeline} /> },
   { title: 'Ref', isOptional: true, cell: ({ ref }) => ref },
   { title: 'Commit', isOptional: true, cell: ({ commit }) => commit !== null && <Commit sha={commit} /> },

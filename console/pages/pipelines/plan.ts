@@ -1,7 +1,7 @@
 import type { PipelineJobsView, PipelineJobView, TestRunView } from '../../../src/api/views/generated-layer-types.ts';
 
 /** The stages and jobs of a pipeline, from all pages of its list of jobs. */
-export type Plan = Pick<PipelineJobsView, 'stages' | 'commit' | 'items'>;
+export type ShownPlan = Pick<PipelineJobsView, 'stages' | 'commit' | 'items'>;
 
 /** A test run with failed tests, and the job that it belongs to. */
 export interface FailedRun {
@@ -10,7 +10,7 @@ export interface FailedRun {
 }
 
 /** Returns the jobs that have failed and were not allowed to. */
-export function failedJobs({ items }: Plan): readonly PipelineJobView[] {
+export function failedJobs({ items }: ShownPlan): readonly PipelineJobView[] {
   return items.filter(({ status, allowFailure }) => status === 'failed' && !allowFailure);
 }
 
@@ -18,7 +18,7 @@ export function failedJobs({ items }: Plan): readonly PipelineJobView[] {
  * Returns the test runs that explain the failed jobs, without those of earlier attempts and of jobs that a retry has
  * replaced.
  */
-export function failedRuns(plan: Plan, runs: readonly TestRunView[]): readonly FailedRun[] {
+export function failedRuns(plan: ShownPlan, runs: readonly TestRunView[]): readonly FailedRun[] {
   return failedJobs(plan).flatMap(({ job: id, name, attempts }) =>
     id === null
       ? []
@@ -29,7 +29,7 @@ export function failedRuns(plan: Plan, runs: readonly TestRunView[]): readonly F
 }
 
 /** Returns the state that the console shows for a job. Only jobs that have started count as running. */
-export function stateOf({ status, kind, startedAt }: PipelineJobView): string {
+export function shownJobState({ status, kind, startedAt }: PipelineJobView): string {
   if (status === 'running' && kind === 'script' && startedAt === null) return 'queued';
   return shownStatus(status);
 }
@@ -42,7 +42,7 @@ export function shownStatus(status: string): string {
 
 /** Groups the jobs of the pipeline itself, or of the child of a trigger job, by stage. Leaves out empty stages. */
 export function stagesOf(
-  { stages, items }: Plan,
+  { stages, items }: ShownPlan,
   trigger?: PipelineJobView,
 ): readonly (readonly [string, readonly PipelineJobView[]])[] {
   const above = JSON.stringify(trigger?.path ?? []);
@@ -57,7 +57,7 @@ export function stagesOf(
  * keep the graph readable, it lists only those of their jobs that no other one of them waits for. The first jobs of a
  * child pipeline wait for their trigger job.
  */
-export function needsOf(plan: Plan): ReadonlyMap<string, readonly string[]> {
+export function needsOf(plan: ShownPlan): ReadonlyMap<string, readonly string[]> {
   const needs = new Map<string, readonly string[]>();
   for (const trigger of [undefined, ...plan.items.filter(({ child }) => child !== null)]) {
     const first = trigger === undefined ? [] : [trigger.name];

@@ -6,7 +6,7 @@ import { pathTo } from '../../routing/location.ts';
 import { RunTime } from '../../shared/job-table.tsx';
 import { State, toneOf } from '../../ui/state.tsx';
 import { JobAction } from './pipeline-actions.tsx';
-import { type Plan, shownStatus, stagesOf, stateOf } from './plan.ts';
+import { type ShownPlan, shownStatus, stagesOf, shownJobState } from './plan.ts';
 
 const FIRST_JOBS = 12;
 const MORE_JOBS = 100;
@@ -14,7 +14,7 @@ const URGENT = new Set(['failed', 'manual', 'running']);
 
 interface StagesProps {
   readonly pipeline: PipelineView;
-  readonly plan: Plan;
+  readonly plan: ShownPlan;
   /** The trigger job whose child pipeline is shown. Without one, the pipeline itself is shown. */
   readonly trigger?: PipelineJobView;
 }
@@ -47,7 +47,7 @@ function Jobs({
   readonly jobs: readonly PipelineJobView[];
 }): VNode {
   const [most, setMost] = useState(FIRST_JOBS);
-  const isUrgent = (job: PipelineJobView): number => Number(URGENT.has(stateOf(job)));
+  const isUrgent = (job: PipelineJobView): number => Number(URGENT.has(shownJobState(job)));
   const shown = new Set(jobs.toSorted((a, b) => isUrgent(b) - isUrgent(a)).slice(0, most));
   return (
     <>
@@ -68,7 +68,7 @@ function Jobs({
 function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job: PipelineJobView }): VNode {
   const { path, kind, status, allowFailure, attempts, lastAttempt } = job;
   const isAllowed = status === 'failed' && allowFailure;
-  const tone = isAllowed ? 'warn' : toneOf(stateOf(job));
+  const tone = isAllowed ? 'warn' : toneOf(shownJobState(job));
   let note: string | false = kind === 'trigger' && 'trigger';
   if (isAllowed) note = 'allowed to fail';
   else if (attempts > 1) note = `attempt ${attempts}`;
@@ -77,11 +77,11 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
   const hasTime = kind === 'script' && lastAttempt !== undefined;
   return (
     <div class={`card ${tone}`}>
-      <State state={stateOf(job)} tone={tone} isCompact />
+      <State state={shownJobState(job)} tone={tone} isCompact />
       {job.job === null ? <span {...name} /> : <a {...name} href={pathTo(['jobs', job.job])} />}
       {note !== false && <span class="tag">{note}</span>}
       <JobAction pipeline={pipeline} job={job} />
-      <small>{hasTime ? <RunTime attempt={lastAttempt} /> : stateOf(job)}</small>
+      <small>{hasTime ? <RunTime attempt={lastAttempt} /> : shownJobState(job)}</small>
     </div>
   );
 }

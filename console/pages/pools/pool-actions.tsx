@@ -8,7 +8,7 @@ import { changeIfCurrent, isStaleChange } from '../../api/conditional-change.ts'
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';
-import { Action, Field, type Values } from '../../ui/action.tsx';
+import { Action, Field, type FormValues } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { Loaded, Problem } from '../../ui/problem.tsx';
 
@@ -44,8 +44,8 @@ export function PoolActions({ pool }: { readonly pool: PoolView }): VNode | null
 
 /** Shows the button that edits a pool or, if none is given, creates one. */
 export function SetPool({ pool }: { readonly pool?: PoolView }): VNode {
-  const nameOf = ({ name = '' }: Values): string => pool?.name ?? name;
-  const run = async (values: Values): Promise<void> => {
+  const nameOf = ({ name = '' }: FormValues): string => pool?.name ?? name;
+  const run = async (values: FormValues): Promise<void> => {
     const name = nameOf(values);
     await savePool(name, settingsOf(values), Number(values['index']));
     if (pool === undefined) navigate(pathTo(['pools', name]));
@@ -110,11 +110,11 @@ function SettingsField(props: { readonly settings: unknown; readonly index: numb
   );
 }
 
-function DryRun({ nameOf }: { readonly nameOf: (values: Values) => string }): VNode {
+function DryRun({ nameOf }: { readonly nameOf: (values: FormValues) => string }): VNode {
   const [outcome, setOutcome] = useState<VNode | null>(null);
   const check = async (form: HTMLFormElement | null): Promise<void> => {
     if (form?.reportValidity() !== true) return;
-    const values = Object.fromEntries(new FormData(form)) as Values;
+    const values = Object.fromEntries(new FormData(form)) as FormValues;
     setOutcome(<p class="loading">Asking the engine…</p>);
     try {
       const { message } = await client.pools.check(nameOf(values), settingsOf(values));
@@ -141,7 +141,7 @@ function DryRun({ nameOf }: { readonly nameOf: (values: Values) => string }): VN
 }
 
 /** Parses the settings in the form. Checking their fields is left to the server. */
-function settingsOf({ settings = '' }: Values): PoolRequest {
+function settingsOf({ settings = '' }: FormValues): PoolRequest {
   try {
     return JSON.parse(settings) as PoolRequest;
   } catch (cause) {

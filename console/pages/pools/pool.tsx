@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { PoolView } from '../../../src/api/views/pool-view.ts';
-import { formatDuration, formatNumber } from '../../../src/api/wording/format.ts';
+import { formatShortDuration, formatNumber } from '../../../src/api/wording/format.ts';
 import { client } from '../../api/client.ts';
 import { type Refresh, useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
@@ -95,7 +95,7 @@ function Summary({ pool }: { readonly pool: PoolView }): VNode {
               .join(', '),
           'Idle time': idleTime,
           Lifetime: lifetime,
-          'Time to start': startMs !== null && formatDuration(startMs),
+          'Time to start': startMs !== null && formatShortDuration(startMs),
           'Machine hours': formatNumber(machineHours),
         }}
       />

@@ -18,7 +18,7 @@ import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { PAGE_ROWS, POLL } from './paging.ts';
-import type { Given } from './setting.ts';
+import type { GivenSettings } from './setting.ts';
 
 /** The names of the filters are also those of the command's flags and of the API's parameters. */
 const FILTERS: readonly Filter[] = [
@@ -98,7 +98,7 @@ export function AuditPage(): VNode {
 }
 
 function readPage(
-  { since, until, ...filter }: Given,
+  { since, until, ...filter }: GivenSettings,
   after: string | undefined,
   signal: AbortSignal,
 ): Promise<ListPage<AuditEntryView>> {

@@ -7,15 +7,15 @@ import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
-import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';
+import { defined, type GivenSettings, parseWordList, parseNumberField, type FormSetting } from './setting.ts';
 
 type TokenRequest = BodyOf<'POST /v1/tokens'>;
 
-const NAME: Setting = { flag: 'name', title: 'Name', isRequired: true };
-const TTL: Setting = { flag: 'ttl', title: 'Valid for', placeholder: 'no expiry', hint: 'For example 12h or 90d.' };
+const NAME: FormSetting = { flag: 'name', title: 'Name', isRequired: true };
+const TTL: FormSetting = { flag: 'ttl', title: 'Valid for', placeholder: 'no expiry', hint: 'For example 12h or 90d.' };
 const heading = 'Limits for its jobs in these projects';
 
-const FOR_CLIENTS: readonly Setting[] = [
+const FOR_CLIENTS: readonly FormSetting[] = [
   NAME,
   TTL,
   {
@@ -43,7 +43,7 @@ const FOR_CLIENTS: readonly Setting[] = [
   { flag: 'access', title: 'Access of jobs', choices: ['', 'own'], placeholder: 'own or project', heading },
 ];
 
-const FOR_WORKERS: readonly Setting[] = [
+const FOR_WORKERS: readonly FormSetting[] = [
   NAME,
   TTL,
   { flag: 'pool', title: 'Pool', isRequired: true },
@@ -57,7 +57,7 @@ const FOR_WORKERS: readonly Setting[] = [
   },
 ];
 
-const FOR_GITLAB: readonly Setting[] = [
+const FOR_GITLAB: readonly FormSetting[] = [
   NAME,
   TTL,
   { flag: 'tag', title: 'Labels', kind: 'list', hint: 'For example linux, pool=office.' },
@@ -78,7 +78,7 @@ export function CreateTokens(): VNode {
           ]}
           words={(flags) => ['token', 'create', '--join', ...flags]}
           run={async ({ uses, ttl }) => {
-            const { token } = await client.tokens.createForJoining(defined({ uses: numberOf(uses), ttl }));
+            const { token } = await client.tokens.createForJoining(defined({ uses: parseNumberField(uses), ttl }));
             return <ShownOnce token={token} command={commandLine(['up', '--join', token])} />;
           }}
         >
@@ -101,7 +101,9 @@ export function CreateTokens(): VNode {
         words={(flags) => ['token', 'create', '--worker', ...flags]}
         run={(given) => {
           const { pool = '', project, uses } = given;
-          return create(given, { workers: { pool, ...defined({ projects: listOf(project), uses: numberOf(uses) }) } });
+          return create(given, {
+            workers: { pool, ...defined({ projects: parseWordList(project), uses: parseNumberField(uses) }) },
+          });
         }}
       >
         <p>With it, machines register as workers, which only run jobs.</p>
@@ -117,7 +119,7 @@ export function CreateTokens(): VNode {
   );
 }
 
-async function create({ name = '', ttl }: Given, rights: Omit<TokenRequest, 'name'>): Promise<VNode> {
+async function create({ name = '', ttl }: GivenSettings, rights: Omit<TokenRequest, 'name'>): Promise<VNode> {
   return <NewToken created={await client.tokens.create({ name, ...rights, ...defined({ ttl }) })} />;
 }
 
@@ -146,24 +148,24 @@ function ShownOnce({ token, command }: { readonly token: string; readonly comman
 }
 
 /** Builds the scopes or grants of a token from the form. The node checks the names of scopes and limits. */
-function permissionsOf(given: Given): Omit<TokenRequest, 'name'> {
+function permissionsOf(given: GivenSettings): Omit<TokenRequest, 'name'> {
   const { role, access } = given;
-  const projects = listOf(given['project']);
+  const projects = parseWordList(given['project']);
   const roles: Readonly<Record<string, readonly Scope[]>> = projects === undefined ? CLUSTER_ROLES : ROLES;
   const ofRole = role === undefined ? [] : roles[role];
   if (ofRole === undefined) {
     const next = projects === undefined ? 'projects. Name at least one' : 'the whole cluster. Leave the projects empty';
     throw new Error(`The role ${role ?? ''} is for ${next}.`);
   }
-  const scopes = [...new Set([...ofRole, ...(listOf<Scope>(given['scope']) ?? [])])];
+  const scopes = [...new Set([...ofRole, ...(parseWordList<Scope>(given['scope']) ?? [])])];
   if (scopes.length === 0) throw new Error('A token needs a role or at least one scope.');
   const limits = defined({
-    queues: listOf(given['queue']),
-    pools: listOf(given['pool']),
-    images: listOf(given['image']),
-    secrets: listOf(given['secret']),
-    isolation: listOf(given['isolation']),
-    priority: numberOf(given['max-priority']),
+    queues: parseWordList(given['queue']),
+    pools: parseWordList(given['pool']),
+    images: parseWordList(given['image']),
+    secrets: parseWordList(given['secret']),
+    isolation: parseWordList(given['isolation']),
+    priority: parseNumberField(given['max-priority']),
     access,
   });
   if (projects !== undefined) return { grants: [{ projects, scopes, ...limits }] } as Pick<TokenRequest, 'grants'>;
@@ -171,11 +173,14 @@ function permissionsOf(given: Given): Omit<TokenRequest, 'name'> {
   return { scopes };
 }
 
-function runnerTermsOf({ tag, wait, 'max-jobs': maxJobs }: Given): Pick<TokenRequest, 'runners'> {
-  const labels = (listOf(tag) ?? []).map((text) => {
+function runnerTermsOf({ tag, wait, 'max-jobs': maxJobs }: GivenSettings): Pick<TokenRequest, 'runners'> {
+  const labels = (parseWordList(tag) ?? []).map((text) => {
     const [name = '', ...value] = text.split('=');
     return [name, value.length === 0 ? 'yes' : value.join('=')] as const;
   });
-  const terms = defined({ maxJobs: numberOf(maxJobs), waitMs: wait === undefined ? undefined : parseDuration(wait) });
+  const terms = defined({
+    maxJobs: parseNumberField(maxJobs),
+    waitMs: wait === undefined ? undefined : parseDuration(wait),
+  });
   return { runners: { protocol: 'gitlab', labels: Object.fromEntries(labels), ...terms } };
 }

@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { quote } from '../../../src/base/text.ts';
-import { changeIfCurrent, type Condition, isStaleChange } from '../../api/conditional-change.ts';
-import { Action, type ActionProps, Field, type Values } from '../../ui/action.tsx';
+import { changeIfCurrent, type ChangeCondition, isStaleChange } from '../../api/conditional-change.ts';
+import { Action, type ActionProps, Field, type FormValues } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
-import { flagsOf, type Given, type Setting } from './setting.ts';
+import { flagsOf, type GivenSettings, type FormSetting } from './setting.ts';
 
 /**
  * How often a save is tried. A change of another field, or a schedule's firing, can come between reading and saving.
@@ -11,35 +11,35 @@ import { flagsOf, type Given, type Setting } from './setting.ts';
 const SAVE_TRIES = 5;
 
 interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' | 'children'> {
-  readonly settings: readonly Setting[];
+  readonly settings: readonly FormSetting[];
   /** Returns the words after `quorate` in the equivalent command. */
-  readonly words: (flags: readonly string[], given: Given) => readonly string[];
+  readonly words: (flags: readonly string[], given: GivenSettings) => readonly string[];
   /** The flag of the setting that the command reads from its standard input. */
   readonly input?: string;
   /** Reads the settings of the edited object again. With this, only the fields that the user changed are given. */
-  readonly current?: () => Promise<{ readonly settings: readonly Setting[]; readonly index: number | null }>;
+  readonly current?: () => Promise<{ readonly settings: readonly FormSetting[]; readonly index: number | null }>;
   /** Makes the change. The condition is that the object is as `current` has read it, or else that it is new. */
-  readonly run: (given: Given, condition: Condition) => Promise<VNode | void>;
+  readonly run: (given: GivenSettings, condition: ChangeCondition) => Promise<VNode | void>;
 }
 
 /** Shows an action whose fields and command both follow from a list of settings. */
 export function FormAction({ settings, words, input, current, run, children, ...button }: FormActionProps): VNode {
-  const givenIn = (values: Values): Given =>
+  const givenIn = (values: FormValues): GivenSettings =>
     Object.fromEntries(
       settings.flatMap(({ flag, value = '', whenEmpty = '' }) => {
         const text = values[flag]?.trim() ?? value;
         return text === (current === undefined ? '' : value) ? [] : [[flag, text || whenEmpty]];
       }),
     );
-  const command = (values: Values): string => {
+  const command = (values: FormValues): string => {
     const given = givenIn(values);
     const piped = input === undefined ? undefined : given[input];
     const line = commandLine(words(flagsOf(settings, given), given));
     return piped === undefined ? line : `printf %s ${quote(piped.replaceAll(/\n\s*/g, ' '))} | ${line}`;
   };
-  const submit = async (values: Values): Promise<VNode | void> => {
+  const submit = async (values: FormValues): Promise<VNode | void> => {
     const given = givenIn(values);
-    const save = (condition: Condition): Promise<VNode | void> => run(given, condition);
+    const save = (condition: ChangeCondition): Promise<VNode | void> => run(given, condition);
     if (current === undefined) return changeIfCurrent(null, save);
     if (Object.keys(given).length === 0) return undefined;
     for (let tries = 1; ; tries += 1) {
@@ -60,13 +60,13 @@ export function FormAction({ settings, words, input, current, run, children, ...
   );
 }
 
-function refuseConflict(seen: readonly Setting[], now: readonly Setting[], given: Given): void {
+function refuseConflict(seen: readonly FormSetting[], now: readonly FormSetting[], given: GivenSettings): void {
   const other = now.find(({ flag, value }, at) => flag in given && value !== seen[at]?.value && value !== given[flag]);
   if (other === undefined) return;
   throw new Error(`Someone else has changed "${other.title}". Nothing was saved. Close this dialog and open it again.`);
 }
 
-function Fields({ settings }: { readonly settings: readonly Setting[] }): VNode {
+function Fields({ settings }: { readonly settings: readonly FormSetting[] }): VNode {
   const groups = [...Map.groupBy(settings, ({ heading }) => heading)];
   return (
     <>
@@ -78,7 +78,7 @@ function Fields({ settings }: { readonly settings: readonly Setting[] }): VNode 
   );
 }
 
-function folded(heading: string | undefined, settings: readonly Setting[], fields: VNode): ComponentChildren {
+function folded(heading: string | undefined, settings: readonly FormSetting[], fields: VNode): ComponentChildren {
   if (heading === undefined) return fields;
   return (
     <details class="setting-group" open={settings.some(({ value = '' }) => value !== '')}>
@@ -88,7 +88,7 @@ function folded(heading: string | undefined, settings: readonly Setting[], field
   );
 }
 
-function fieldOf({ flag, title, hint, value = '', placeholder, choices, isRequired, kind }: Setting): VNode {
+function fieldOf({ flag, title, hint, value = '', placeholder, choices, isRequired, kind }: FormSetting): VNode {
   const text = { name: flag, defaultValue: value, placeholder, required: isRequired, spellcheck: false };
   return (
     <Field title={title} {...(hint !== undefined && { hint })}>

@@ -4,13 +4,13 @@ import { formatNumber } from '../../../src/api/wording/format.ts';
 import { exactSize, expandSizeUnit } from '../../../src/base/units.ts';
 import type { QueueLimitsRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { Meter } from '../../ui/page.tsx';
-import { defined, type Given, numberOf, type Setting } from './setting.ts';
+import { defined, type GivenSettings, parseNumberField, type FormSetting } from './setting.ts';
 
 // This file converts the limits of queues and projects between forms and requests, and shows how much of them is used.
 
 export const NO_LIMITS: QueueLimitsView = { running: null, cpu: null, memory: null };
 
-export function limitSettings(prefix: string, { running, cpu, memory }: QueueLimitsView): Setting[] {
+export function limitSettings(prefix: string, { running, cpu, memory }: QueueLimitsView): FormSetting[] {
   return [
     limitSetting(`${prefix}max-running`, 'Maximum running jobs', running),
     limitSetting(`${prefix}max-cpu`, 'Maximum CPUs', cpu),
@@ -18,7 +18,7 @@ export function limitSettings(prefix: string, { running, cpu, memory }: QueueLim
   ];
 }
 
-export function limitsIn(prefix: string, given: Given): QueueLimitsRequest {
+export function limitsIn(prefix: string, given: GivenSettings): QueueLimitsRequest {
   return defined({
     running: readNumberLimit(given[`${prefix}max-running`]),
     cpu: readNumberLimit(given[`${prefix}max-cpu`]),
@@ -27,7 +27,7 @@ export function limitsIn(prefix: string, given: Given): QueueLimitsRequest {
 }
 
 export function readNumberLimit(text: string | undefined): number | null | undefined {
-  return text === 'none' ? null : numberOf(text);
+  return text === 'none' ? null : parseNumberField(text);
 }
 
 export function readSizeLimit(text: string | undefined): string | null | undefined {
@@ -35,7 +35,7 @@ export function readSizeLimit(text: string | undefined): string | null | undefin
   return text === 'none' ? null : expandSizeUnit(text);
 }
 
-export function limitSetting(flag: string, title: string, value: number | string | null): Setting {
+export function limitSetting(flag: string, title: string, value: number | string | null): FormSetting {
   return { flag, title, value: String(value ?? ''), placeholder: 'no limit', whenEmpty: 'none' };
 }
 

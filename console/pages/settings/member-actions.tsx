@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
 import type { ClusterView, MemberView } from '../../../src/api/views/cluster-view.ts';
 import { client } from '../../api/client.ts';
-import { Action, Field, type Values } from '../../ui/action.tsx';
+import { Action, Field, type FormValues } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
-import { defined, numberOf, type Setting } from './setting.ts';
+import { defined, parseNumberField, type FormSetting } from './setting.ts';
 
 const ROLE_VERBS = { automatic: 'release', voter: 'add', learner: 'demote' } as const;
 
@@ -24,7 +24,9 @@ export function ClusterActions({ cluster }: { readonly cluster: ClusterView }): 
           'issuer-url': url,
         }) => {
           const issuerUrl = url === 'none' ? null : url;
-          await client.cluster.set(defined({ voters: numberOf(voters), replaceDeadAfter, upgradeAfter, issuerUrl }));
+          await client.cluster.set(
+            defined({ voters: parseNumberField(voters), replaceDeadAfter, upgradeAfter, issuerUrl }),
+          );
         }}
       />
       <FormAction
@@ -76,8 +78,8 @@ export function MemberActions({
   readonly cluster: ClusterView;
 }): VNode {
   const { id, wish } = member;
-  const roleIn = ({ role = 'automatic' }: Values): keyof typeof ROLE_VERBS => role as keyof typeof ROLE_VERBS;
-  const isForced = (values: Values): boolean => values['force'] !== undefined && roleIn(values) === 'learner';
+  const roleIn = ({ role = 'automatic' }: FormValues): keyof typeof ROLE_VERBS => role as keyof typeof ROLE_VERBS;
+  const isForced = (values: FormValues): boolean => values['force'] !== undefined && roleIn(values) === 'learner';
   return (
     <>
       {member.role === 'voter' && id !== cluster.leader && (
@@ -133,7 +135,7 @@ function Force({ text }: { readonly text: string }): VNode {
   );
 }
 
-function settingsOf({ settings }: ClusterView): Setting[] {
+function settingsOf({ settings }: ClusterView): FormSetting[] {
   return [
     { flag: 'voters', title: 'Desired voters', value: String(settings.voters), choices: ['1', '3', '5', '7'] },
     {

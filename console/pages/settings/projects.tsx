@@ -3,7 +3,7 @@ import type { ProjectView } from '../../../src/api/views/project-view.ts';
 import { formatShare, formatSize } from '../../../src/api/wording/format.ts';
 import { exactSize, formatDuration } from '../../../src/base/units.ts';
 import { client } from '../../api/client.ts';
-import type { Condition } from '../../api/conditional-change.ts';
+import type { ChangeCondition } from '../../api/conditional-change.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
@@ -23,7 +23,7 @@ import {
   Use,
 } from './limits-and-use.tsx';
 import { POLL, usePageQuery } from './paging.ts';
-import { defined, type Given, numberOf, type Setting } from './setting.ts';
+import { defined, type GivenSettings, parseNumberField, type FormSetting } from './setting.ts';
 
 const DEFAULTS = {
   name: '',
@@ -141,7 +141,7 @@ function ProjectActions({ project }: { readonly project: ProjectView }): VNode {
   );
 }
 
-function settingsOf(project: Pick<ProjectView, 'name' | 'weight' | 'limits' | 'imageExpiry'>): Setting[] {
+function settingsOf(project: Pick<ProjectView, 'name' | 'weight' | 'limits' | 'imageExpiry'>): FormSetting[] {
   const { name, weight, limits, imageExpiry } = project;
   const ownTtl = imageExpiry?.project === name ? formatDuration(imageExpiry.ttlMs) : null;
   return [
@@ -155,7 +155,7 @@ function settingsOf(project: Pick<ProjectView, 'name' | 'weight' | 'limits' | 'i
   ];
 }
 
-async function save(name: string, given: Given, query: Condition): Promise<void> {
+async function save(name: string, given: GivenSettings, query: ChangeCondition): Promise<void> {
   const limits = defined({
     ...limitsIn('', given),
     queued: readNumberLimit(given['max-queued']),
@@ -164,6 +164,6 @@ async function save(name: string, given: Given, query: Condition): Promise<void>
     requests: readNumberLimit(given['max-requests']),
   });
   const imageTtl = given['image-ttl'] === 'none' ? null : given['image-ttl'];
-  const body = defined({ weight: numberOf(given['weight']), limits, imageTtl });
+  const body = defined({ weight: parseNumberField(given['weight']), limits, imageTtl });
   await client.call('PUT /v1/projects/:name', { params: { name }, query, body });
 }

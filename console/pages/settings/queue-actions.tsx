@@ -2,12 +2,12 @@ import type { VNode } from 'preact';
 import type { QueueView } from '../../../src/api/views/queue-view.ts';
 import type { QueueRequest } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
-import type { Condition } from '../../api/conditional-change.ts';
+import type { ChangeCondition } from '../../api/conditional-change.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
 import { limitSettings, limitsIn, NO_LIMITS } from './limits-and-use.tsx';
-import { defined, type Given, listOf, numberOf, type Setting } from './setting.ts';
+import { defined, type GivenSettings, parseWordList, parseNumberField, type FormSetting } from './setting.ts';
 
 export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
   const { name, paused } = queue;
@@ -61,7 +61,15 @@ export function ConfigureQueue(): VNode {
   );
 }
 
-function settingsOf({ weight, strategy, preemption, memory, isolation, limits, projectLimits }: QueueView): Setting[] {
+function settingsOf({
+  weight,
+  strategy,
+  preemption,
+  memory,
+  isolation,
+  limits,
+  projectLimits,
+}: QueueView): FormSetting[] {
   return [
     {
       flag: 'weight',
@@ -105,18 +113,18 @@ function settingsOf({ weight, strategy, preemption, memory, isolation, limits, p
   ];
 }
 
-async function save(name: string, given: Given, query: Condition): Promise<void> {
+async function save(name: string, given: GivenSettings, query: ChangeCondition): Promise<void> {
   await client.call('PUT /v1/queues/:name', { params: { name }, query, body: requestOf(given) });
 }
 
-function requestOf(given: Given): QueueRequest {
+function requestOf(given: GivenSettings): QueueRequest {
   const { weight, strategy, preemption, memory, isolation } = given;
   return defined({
-    weight: numberOf(weight),
+    weight: parseNumberField(weight),
     strategy,
     preemption,
     memory,
-    isolation: isolation === 'any' ? null : listOf(isolation),
+    isolation: isolation === 'any' ? null : parseWordList(isolation),
     limits: limitsIn('', given),
     projectLimits: limitsIn('project-', given),
   }) as QueueRequest;

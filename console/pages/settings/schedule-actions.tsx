@@ -3,13 +3,13 @@ import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { ScheduleView } from '../../../src/api/views/schedule-view.ts';
 import type { ScheduleChange } from '../../../src/client/resources/scheduling-clients.ts';
 import { client } from '../../api/client.ts';
-import type { Condition } from '../../api/conditional-change.ts';
+import type { ChangeCondition } from '../../api/conditional-change.ts';
 import { defaultProject } from '../../api/user.ts';
 import { navigate, pathTo } from '../../routing/location.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
-import { defined, type Given, type Setting } from './setting.ts';
+import { defined, type GivenSettings, type FormSetting } from './setting.ts';
 
 type Times = Pick<ScheduleView, 'cron' | 'timeZone' | 'overlap' | 'catchUp'>;
 
@@ -25,7 +25,7 @@ export function pathOfSchedule({ name, project }: Pick<ScheduleView, 'name' | 'p
 }
 
 export function CreateSchedule(): VNode {
-  const create = async (given: Given): Promise<void> => {
+  const create = async (given: GivenSettings): Promise<void> => {
     const { name = '', cron = '', script = '', project, queue, image, file = '{}' } = given;
     const spec = { ...specOf(file), command: ['sh', '-c', script], ...defined({ project, queue, image }) };
     navigate(pathOfSchedule(await client.schedules.create({ ...changeOf(given), name, cron, spec })));
@@ -78,7 +78,7 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
     if (outcome === 'buffered') return <p>The job is submitted when the previous job has ended.</p>;
     throw new Error(`No job was submitted: ${error?.message ?? 'the previous job has not ended'}.`);
   };
-  const save = async (given: Given, condition: Condition): Promise<void> => {
+  const save = async (given: GivenSettings, condition: ChangeCondition): Promise<void> => {
     const change = { ...changeOf(given), ...(given['file'] !== undefined && { spec: specOf(given['file']) }) };
     const query = { project, ...condition };
     const saved = await client.call('PUT /v1/schedules/:name', { params: { name }, query, body: change });
@@ -131,7 +131,7 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
   );
 }
 
-function timeSettings({ cron, timeZone, overlap, catchUp }: Times): Setting[] {
+function timeSettings({ cron, timeZone, overlap, catchUp }: Times): FormSetting[] {
   return [
     {
       flag: 'cron',
@@ -158,7 +158,7 @@ function timeSettings({ cron, timeZone, overlap, catchUp }: Times): Setting[] {
   ];
 }
 
-function settingsOf(schedule: ScheduleView): Setting[] {
+function settingsOf(schedule: ScheduleView): FormSetting[] {
   const value = JSON.stringify(schedule.spec, null, 2);
   const hint = 'If you change the job, it runs with the rights of your token.';
   return [
@@ -167,7 +167,7 @@ function settingsOf(schedule: ScheduleView): Setting[] {
   ];
 }
 
-function changeOf({ cron, overlap, 'time-zone': timeZone, 'catch-up': catchUp }: Given): ScheduleChange {
+function changeOf({ cron, overlap, 'time-zone': timeZone, 'catch-up': catchUp }: GivenSettings): ScheduleChange {
   return defined({ cron, timeZone, overlap: overlap as Times['overlap'] | undefined, catchUp });
 }
 

@@ -4,7 +4,7 @@ import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can, canSomewhere, defaultProject } from '../../api/user.ts';
 import { useParameters } from '../../routing/location.ts';
-import { Action, Field, type Values } from '../../ui/action.tsx';
+import { Action, Field, type FormValues } from '../../ui/action.tsx';
 import { Command, commandLine } from '../../ui/command.tsx';
 import { Filters } from '../../ui/filters.tsx';
 import { Empty, Page } from '../../ui/page.tsx';
@@ -124,11 +124,11 @@ function sortKey({ project, name }: SecretView): string {
   return `${project} ${name}`;
 }
 
-function commandOf(verb: string, { name = '', project = '' }: Values): string {
+function commandOf(verb: string, { name = '', project = '' }: FormValues): string {
   return commandLine(['secret', verb, name.trim() || 'NAME', '--project', project.trim()]);
 }
 
 /** Stores a secret. As on the command line, a single line loses the newline that was copied with it. */
-async function store({ name = '', project = '', value = '' }: Values): Promise<void> {
+async function store({ name = '', project = '', value = '' }: FormValues): Promise<void> {
   await client.secrets.set({ name: name.trim(), project: project.trim() }, value.replace(/^([^\n]*)\n$/, '$1'));
 }

@@ -1,5 +1,5 @@
 /** A field of a form, and the flag of the command line that means the same. */
-export interface Setting {
+export interface FormSetting {
   /** The name of the flag, without its dashes. */
   readonly flag: string;
   readonly title: string;
@@ -20,9 +20,9 @@ export interface Setting {
 }
 
 /** The texts that the user has entered, by the flags of their settings. A setting that was not given is absent. */
-export type Given = Readonly<Record<string, string | undefined>>;
+export type GivenSettings = Readonly<Record<string, string | undefined>>;
 
-export function flagsOf(settings: readonly Setting[], given: Given): string[] {
+export function flagsOf(settings: readonly FormSetting[], given: GivenSettings): string[] {
   return settings.flatMap(({ flag, kind, isOperand }) => {
     const text = given[flag];
     if (text === undefined || isOperand) return [];
@@ -35,7 +35,7 @@ function wordsOf(text: string): string[] {
 }
 
 /** Splits the text of a field at spaces and commas. */
-export function listOf<Word extends string = string>(text: string | undefined): Word[] | undefined {
+export function parseWordList<Word extends string = string>(text: string | undefined): Word[] | undefined {
   return text === undefined ? undefined : (wordsOf(text) as Word[]);
 }
 
@@ -43,7 +43,7 @@ export function listOf<Word extends string = string>(text: string | undefined): 
  * Parses the text of a field as a number.
  * @throws Error if the text is no number, because JSON would send NaN as null, which removes a limit.
  */
-export function numberOf(text: string | undefined): number | undefined {
+export function parseNumberField(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (!/^\d{1,15}(\.\d+)?$/.test(text)) throw new Error(`"${text}" is not a number such as 4 or 0.5.`);
   return Number(text);

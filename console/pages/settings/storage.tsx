@@ -8,7 +8,7 @@ import type {
 import { formatSize } from '../../../src/api/wording/format.ts';
 import {
   bucketWarnings,
-  formatAmount,
+  formatLimitAmount,
   fullestLimits,
   incompleteText,
   KEPT_MEANING,
@@ -201,7 +201,9 @@ function Limits({ title, holder, limits }: LimitsProps): VNode | null {
           { title: 'Counts', kind: 'main', isOptional: true, cell: ({ what }) => what },
           {
             title: 'Used',
-            cell: ({ used, max, unit }) => <Use used={used} limit={max} format={(one) => formatAmount(unit, one)} />,
+            cell: ({ used, max, unit }) => (
+              <Use used={used} limit={max} format={(one) => formatLimitAmount(unit, one)} />
+            ),
           },
           { title: 'Full', kind: 'number', cell: ({ percent }) => `${percent}%` },
         ]}

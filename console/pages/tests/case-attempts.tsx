@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TestCaseView } from '../../../src/api/views/generated-layer-types.ts';
-import { formatDuration, formatQuantity } from '../../../src/api/wording/format.ts';
+import { formatShortDuration, formatQuantity } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { pathTo } from '../../routing/location.ts';
 import { State } from '../../ui/state.tsx';
@@ -63,7 +63,7 @@ function Attempt({ run, attempt, number, startsOpen }: AttemptProps): VNode {
       <summary>
         Attempt {number} <State state={status} />{' '}
         <span class="muted">
-          after {formatDuration(ms)}
+          after {formatShortDuration(ms)}
           {machine !== undefined && ` on ${machine}`}
         </span>
       </summary>

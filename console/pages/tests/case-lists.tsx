@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { TestCaseView } from '../../../src/api/views/generated-layer-types.ts';
-import { formatDuration } from '../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../src/api/wording/format.ts';
 import { useParameters } from '../../routing/location.ts';
 import { Filters } from '../../ui/filters.tsx';
 import { Empty, Meter } from '../../ui/page.tsx';
@@ -102,7 +102,7 @@ function CaseTable({
         {
           title: 'Duration',
           kind: 'number',
-          cell: (one) => one.attempts.length > 0 && formatDuration(longestAttemptMs(one)),
+          cell: (one) => one.attempts.length > 0 && formatShortDuration(longestAttemptMs(one)),
         },
         {
           title: 'Relative',

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { PastTestCaseView } from '../../../src/api/views/generated-layer-types.ts';
-import { formatDuration } from '../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -109,7 +109,7 @@ function History({ run, name, results }: NameProps & { readonly results: readonl
             <Meter
               used={longestAttemptMs(past.case)}
               total={longest}
-              text={formatDuration(longestAttemptMs(past.case))}
+              text={formatShortDuration(longestAttemptMs(past.case))}
             />
           ),
         },

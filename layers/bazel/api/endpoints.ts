@@ -10,12 +10,18 @@ import {
   compareStarts,
   type Invocation,
   INVOCATION_STATES,
-  startOf,
-  stateOf,
+  invocationStart,
+  invocationState,
   tieBreakerOf,
 } from '../rules/invocation.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import { among, type ClusterState, endOf, type Listing, matchesId } from '../../../src/state/index.ts';
+import {
+  narrowToTerms,
+  type ClusterState,
+  idEndTerm,
+  type RecordListing,
+  matchesId,
+} from '../../../src/state/index.ts';
 import {
   consistency,
   pageSchema,
@@ -61,7 +67,7 @@ export function invocationListing(
   state: ClusterState,
   query: z.output<NonNullable<typeof listInvocations.query>>,
   sees: Sees,
-): Listing<Invocation> {
+): RecordListing<Invocation> {
   const { by } = state.of(BazelTables).invocations;
   const { cursor: last, project, id, job, search } = query;
   return {
@@ -69,14 +75,14 @@ export function invocationListing(
     sees,
     project,
     narrowings: [
-      among(by.idEnd, id && endOf(id)),
-      among(by.state, query.state),
-      among(by.job, job),
-      search === undefined ? undefined : [by.idEnd.of(endOf(search)), by.idStart.of(startOfId(search))],
+      narrowToTerms(by.idEnd, id && idEndTerm(id)),
+      narrowToTerms(by.state, query.state),
+      narrowToTerms(by.job, job),
+      search === undefined ? undefined : [by.idEnd.of(idEndTerm(search)), by.idStart.of(startOfId(search))],
     ],
     matches: (build) =>
       (id === undefined || build.id === id) &&
-      (query.state === undefined || stateOf(build) === query.state) &&
+      (query.state === undefined || invocationState(build) === query.state) &&
       (job === undefined || jobOfPrincipal(build.owner) === job) &&
       (search === undefined || matchesId(build.id, search)),
     before: (build) => last === undefined || invocationCursor(state, build) < last,
@@ -142,7 +148,7 @@ export const listBuildResults = endpoint({
  * credentials, and anyone who knows the hash of a blob can read it. Only administrators therefore see those hashes, and
  * the build's unfiltered command.
  */
-export function viewFor(
+export function invocationViewFor(
   { isAdmin }: { readonly isAdmin?: boolean | undefined },
   invocation: Invocation,
 ): InvocationView {
@@ -156,6 +162,6 @@ const TIME_DIGITS = 16;
 
 /** Returns a cursor that sorts by start time, and that stays valid while other builds are added or removed. */
 export function invocationCursor(state: ClusterState, invocation: Invocation): string {
-  const start = String(Math.trunc(startOf(invocation))).padStart(TIME_DIGITS, '0');
+  const start = String(Math.trunc(invocationStart(invocation))).padStart(TIME_DIGITS, '0');
   return `${start}.${clusterHas(state, 'namesPerProject') ? tieBreakerOf(invocation) : invocation.id}`;
 }

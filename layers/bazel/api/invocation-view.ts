@@ -6,8 +6,8 @@ import {
   BUILD_RESULT_STATES,
   type Invocation,
   INVOCATION_STATES,
-  startOf,
-  stateOf,
+  invocationStart,
+  invocationState,
 } from '../rules/invocation.ts';
 import { time } from '../../../src/api/fields/fields.ts';
 import type { Wire } from '../../../src/api/fields/wire.ts';
@@ -65,13 +65,13 @@ export type BuildResultView = Wire<typeof buildResultView>;
 
 export function toInvocationView(invocation: Invocation): InvocationView {
   const { id, project, owner, command, user, tool, finishedAt, exitCode, actions, cacheHits, events } = invocation;
-  const startedAt = startOf(invocation);
+  const startedAt = invocationStart(invocation);
   return {
     id,
     project,
     owner,
     job: jobOfPrincipal(owner),
-    state: stateOf(invocation),
+    state: invocationState(invocation),
     command: command ?? null,
     user: user ?? null,
     tool: tool ?? null,

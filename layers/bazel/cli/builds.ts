@@ -1,11 +1,11 @@
 import type { Action } from '../../../node/cli/flags/define-command.ts';
 import type { InvocationView } from '../api/invocation-view.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
-import { formatCount, formatDuration, formatSize } from '../../../src/api/wording/format.ts';
+import { formatCount, formatShortDuration, formatSize } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { FinalState, JobState } from '../../../src/jobs/job.ts';
-import { connect, fields, pageResult, resolveId, table } from '../../../node/cli/index.ts';
+import { connect, formatFields, pageResult, resolveId, table } from '../../../node/cli/index.ts';
 import type { BUILD, BUILDS } from './build-commands.ts';
 
 const LIST_HEADING = ['BUILD', 'STATE', 'STARTED', 'TOOK', 'ACTIONS', 'CACHED', 'USER', 'COMMAND'];
@@ -69,8 +69,8 @@ function buildRow(build: InvocationView): readonly string[] {
 
 function describeBuild(build: InvocationView, timeline: Timeline, columns: number | null): string {
   const { jobs, runners, ranMs, longest } = timeline;
-  const ran = `${formatCount(jobs, 'job')} on ${formatCount(runners, 'machine')}, ${formatDuration(ranMs)} of work`;
-  const head = fields([
+  const ran = `${formatCount(jobs, 'job')} on ${formatCount(runners, 'machine')}, ${formatShortDuration(ranMs)} of work`;
+  const head = formatFields([
     ['build', build.id],
     ['project', build.project],
     ['state', build.state],
@@ -94,10 +94,10 @@ function describeBuild(build: InvocationView, timeline: Timeline, columns: numbe
 
 function entryRow(entry: TimelineEntry): readonly string[] {
   return [
-    formatDuration(entry.atMs),
-    formatDuration(entry.queuedMs),
-    formatDuration(entry.preparedMs),
-    formatDuration(entry.ranMs),
+    formatShortDuration(entry.atMs),
+    formatShortDuration(entry.queuedMs),
+    formatShortDuration(entry.preparedMs),
+    formatShortDuration(entry.ranMs),
     shortId(entry.runner),
     entry.state,
     entry.job,
@@ -106,8 +106,8 @@ function entryRow(entry: TimelineEntry): readonly string[] {
 }
 
 function formatBuildTime({ durationMs, startedAt, state }: InvocationView): string {
-  if (durationMs !== null) return formatDuration(durationMs);
-  return state === 'running' ? formatDuration(Date.now() - Date.parse(startedAt)) : '';
+  if (durationMs !== null) return formatShortDuration(durationMs);
+  return state === 'running' ? formatShortDuration(Date.now() - Date.parse(startedAt)) : '';
 }
 
 /**

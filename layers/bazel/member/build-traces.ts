@@ -1,5 +1,5 @@
 import { createLru } from '../../../node/platform/lru.ts';
-import type { LayerTraces, Span, TraceContext } from '../../../node/server/index.ts';
+import type { LayerTraces, TraceSpan, TraceContext } from '../../../node/server/index.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { BUILD_LABEL } from '../../../src/jobs/action-labels.ts';
 import { type FinalJob, isFinal, type Job } from '../../../src/jobs/job.ts';
@@ -49,9 +49,9 @@ class BuildTraces implements LayerTraces {
     return null;
   }
 
-  review(now: Timestamp): readonly Span[] {
+  review(now: Timestamp): readonly TraceSpan[] {
     const { invocations } = this.#context.replica.state.of(BazelTables);
-    const spans: Span[] = [];
+    const spans: TraceSpan[] = [];
     for (const build of this.#builds.values()) {
       if (build.hasEnded) continue;
       const reported = invocations.find(build);

@@ -2,12 +2,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { BinaryWriter, sizeDelimitedPeek } from '@bufbuild/protobuf/wire';
 import {
-  type Core,
+  type CoreServices,
   findRecords,
   handle,
   type Headers,
   json,
-  type Route,
+  type HttpRoute,
   type ServedBlobs,
   throwGone,
 } from '../../../node/server/index.ts';
@@ -21,7 +21,7 @@ import {
   listBuildResults,
   listInvocations,
   readBuildEvents,
-  viewFor,
+  invocationViewFor,
 } from '../api/endpoints.ts';
 import type { Consistency } from '../../../src/api/fields/fields.ts';
 import type { Page } from '../../../src/api/views/views.ts';
@@ -61,7 +61,7 @@ const UNREADABLE: BuildResult = { kind: 'target', label: '', state: 'incomplete'
 const EVENT_HEADERS: Headers = { 'content-type': 'application/octet-stream' };
 
 /** Returns the routes that list and show builds, their events and their results. */
-export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): readonly Route[] {
+export function invocationRoutes(core: CoreServices, blobs: Pick<ServedBlobs, 'open'>): readonly HttpRoute[] {
   async function find(identity: Identity, id: string, { project, consistency }: BuildQuery): Promise<Invocation> {
     const found = await core.state.read(consistency, (state) =>
       findNamed(state.of(BazelTables).invocations, { name: id, project }, identity, 'jobs:read'),
@@ -82,14 +82,14 @@ export function invocationRoutes(core: Core, blobs: Pick<ServedBlobs, 'open'>): 
         firstPage(
           builds.values(),
           request.query.limit,
-          (build) => viewFor({ isAdmin }, build),
+          (build) => invocationViewFor({ isAdmin }, build),
           (build) => invocationCursor(now, build),
         ),
       );
       return json(page);
     }),
     handle(getInvocation, async ({ params: { id }, query, identity }) =>
-      json(viewFor({ isAdmin: allows(identity.scopes, 'admin') }, await find(identity, id, query))),
+      json(invocationViewFor({ isAdmin: allows(identity.scopes, 'admin') }, await find(identity, id, query))),
     ),
     handle(listBuildResults, async ({ params: { id }, query, identity }) =>
       json(await resultsPage(blobs, await findWithEvents(identity, id, query), query)),

@@ -8,7 +8,7 @@ export interface Invocation extends InvocationFacts {
   readonly project: string;
   /** The principal that reported the invocation first. No other principal may add events. */
   readonly owner: string;
-  readonly events: KeptEvents;
+  readonly events: StoredBuildEvents;
   /**
    * Set if only the harmless part of the events was stored. Before level 3, a member may have stored credentials with
    * them.
@@ -33,7 +33,7 @@ export interface InvocationFacts {
 /**
  * The stored events of a build. They are durable up to number `last`, counted from 1, and `packs` has them in order.
  */
-export interface KeptEvents {
+export interface StoredBuildEvents {
   readonly last: number;
   readonly packs: readonly EventBlob[];
   /** The blobs were not in the restored backup. */
@@ -52,22 +52,22 @@ export interface EventBlob {
  */
 export const EVENT_BLOBS_MAX = 512;
 
-export const NO_EVENTS: KeptEvents = { last: 0, packs: [] };
+export const NO_EVENTS: StoredBuildEvents = { last: 0, packs: [] };
 
 export const INVOCATION_STATES = ['running', 'succeeded', 'failed', 'ended'] as const;
 
-export function stateOf({ finishedAt, exitCode }: Invocation): (typeof INVOCATION_STATES)[number] {
+export function invocationState({ finishedAt, exitCode }: Invocation): (typeof INVOCATION_STATES)[number] {
   if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
   return finishedAt === undefined ? 'running' : 'ended';
 }
 
-export function startOf({ startedAt, createdAt }: Invocation): number {
+export function invocationStart({ startedAt, createdAt }: Invocation): number {
   return startedAt ?? createdAt;
 }
 
 /** Orders builds as lists show them: by the millisecond of their start, and then by `tieBreakerOf`. */
 export function compareStarts(a: Invocation, b: Invocation): number {
-  const order = Math.trunc(startOf(a)) - Math.trunc(startOf(b));
+  const order = Math.trunc(invocationStart(a)) - Math.trunc(invocationStart(b));
   if (order !== 0 || a === b) return order;
   return Number(tieBreakerOf(a) > tieBreakerOf(b)) - Number(tieBreakerOf(a) < tieBreakerOf(b));
 }

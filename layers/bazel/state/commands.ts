@@ -17,7 +17,7 @@ import {
   type EventBlob,
   type Invocation,
   type InvocationFacts,
-  type KeptEvents,
+  type StoredBuildEvents,
   NO_EVENTS,
 } from '../rules/invocation.ts';
 import { defineLogCommand, DONE, permitWithAccess } from '../../../src/state/layer.ts';
@@ -45,7 +45,7 @@ export const noteInvocation = defineLogCommand({
     project: isName,
     after: isCount,
     events: shape({ last: isCount, packs: listOf(EVENT_BLOBS_MAX, isEventBlob) } satisfies ChecksOf<
-      Omit<KeptEvents, 'lost'>
+      Omit<StoredBuildEvents, 'lost'>
     >),
     facts: isFacts,
   },

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
 import { LISTED, ProjectTable, type Rules } from '../../../src/state/layer.ts';
-import { compareStarts, type Invocation, stateOf } from '../rules/invocation.ts';
+import { compareStarts, type Invocation, invocationState } from '../rules/invocation.ts';
 
 declare module '../../../src/state/tables/layer-types.ts' {
   interface LayerTables {
@@ -17,7 +17,7 @@ const INVOCATION_INDEXES = {
   project: { ...LISTED.project, compare: compareStarts },
   idEnd: { ...LISTED.idEnd, compare: compareStarts },
   idStart: { termOf: ({ id }) => startOfId(id), compare: compareStarts },
-  state: { termOf: stateOf, compare: compareStarts },
+  state: { termOf: invocationState, compare: compareStarts },
   job: { termOf: ({ owner }) => jobOfPrincipal(owner), compare: compareStarts },
   /** The builds in the order in which they give way. */
   leaving: { termOf: ({ project }) => holderOf(project), compare: compareInvocations },

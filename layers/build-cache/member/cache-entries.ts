@@ -22,7 +22,7 @@ export interface EntryName extends CachePath {
   readonly section: CacheSection;
 }
 
-export interface Entry {
+export interface BuildCacheEntry {
   readonly digest: Digest;
   /** The headers that the client expects back. */
   readonly headers: Headers;
@@ -50,7 +50,7 @@ export class CacheEntries {
   }
 
   /** Returns the entry if a reachable member has its content. This counts as a use of both. */
-  async find(name: EntryName): Promise<Entry | null> {
+  async find(name: EntryName): Promise<BuildCacheEntry | null> {
     for (const section of READ_SECTIONS[name.section]) {
       const entry = await this.#orMiss(this.#findIn({ ...name, section }));
       if (entry !== null) return entry;
@@ -62,7 +62,7 @@ export class CacheEntries {
    * Returns the content of an entry, or null if it is missing or damaged.
    * @param signal ends the verification, which takes seconds for a large entry
    */
-  async open({ digest }: Entry, signal: AbortSignal): Promise<AsyncIterable<Uint8Array> | null> {
+  async open({ digest }: BuildCacheEntry, signal: AbortSignal): Promise<AsyncIterable<Uint8Array> | null> {
     return await this.#orMiss(this.#openVerified(digest, signal));
   }
 
@@ -80,7 +80,7 @@ export class CacheEntries {
     await results.put(resultKey(name), Buffer.from(JSON.stringify({ digest: formatDigest(digest), headers })));
   }
 
-  async #findIn(name: EntryName): Promise<Entry | null> {
+  async #findIn(name: EntryName): Promise<BuildCacheEntry | null> {
     const { blobs, results } = this.#dependencies;
     const bytes = await results.get(resultKey(name));
     if (bytes === null) return null;

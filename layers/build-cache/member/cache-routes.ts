@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { isBucketFault } from '../../../node/platform/object-storage/await-bucket.ts';
 import {
-  type Answer,
-  type Core,
+  type RouteAnswer,
+  type CoreServices,
   handle,
   type Headers,
   json,
   readChunks,
   readTokenOrPassword,
-  type Route,
+  type HttpRoute,
   type RouteInput,
   type RouteProtocol,
 } from '../../../node/server/index.ts';
@@ -19,18 +19,18 @@ import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { CACHE_SPACE, permitNames } from '../../../src/content/content-name.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import type { CacheEntries, Entry, EntryName } from './cache-entries.ts';
+import type { CacheEntries, BuildCacheEntry, EntryName } from './cache-entries.ts';
 import { cachePath, type CachePath } from './cache-path.ts';
 import type { LookUpMetrics } from './look-up-metrics.ts';
 
 export interface CacheContext {
-  readonly core: Pick<Core, 'state'>;
+  readonly core: Pick<CoreServices, 'state'>;
   readonly entries: CacheEntries;
   readonly metrics: LookUpMetrics;
 }
 
 type Request = RouteInput<CachePath, unknown, undefined>;
-type Handler = (context: CacheContext, name: EntryName, request: Request) => Promise<Answer>;
+type Handler = (context: CacheContext, name: EntryName, request: Request) => Promise<RouteAnswer>;
 
 // A user may continue the address of the project with a folder, so these keys can have a prefix.
 const TURBOREPO = {
@@ -42,12 +42,12 @@ const TURBOREPO = {
 const NX_KEY = /(^|\/)v1\/cache\/[^/]+$/;
 
 /** The answer to a successful write. Nx accepts no other status than 200. */
-const DONE: Answer = { kind: 'empty', status: 200, headers: { 'content-length': '0' } };
+const DONE: RouteAnswer = { kind: 'empty', status: 200, headers: { 'content-length': '0' } };
 
 /**
  * Returns the routes below `/cache/PROJECT/`. Keys and contents are opaque, so any client that uses GET and PUT works.
  */
-export function cacheRoutes(context: CacheContext): readonly Route[] {
+export function cacheRoutes(context: CacheContext): readonly HttpRoute[] {
   return [
     route(context, { method: 'GET', scope: 'blobs:read' }, getEntry),
     route(context, { method: 'HEAD', scope: 'blobs:read' }, findEntry),
@@ -57,7 +57,11 @@ export function cacheRoutes(context: CacheContext): readonly Route[] {
   ];
 }
 
-function route(context: CacheContext, { method, scope }: { method: Method; scope: Scope }, handler: Handler): Route {
+function route(
+  context: CacheContext,
+  { method, scope }: { method: Method; scope: Scope },
+  handler: Handler,
+): HttpRoute {
   const served = endpoint({
     method,
     path: '/cache/:project/*',
@@ -95,7 +99,7 @@ async function getEntry(
   { entries, metrics }: CacheContext,
   name: EntryName,
   { headers, signal }: Request,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   if (TURBOREPO.status.test(name.key)) return json({ status: 'enabled' });
   const entry = await entries.find(name);
   const content = entry === null ? null : await entries.open(entry, signal());
@@ -104,13 +108,13 @@ async function getEntry(
   return { kind: 'stream', status: 200, headers: headersOf(entry), pieces: content };
 }
 
-async function findEntry({ entries }: CacheContext, name: EntryName): Promise<Answer> {
+async function findEntry({ entries }: CacheContext, name: EntryName): Promise<RouteAnswer> {
   const entry = await entries.find(name);
   if (entry === null) throw miss();
   return { kind: 'empty', status: 200, headers: headersOf(entry) };
 }
 
-async function putEntry({ entries }: CacheContext, name: EntryName, request: Request): Promise<Answer> {
+async function putEntry({ entries }: CacheContext, name: EntryName, request: Request): Promise<RouteAnswer> {
   const refusal = permitNames(request.identity, [{ space: CACHE_SPACE, project: name.project }]);
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   const isNx = NX_KEY.test(name.key);
@@ -139,7 +143,7 @@ function lacksRoom(error: unknown): error is Error {
 }
 
 /** Accepts and discards Turborepo's reports of its hits and misses, which the metrics already count. */
-async function dropEvents(_context: CacheContext, { key }: EntryName): Promise<Answer> {
+async function dropEvents(_context: CacheContext, { key }: EntryName): Promise<RouteAnswer> {
   if (TURBOREPO.events.test(key)) return DONE;
   throw new Rejection('notFound', 'the build cache stores entries only with PUT');
 }
@@ -148,7 +152,7 @@ async function dropEvents(_context: CacheContext, { key }: EntryName): Promise<A
  * Answers PROPFIND, with which sccache asks before each PUT whether the folder exists. The cache has no real folders,
  * so every folder is reported as existing.
  */
-async function describeFolder(_context: CacheContext, { key }: EntryName, { raw }: Request): Promise<Answer> {
+async function describeFolder(_context: CacheContext, { key }: EntryName, { raw }: Request): Promise<RouteAnswer> {
   if (key !== '' && !key.endsWith('/')) throw new Rejection('notSupported', 'PROPFIND is supported only for folders');
   const href = (raw.url ?? '').replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
   const text = `<?xml version="1.0" encoding="utf-8"?>
@@ -173,7 +177,7 @@ function keptHeaders({ headers }: Request): Headers {
   return Object.fromEntries(given.map((name) => [name, String(headers[name])]));
 }
 
-function headersOf({ digest, headers }: Entry): Headers {
+function headersOf({ digest, headers }: BuildCacheEntry): Headers {
   return { ...headers, 'content-type': 'application/octet-stream', 'content-length': String(digest.size) };
 }
 

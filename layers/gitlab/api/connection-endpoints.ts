@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
 import { runnerTokenName } from '../rules/connection.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
-import { type CommandContext, endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
+import { type EndpointCommandContext, endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 import { nameParams, pageSchema, readQuery } from '../../../src/api/fields/fields.ts';
 import { GitlabTables } from '../state/tables.ts';
 import {
@@ -50,7 +50,7 @@ export interface ConnectionRequest {
 /** Builds the log command that stores a connection, with its runner token encrypted. */
 export function connectionCommand(
   { params: { name }, body: { token, job, ...settings } }: ConnectionRequest,
-  { seal }: CommandContext,
+  { seal }: EndpointCommandContext,
 ) {
   const sealed = seal(runnerTokenName(name), token);
   return { kind: 'setGitlabConnection', name, ...settings, sealed, template: job } as const;

@@ -10,10 +10,10 @@ import { parsePipelineNumber, pipelineName } from '../../../src/api/wording/pipe
 import { OWN_SECRET, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { PIPELINE_STATUSES } from '../rules/pipelines/statuses.ts';
 import {
-  among,
+  narrowToTerms,
   beginningWith,
   type ClusterState,
-  type Listing,
+  type RecordListing,
   matchesId,
   withSimilarId,
 } from '../../../src/state/index.ts';
@@ -134,7 +134,7 @@ export function pipelineListing(
   state: ClusterState,
   query: z.output<NonNullable<typeof listPipelines.query>>,
   sees: Sees,
-): Listing<Pipeline> {
+): RecordListing<Pipeline> {
   const { by } = state.of(GitlabTables).pipelines;
   const { cursor, project, number, ref, commit, origin, status, job, search } = query;
   return {
@@ -142,12 +142,12 @@ export function pipelineListing(
     sees,
     project,
     narrowings: [
-      among(by.number, number),
-      among(by.ref, ref),
+      narrowToTerms(by.number, number),
+      narrowToTerms(by.ref, ref),
       beginningWith(by.commit, commit),
       beginningWith(by.origin, origin),
-      among(by.status, status),
-      among(by.job, job),
+      narrowToTerms(by.status, status),
+      narrowToTerms(by.job, job),
       search === undefined
         ? undefined
         : [...withSimilarId(by, search), by.name.of(search), by.number.of(parsePipelineNumber(search)?.number ?? 0)],

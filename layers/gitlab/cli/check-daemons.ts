@@ -1,12 +1,12 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ApiError, isClientError } from '../../../src/client/http/client-error.ts';
 import { unprivilegedWarning, withPrivilegedDaemons } from '../rules/job/docker-service.ts';
-import type { Problem } from '../pipelines/config/problem.ts';
+import type { ConfigProblem } from '../pipelines/config/problem.ts';
 import { isDaemonWarning } from '../pipelines/plan/daemon-warnings.ts';
 import { type ActionContext, connect } from '../../../node/cli/index.ts';
-import type { CheckOptions, RunOptions } from './read-settings.ts';
+import type { CheckOptions, PipelineRunOptions } from './read-settings.ts';
 
-type Options = CheckOptions & Pick<RunOptions, 'queue' | 'constraint'>;
+type Options = CheckOptions & Pick<PipelineRunOptions, 'queue' | 'constraint'>;
 
 /**
  * Asks the cluster whether it would grant privileges to each Docker daemon that has a warning. The warning is dropped
@@ -15,8 +15,8 @@ type Options = CheckOptions & Pick<RunOptions, 'queue' | 'constraint'>;
 export async function checkDaemons(
   context: ActionContext,
   options: Options,
-  warnings: readonly Problem[],
-): Promise<Problem[]> {
+  warnings: readonly ConfigProblem[],
+): Promise<ConfigProblem[]> {
   const { project, queue, constraint = [] } = options;
   const signal = AbortSignal.timeout(LIMITS.pipelineSettingsWaitMs);
   const remaining = warnings.filter((warning) => !isDaemonWarning(warning));

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import type { JobState } from '../pipelines/run/pipeline-state.ts';
+import type { PipelineJobState } from '../pipelines/run/pipeline-state.ts';
 import { type ActionContext, plain } from '../../../node/cli/index.ts';
 
 /**
@@ -10,7 +10,7 @@ import { type ActionContext, plain } from '../../../node/cli/index.ts';
 export async function confirmPlay(
   context: ActionContext,
   name: string,
-  jobs: readonly JobState[],
+  jobs: readonly PipelineJobState[],
   { yes }: { readonly yes?: boolean },
 ): Promise<void> {
   const texts = new Set(jobs.flatMap(({ planned }) => planned.confirmation || []));

@@ -1,5 +1,5 @@
 import { isFinalView } from '../../../src/api/views/views.ts';
-import type { Awaited } from '../../../src/api/wording/wait-notices.ts';
+import type { AwaitedJobs } from '../../../src/api/wording/wait-notices.ts';
 import { pipelineLabel } from '../../../src/api/wording/pipeline-number.ts';
 import { retryRequest } from '../../../node/client/retry-request.ts';
 import { followPipeline, hasPassed } from '../pipelines/follow-pipeline.ts';
@@ -9,9 +9,9 @@ import type { ActivePipeline } from '../pipelines/run/job-starter.ts';
 import type { PipelineEvent, PipelineListener, PipelineOptions } from '../pipelines/run/pipeline-event.ts';
 import { allJobs, fullName, type PipelineState } from '../pipelines/run/pipeline-state.ts';
 import { findSummary } from '../pipelines/run/stop-pipeline.ts';
-import type { Controller } from '../pipelines/start-pipeline.ts';
+import type { PipelineAdvancer } from '../pipelines/start-pipeline.ts';
 import { unattendedWarnings } from '../pipelines/unattended-warnings.ts';
-import { type Watched, watchPipeline } from '../pipelines/watch-pipeline.ts';
+import { type WatchResult, watchPipeline } from '../pipelines/watch-pipeline.ts';
 import {
   type ActionContext,
   EXIT,
@@ -20,32 +20,32 @@ import {
   reportWaits,
   untilInterrupted,
 } from '../../../node/cli/index.ts';
-import { LiveOutput } from './live-output.ts';
+import { LivePipelineOutput } from './live-output.ts';
 import type { ResumeOptions } from './read-settings.ts';
-import { runResult, type Warning } from './results.ts';
+import { runResult, type PipelineWarning } from './results.ts';
 
 /** The end of the message about a feature that requires the cluster to advance pipelines. */
 export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
 
 /** The notice after an error, by who advances the pipeline. The command that resumes the pipeline follows it. */
-const AFTER_AN_ERROR: Readonly<Record<Controller, string>> = {
+const AFTER_AN_ERROR: Readonly<Record<PipelineAdvancer, string>> = {
   cluster: 'the pipeline was not cancelled; to watch it',
   command: 'no more jobs will start until you run',
 };
 
 /** A pipeline that a command has just started or continued. */
-export interface Continued extends ActivePipeline {
-  readonly controller: Controller;
+export interface FollowedPipeline extends ActivePipeline {
+  readonly controller: PipelineAdvancer;
   /** The state before the command changed the pipeline. The output of jobs that had ended by then is not shown. */
   readonly before: PipelineState;
   /** The jobs that the user named: the exit code is 0 only if they succeed. */
   readonly required: readonly string[];
   /** The warnings so far. With --json, the result has them and all later ones. */
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly PipelineWarning[];
 }
 
 /** Shows the output of a pipeline and cancels it on an interrupt, or with --detach only prints its id. */
-export function follow(context: ActionContext, pipeline: Continued, options: ResumeOptions): Promise<number> {
+export function follow(context: ActionContext, pipeline: FollowedPipeline, options: ResumeOptions): Promise<number> {
   const warnings = [...pipeline.warnings];
   const onEvent = eventPrinter(context, warnings);
   const { run, controller, required } = pipeline;
@@ -112,7 +112,7 @@ export function canStartJobs({ env }: ActionContext, { token }: ResumeOptions): 
 }
 
 /** Returns a listener that prints the events that are messages for the user, and appends warnings to `warnings`. */
-export function eventPrinter(context: ActionContext, warnings: Warning[]): (event: PipelineEvent) => void {
+export function eventPrinter(context: ActionContext, warnings: PipelineWarning[]): (event: PipelineEvent) => void {
   return (event) => {
     if (event.kind === 'warning') warnings.push({ message: event.message });
     if (event.kind !== 'state') printNotice(context, describeEvent(event));
@@ -121,26 +121,26 @@ export function eventPrinter(context: ActionContext, warnings: Warning[]): (even
 
 async function showOutput(
   context: ActionContext,
-  pipeline: Continued,
+  pipeline: FollowedPipeline,
   { signal, onEvent }: PipelineOptions,
   options: ResumeOptions,
-): Promise<Watched> {
+): Promise<WatchResult> {
   const { run, controller, before } = pipeline;
   const starter = canStartJobs(context, options) ? pipeline.starter : null;
-  const wait = async (listener: PipelineListener): Promise<Watched> =>
+  const wait = async (listener: PipelineListener): Promise<WatchResult> =>
     controller === 'cluster'
       ? watchPipeline({ run, starter }, { signal, onEvent: listener })
       : { state: await followPipeline(pipeline, { signal, onEvent: listener }), problem: null };
   using _ = reportWaits(context, run.client, () => awaitedIn(run.state()));
   if (context.format === 'json' || options.detach) return await wait(onEvent);
-  using output = new LiveOutput(run.client, context.stdout, { logs: options.quiet ? 'failed' : 'all', before });
+  using output = new LivePipelineOutput(run.client, context.stdout, { logs: options.quiet ? 'failed' : 'all', before });
   const watched = await wait((event) => (event.kind === 'state' ? output.show(event.state) : onEvent(event)));
   await output.flush();
   await context.stdout.line('');
   return watched;
 }
 
-function awaitedIn(state: PipelineState): Awaited {
+function awaitedIn(state: PipelineState): AwaitedJobs {
   const live = allJobs(state).flatMap((job) => {
     const { view, child } = job;
     if (view === null || isFinalView(view)) return [];

@@ -2,7 +2,7 @@ import type { Action } from '../../../node/cli/flags/define-command.ts';
 import type { GitlabConnectionView } from '../api/gitlab-view.ts';
 import { readText } from '../../../node/client/read-input.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import { connect, omitUndefined, pageResult, readValue } from '../../../node/cli/index.ts';
+import { connect, omitUndefined, pageResult, readSecretValue } from '../../../node/cli/index.ts';
 import type { GITLAB } from './pipeline-commands.ts';
 
 const HEADING = ['NAME', 'URL', 'PROJECT', 'JOBS', 'STATE', 'PROBLEM'];
@@ -16,7 +16,7 @@ export const gitlab: Action<typeof GITLAB> = {
     const { url, project, queue, defaultImage, maxJobs, cpu, memory, isolation, access, json } = options;
     const host = URL.parse(url)?.hostname;
     if (host === undefined) throw new UsageError(`invalid URL: ${url}`, 'use the form https://gitlab.example');
-    const token = options.token === '-' ? (await readValue(context, 'Runner token: ')).trim() : options.token;
+    const token = options.token === '-' ? (await readSecretValue(context, 'Runner token: ')).trim() : options.token;
     const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
     const resources = cpu === undefined && memory === undefined ? undefined : omitUndefined({ cpu, memory });
     const job = omitUndefined({ project, queue, isolation: isolation as 'sandbox' | undefined, access, resources });

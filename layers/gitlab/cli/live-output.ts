@@ -5,11 +5,11 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import { describeEnd } from '../../../node/client/job-exit.ts';
 import { logLines } from '../../../node/client/log-lines.ts';
-import { type Output, padEnd, plain, widthOf } from '../../../node/cli/index.ts';
-import { allJobs, fullName, type JobState, type PipelineState } from '../pipelines/run/pipeline-state.ts';
+import { type ProgramOutput, padEnd, plain, widthOf } from '../../../node/cli/index.ts';
+import { allJobs, fullName, type PipelineJobState, type PipelineState } from '../pipelines/run/pipeline-state.ts';
 import { LABELS } from '../pipelines/run/record.ts';
 import { hasEnded } from '../pipelines/run/status.ts';
-import { statusOf, timeOf } from './results.ts';
+import { displayedStatusOf, formatLastAttemptTime } from './results.ts';
 
 /** The number of logs that are followed at once. Further logs are shown as earlier ones end. */
 const MAX_FOLLOWED_LOGS = 128;
@@ -24,9 +24,9 @@ interface ShownJob {
 }
 
 /** Shows the logs of the jobs of a run while they are written, each line after the name of its job. */
-export class LiveOutput implements Disposable {
+export class LivePipelineOutput implements Disposable {
   readonly #client: QuorateClient;
-  readonly #output: Output;
+  readonly #output: ProgramOutput;
   readonly #logs: 'all' | 'failed';
   readonly #width: number;
   readonly #shown = new Map<string, ShownJob>();
@@ -38,7 +38,7 @@ export class LiveOutput implements Disposable {
   /** Jobs that have already ended in the state `before` are not shown. */
   constructor(
     client: QuorateClient,
-    output: Output,
+    output: ProgramOutput,
     { logs, before }: { readonly logs: 'all' | 'failed'; readonly before: PipelineState },
   ) {
     this.#client = client;
@@ -68,7 +68,7 @@ export class LiveOutput implements Disposable {
     return this.#shown.getOrInsertComputed(id, () => ({ attempts: 0, hasEnded: false, written: Promise.resolve() }));
   }
 
-  #showJob(job: JobState, view: JobView): void {
+  #showJob(job: PipelineJobState, view: JobView): void {
     const shown = this.#shownJob(view);
     if (shown.hasEnded) return;
     const append = (write: () => Promise<void>): void => {
@@ -85,7 +85,7 @@ export class LiveOutput implements Disposable {
     if (shown.hasEnded) append(() => this.#write(job, [this.#formatEnd(job, view)]));
   }
 
-  async #showAttempt(job: JobState, { id, attempts }: JobView, attempt: number): Promise<void> {
+  async #showAttempt(job: PipelineJobState, { id, attempts }: JobView, attempt: number): Promise<void> {
     const previous = attempts[attempt - 2];
     if (previous !== undefined)
       await this.#write(job, [`attempt ${attempt}; the previous one ended as ${previous.state}`]);
@@ -102,10 +102,10 @@ export class LiveOutput implements Disposable {
     }
   }
 
-  #formatEnd(job: JobState, view: JobView): string {
-    const time = job.child === null ? timeOf(view) : '';
+  #formatEnd(job: PipelineJobState, view: JobView): string {
+    const time = job.child === null ? formatLastAttemptTime(view) : '';
     const failure = job.child === null ? plain(describeEnd(view)) : 'failed';
-    const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : statusOf(job);
+    const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : displayedStatusOf(job);
     // The reason of a successful job reports, for example, a cache that was not stored or image fields without effect.
     const note = job.status === 'success' && view.reason !== null ? `: ${plain(view.reason)}` : '';
     return (
@@ -122,7 +122,7 @@ export class LiveOutput implements Disposable {
     return this.#output.isTerminal ? last : stripVTControlCharacters(last);
   }
 
-  #write(job: JobState, lines: readonly string[]): Promise<void> {
+  #write(job: PipelineJobState, lines: readonly string[]): Promise<void> {
     const name = this.#output.paint('dim', `${padEnd(plain(fullName(job)), this.#width)} |`);
     return this.#writing.run(() => this.#output.write(lines.map((line) => `${name} ${line}\n`).join('')));
   }

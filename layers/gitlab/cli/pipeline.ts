@@ -1,5 +1,5 @@
 import type { Action } from '../../../node/cli/flags/define-command.ts';
-import type { ConnectionOptions } from '../../../node/cli/flags/options.ts';
+import type { ConnectionFlagValues } from '../../../node/cli/flags/options.ts';
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { isUuidEnd } from '../../../src/base/object-names.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -29,7 +29,7 @@ import { needsUpgrade, nullIfNeedsUpgrade } from '../pipelines/run/needs-upgrade
 import { allJobs, fullName, isNamed } from '../pipelines/run/pipeline-state.ts';
 import { findSummary } from '../pipelines/run/stop-pipeline.ts';
 import { StoredRun } from '../pipelines/run/stored-run.ts';
-import { type Controller, startPipeline } from '../pipelines/start-pipeline.ts';
+import { type PipelineAdvancer, startPipeline } from '../pipelines/start-pipeline.ts';
 import {
   type ActionContext,
   connect,
@@ -50,7 +50,7 @@ import {
   readProjectSettings,
   readSourceSettings,
   type ResumeOptions,
-  type RunOptions,
+  type PipelineRunOptions,
 } from './read-settings.ts';
 import { forecastResult, formatProblems, listOfPipelines, runResult } from './results.ts';
 import {
@@ -149,7 +149,7 @@ export const pipeline: Action<typeof PIPELINE> = {
  * Reads the stored settings, and returns a failure instead of throwing it. An invalid configuration is thus reported
  * even if no cluster answers. For a valid one, `runPlanned` throws the failure.
  */
-async function settingsForRun(context: ActionContext, options: RunOptions): Promise<RunSettings> {
+async function settingsForRun(context: ActionContext, options: PipelineRunOptions): Promise<RunSettings> {
   try {
     return await readStoredSettings(connect(context, options), options);
   } catch (error) {
@@ -168,7 +168,7 @@ async function runPlanned(
   project: Project,
   planned: PlannedRun,
   settings: RunSettings,
-  options: RunOptions,
+  options: PipelineRunOptions,
 ): Promise<Result | number> {
   // Without the stored variables, even "no pipeline" may be wrong.
   if (settings.failure !== undefined) throw settings.failure;
@@ -213,7 +213,7 @@ async function continueRun(
   run: StoredRun,
   required: readonly string[],
   options: ResumeOptions,
-  change: (active: ActivePipeline) => Promise<Controller>,
+  change: (active: ActivePipeline) => Promise<PipelineAdvancer>,
 ): Promise<number> {
   using context = ignoringHangups(given);
   if (options.artifacts !== undefined) await claimResultsFolder(options.artifacts);
@@ -248,7 +248,7 @@ function atLevel3<Answer>(command: string, request: Promise<Answer>): Promise<An
 async function openRun(
   context: ActionContext,
   id: string | undefined,
-  options: ConnectionOptions & Pick<ResumeOptions, 'directory'>,
+  options: ConnectionFlagValues & Pick<ResumeOptions, 'directory'>,
 ): Promise<StoredRun> {
   const client = connect(context, options);
   return StoredRun.open(client, await pipelineIdOf(client, id, options.directory));

@@ -1,10 +1,10 @@
 import type { OptionsOf } from '../../../node/cli/flags/define-command.ts';
 import type { PipelineSettingsView } from '../api/pipeline-view.ts';
-import type { Variable, Values } from '../rules/job/variables.ts';
+import type { CiVariable, VariableValues } from '../rules/job/variables.ts';
 import { checkJobSpec } from '../../../src/jobs/check-spec.ts';
-import { nameOf, readText } from '../../../node/client/read-input.ts';
+import { inputName, readText } from '../../../node/client/read-input.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import type { ProjectSettings, SourceSettings } from '../pipelines/project/open-project.ts';
+import type { OpenProjectOptions, SourceSettings } from '../pipelines/project/open-project.ts';
 import type { JobSettings } from '../pipelines/run/record.ts';
 import {
   parseVariablesFile,
@@ -14,7 +14,7 @@ import {
 import type { CommandContext } from '../../../node/cli/index.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 
-export type RunOptions = OptionsOf<typeof PIPELINE.subcommands.run>;
+export type PipelineRunOptions = OptionsOf<typeof PIPELINE.subcommands.run>;
 export type ResumeOptions = OptionsOf<typeof PIPELINE.subcommands.resume>;
 export type CheckOptions = OptionsOf<typeof PIPELINE.subcommands.check>;
 /** The settings that the cluster stores for the project, or null if none apply. Flags override or extend them. */
@@ -28,7 +28,7 @@ export async function readProjectSettings(
   context: CommandContext,
   options: CheckOptions,
   stored: Stored,
-): Promise<ProjectSettings> {
+): Promise<OpenProjectOptions> {
   const { directory = '.', file, ref, mergeRequest, changed, secret: secrets, project = stored?.project } = options;
   const variables = parseVariables(options.variable);
   const inputs = parsePairs('--input', options.input);
@@ -75,7 +75,7 @@ export function readVariablesFiles(
 ): Promise<readonly VariablesFile[]> {
   return Array.fromAsync(paths, async (path) => ({
     path,
-    variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), nameOf(path)),
+    variables: parseVariablesFile(await readText(path, stdin, 'pipelineFileBytes'), inputName(path)),
   }));
 }
 
@@ -83,7 +83,7 @@ export function readVariablesFiles(
  * Returns the settings that apply to all jobs of a run.
  * @throws Rejection for a flag with an invalid value
  */
-export function jobSettingsOf(options: RunOptions, stored: Stored): JobSettings {
+export function jobSettingsOf(options: PipelineRunOptions, stored: Stored): JobSettings {
   const { project, queue, priority, isolation, access, cpu, memory, constraint: constraints } = options;
   const flags = { project, queue, priority, isolation, access, constraints, resources: { cpu, memory } };
   const { command: _, ...template } = checkJobSpec({ command: ['true'], ...flags });
@@ -99,14 +99,14 @@ export function jobSettingsOf(options: RunOptions, stored: Stored): JobSettings 
  * Parses the values of --variable.
  * @throws UsageError
  */
-export function parseVariables(flags: readonly string[] | undefined): readonly Variable[] {
+export function parseVariables(flags: readonly string[] | undefined): readonly CiVariable[] {
   return Object.entries(parsePairs('--variable', flags)).map(([key, value]) => {
     if (!/^\w+$/.test(key)) throw new UsageError(`--variable ${key}: a name may contain only letters, digits and _`);
     return { key, value };
   });
 }
 
-function parsePairs(flag: string, pairs: readonly string[] = []): Values {
+function parsePairs(flag: string, pairs: readonly string[] = []): VariableValues {
   const split = (pair: string): readonly [string, string] => {
     const separator = pair.indexOf('=');
     if (separator < 1) throw new UsageError(`${flag} must be NAME=VALUE`);

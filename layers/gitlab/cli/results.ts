@@ -1,22 +1,22 @@
 import type { PipelineView as SummaryView } from '../api/pipeline-view.ts';
 import type { JobView, Page } from '../../../src/api/views/views.ts';
-import { formatCommand, formatDuration } from '../../../src/api/wording/format.ts';
+import { formatCommand, formatShortDuration } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineName } from '../../../src/api/wording/pipeline-number.ts';
-import { formatProblem, type Problem } from '../pipelines/config/problem.ts';
-import type { Planned } from '../pipelines/plan/plan.ts';
+import { formatProblem, type ConfigProblem } from '../pipelines/config/problem.ts';
+import type { PlanningResult } from '../pipelines/plan/plan.ts';
 import {
   type Coverage,
-  flatten,
-  type PipelineJobView,
-  type PipelineView,
+  flattenJobs,
+  type PipelineJobReport,
+  type PipelineReport,
   readCoverage,
   viewOfRun,
-} from '../pipelines/results/pipeline-view.ts';
+} from '../pipelines/results/pipeline-report.ts';
 import { waitsForRoom } from '../pipelines/run/pipeline-event.ts';
-import { allJobs, fullName, isPlayable, type JobState } from '../pipelines/run/pipeline-state.ts';
+import { allJobs, fullName, isPlayable, type PipelineJobState } from '../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../pipelines/run/stored-run.ts';
-import type { Controller } from '../pipelines/start-pipeline.ts';
+import type { PipelineAdvancer } from '../pipelines/start-pipeline.ts';
 import { EXIT, pageResult, plain, type Result, table } from '../../../node/cli/index.ts';
 
 const COMMIT_CHARACTERS = 8;
@@ -24,15 +24,15 @@ const COMMIT_CHARACTERS = 8;
 const NO_COMMIT = /^0+$/;
 
 /** A warning for the user. Only warnings about the configuration have a position. */
-export type Warning = Problem | Pick<Problem, 'message'>;
+export type PipelineWarning = ConfigProblem | Pick<ConfigProblem, 'message'>;
 
 interface RunNotes {
-  readonly controller: Controller;
+  readonly controller: PipelineAdvancer;
   /** The cluster's summary of the pipeline, or null if it has none. */
   readonly summary: SummaryView | null;
   /** The reason why the pipeline cannot advance. If there is one, the exit code is 1. */
   readonly problem?: string | null | undefined;
-  readonly warnings?: readonly Warning[];
+  readonly warnings?: readonly PipelineWarning[];
 }
 
 /** Returns the result that shows the state of all jobs of a pipeline, and the commands that continue it. */
@@ -50,8 +50,8 @@ export async function runResult(
     const rows = jobs.map((job) => [
       fullName(job),
       job.planned.stage,
-      statusOf(job),
-      timeOf(job.view),
+      displayedStatusOf(job),
+      formatLastAttemptTime(job.view),
       job.view?.id ?? '',
       notesOf(job, coverage),
     ]);
@@ -126,16 +126,16 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
 function durationOf({ status, createdAt, finishedAt }: SummaryView): string {
   if (status === 'manual') return '';
   const end = finishedAt === null ? Date.now() : Date.parse(finishedAt);
-  return formatDuration(Math.max(0, end - Date.parse(createdAt)));
+  return formatShortDuration(Math.max(0, end - Date.parse(createdAt)));
 }
 
 /** Returns the result of a dry run: the jobs that would run, and those that are excluded. */
 export function forecastResult(
-  pipeline: PipelineView | null,
-  { reason, excluded }: Planned,
-  warnings: readonly Warning[],
+  pipeline: PipelineReport | null,
+  { reason, excluded }: PlanningResult,
+  warnings: readonly PipelineWarning[],
 ): Result {
-  const jobs = pipeline === null ? [] : flatten(pipeline);
+  const jobs = pipeline === null ? [] : flattenJobs(pipeline);
   const ofChildren = jobs.flatMap(({ name, child }) =>
     (child?.excluded ?? []).map((job) => ({ ...job, name: `${name} > ${job.name}` })),
   );
@@ -152,8 +152,11 @@ export function forecastResult(
 }
 
 /** Formats one line for each problem. Returns undefined if there are none. */
-export function formatProblems(errors: readonly Problem[], warnings: readonly Warning[]): string | undefined {
-  const format = (kind: string) => (problem: Warning) => {
+export function formatProblems(
+  errors: readonly ConfigProblem[],
+  warnings: readonly PipelineWarning[],
+): string | undefined {
+  const format = (kind: string) => (problem: PipelineWarning) => {
     const message = `${kind}: ${problem.message}`;
     return plain('file' in problem ? formatProblem({ ...problem, message }) : `quorate: ${message}`);
   };
@@ -161,18 +164,18 @@ export function formatProblems(errors: readonly Problem[], warnings: readonly Wa
 }
 
 /** Returns the status to show for a job. A running job without a child pipeline shows its state in the cluster. */
-export function statusOf({ status, optional, view, child }: JobState): string {
+export function displayedStatusOf({ status, optional, view, child }: PipelineJobState): string {
   if (status === 'running' && view !== null && child === null) return view.state;
   return status === 'failed' && optional ? 'failed (allowed)' : status;
 }
 
 /** Formats the duration of a job's last attempt. Returns an empty text unless that attempt has started and ended. */
-export function timeOf(view: JobView | null): string {
+export function formatLastAttemptTime(view: JobView | null): string {
   const { startedAt, endedAt } = view?.attempts.at(-1) ?? {};
-  return startedAt && endedAt ? formatDuration(Date.parse(endedAt) - Date.parse(startedAt)) : '';
+  return startedAt && endedAt ? formatShortDuration(Date.parse(endedAt) - Date.parse(startedAt)) : '';
 }
 
-function notesOf(job: JobState, coverage: Coverage): string {
+function notesOf(job: PipelineJobState, coverage: Coverage): string {
   const { environment } = job.planned;
   const attempts = job.view?.attempts.length ?? 0;
   const percent = coverage.get(job) ?? null;
@@ -183,7 +186,7 @@ function notesOf(job: JobState, coverage: Coverage): string {
   ].join(', ');
 }
 
-function forecastRow({ name, stage, when = 'on_success', needs, reason, error }: PipelineJobView): readonly string[] {
+function forecastRow({ name, stage, when = 'on_success', needs, reason, error }: PipelineJobReport): readonly string[] {
   const notes = [
     reason,
     ...(needs ? [`needs ${needs.join(', ') || 'nothing'}`] : []),

@@ -8,10 +8,10 @@ import { ALL_ENVIRONMENTS } from '../rules/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
 import { nullIfNeedsUpgrade } from '../pipelines/run/needs-upgrade.ts';
 import { variablesToStore } from '../pipelines/variables/project-variables.ts';
-import { type ActionContext, connect, fields, type Result, table } from '../../../node/cli/index.ts';
+import { type ActionContext, connect, formatFields, type Result, table } from '../../../node/cli/index.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import { type CheckOptions, parseVariables, readVariablesFiles } from './read-settings.ts';
-import type { Warning } from './results.ts';
+import type { PipelineWarning } from './results.ts';
 
 type Options = OptionsOf<typeof PIPELINE.subcommands.settings>;
 type StoredVariable = PipelineSettingsView['variables'][number];
@@ -19,7 +19,7 @@ type StoredVariable = PipelineSettingsView['variables'][number];
 export interface StoredSettings {
   /** The settings, or null if none apply. */
   readonly stored: PipelineSettingsView | null;
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly PipelineWarning[];
 }
 
 /** Reads the settings that the cluster stores for the pipelines of a project. */
@@ -31,7 +31,7 @@ export async function readStoredSettings(
   const stored =
     settings === false ? null : await client.pipelines.settings({ project, ...call }).catch(nullIfNeedsUpgrade);
   const lost = (stored?.variables ?? []).filter(({ state }) => state === 'lost');
-  const describe = ({ key }: StoredVariable): Warning => ({
+  const describe = ({ key }: StoredVariable): PipelineWarning => ({
     message: `the stored value of ${key} was lost in a restore: set it again with quorate pipeline settings`,
   });
   return { stored, warnings: lost.map(describe) };
@@ -54,7 +54,7 @@ export async function tryStoredSettings(context: ActionContext, options: CheckOp
   }
 }
 
-export function unusedSettings(reason: string): Warning {
+export function unusedSettings(reason: string): PipelineWarning {
   return { message: `the stored settings of the project are not used: ${reason}` };
 }
 
@@ -112,7 +112,7 @@ function hostsWithout({ allowIncludes }: PipelineSettingsView, removed: readonly
 
 function resultOf(settings: PipelineSettingsView): Result {
   const { project, variables, allowIncludes, defaultImage } = settings;
-  const head = fields([
+  const head = formatFields([
     ['project', project],
     ['default image', defaultImage ?? 'none'],
     ['includes from', allowIncludes.join(', ') || 'no host'],

@@ -16,9 +16,9 @@ import type { HttpClient } from '../../../node/platform/http/http-client.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { openZip, type ZipEntry } from '../archives/zip.ts';
 import { GitlabUnavailable, gitlabUrl, httpClientFor, unavailableAfter } from './gitlab-client.ts';
-import type { Dependency, ReceivedJob } from './translation/received-job.ts';
+import type { ReceivedDependency, ReceivedJob } from './translation/received-job.ts';
 
-export interface DownloadOptions {
+export interface DependencyDownloadOptions {
   readonly server: Pick<GitlabConnection, 'url' | 'ca'>;
   readonly blobs: Pick<BlobStore, 'put'>;
   /** The folder that holds the downloaded archives while they are read. */
@@ -47,7 +47,7 @@ const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
  * @returns The root digest of the tree, or null if the job gets no artifacts.
  * @throws GitlabUnavailable if a later try may succeed, or Rejection if the artifacts cannot be used.
  */
-export async function fetchDependencies(job: ReceivedJob, options: DownloadOptions): Promise<string | null> {
+export async function fetchDependencies(job: ReceivedJob, options: DependencyDownloadOptions): Promise<string | null> {
   const wanted = job.dependencies.filter(({ artifacts_file: file }) => Boolean(file));
   if (wanted.length === 0) return null;
   const entries = new Map<string, TreeEntry>();
@@ -80,10 +80,10 @@ export async function fetchDependencies(job: ReceivedJob, options: DownloadOptio
 
 /** Downloads the archive of one job. GitLab may redirect to its object storage, which must not get the token. */
 async function download(
-  { id, name, token }: Dependency,
+  { id, name, token }: ReceivedDependency,
   file: string,
   { http, budget }: { readonly http: HttpClient; readonly budget: DownloadBudget },
-  { server, signal: stopped }: DownloadOptions,
+  { server, signal: stopped }: DependencyDownloadOptions,
 ): Promise<void> {
   const signal = AbortSignal.any([stopped, AbortSignal.timeout(DOWNLOAD_MAX_MS)]);
   const url = gitlabUrl(server, `jobs/${id}/artifacts`);
@@ -111,7 +111,7 @@ async function unpack(
   file: string,
   budget: DownloadBudget,
   attributes: Map<string, FileAttributes>,
-  { blobs }: DownloadOptions,
+  { blobs }: DependencyDownloadOptions,
 ): Promise<readonly TreeEntry[]> {
   using zip = await openZip(file);
   // The whole archive is checked against the budget before any file is stored.

@@ -153,7 +153,7 @@ export class JobCalls {
    * @throws JobGone
    */
   async refuse(why: string): Promise<void> {
-    const { message, ...update } = refused(why);
+    const { message, ...update } = refusalResult(why);
     await this.sendLog(0, Buffer.from(`${message}\n`));
     await this.update(update);
   }
@@ -230,7 +230,7 @@ function errorTextOf({ headers, body }: GitlabAnswer): string {
  * Returns the result of a job that the cluster does not run.
  * @param cause The error, which shows whether the job itself is at fault.
  */
-export function refused(why: string, cause?: unknown): GitlabResult {
+export function refusalResult(why: string, cause?: unknown): GitlabResult {
   const isInvalid = cause instanceof Rejection && ['invalidRequest', 'tooLarge'].includes(cause.code);
   const reason = isInvalid ? 'runner_configuration_error' : 'runner_system_failure';
   return { state: 'failed', failure_reason: reason, message: `Job failed: ${why}` };

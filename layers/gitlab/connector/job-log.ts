@@ -9,7 +9,7 @@ import type { ConnectorContext } from './connector-context.ts';
 import { type JobCalls, JobGone } from './job-calls.ts';
 import { maskTokens } from './mask-tokens.ts';
 import type { GitlabTimes } from './times.ts';
-import { inBatches, LogLost, type Trace } from './trace.ts';
+import { batchLogChunks, LogLost, type Trace } from './trace.ts';
 
 const LOG_BATCH_BYTES = 256 * 1024;
 const LOST_LOG = 'The log was lost with the machine that ran the job';
@@ -123,7 +123,7 @@ export class JobLog {
     try {
       const batches = { maxBytes: LOG_BATCH_BYTES, pauseMs: () => calls.intervalMs };
       const log = maskPrefixes === null ? this.#readLog(attempt) : maskTokens(this.#readLog(attempt), maskPrefixes);
-      for await (const bytes of inBatches(log, batches)) {
+      for await (const bytes of batchLogChunks(log, batches)) {
         if (bytes.length > 0) await trace.write(bytes);
         else await calls.keepAlive();
       }

@@ -17,7 +17,7 @@ import {
   JobCalls,
   JobGone,
   type JobHandle,
-  refused,
+  refusalResult,
   type GitlabResult,
   toGitlabResult,
   SCRIPT_TIMEOUT,
@@ -26,7 +26,7 @@ import {
 import { JobLog, readJobView } from './job-log.ts';
 import type { GitlabTimes } from './times.ts';
 import { Trace } from './trace.ts';
-import { type Target, toJobSpec } from './translation/job-spec.ts';
+import { type TranslationTarget, toJobSpec } from './translation/job-spec.ts';
 import { failureReasonsOf, jobHandle, readJob, type ReceivedJob } from './translation/received-job.ts';
 
 /** What is kept of a job's description once the job is submitted. */
@@ -157,7 +157,7 @@ export class JobReport {
       const target = { id: this.#job.job, connection: this.#connection, dependencies, level: levelOf(replica.state) };
       return await this.#submitFor(target, job);
     } catch (error) {
-      return withKnownReason(refused(this.#reasonOf(error), error), failureReasonsOf(stored));
+      return withKnownReason(refusalResult(this.#reasonOf(error), error), failureReasonsOf(stored));
     }
   }
 
@@ -165,7 +165,7 @@ export class JobReport {
    * Translates the job, and submits it with its secrets.
    * @throws Rejection if the cluster cannot run the job.
    */
-  async #submitFor(target: Target, job: ReceivedJob): Promise<JobFacts> {
+  async #submitFor(target: TranslationTarget, job: ReceivedJob): Promise<JobFacts> {
     const { sealer } = this.#context;
     const { spec, secrets, ...plans } = toJobSpec(job, target);
     const reasons = job.features?.failure_reasons ?? [];

@@ -4,12 +4,12 @@ import type { GitlabConnection } from '../rules/connection.ts';
 import { type JobPlan, planOf } from '../../../src/jobs/plan.ts';
 import { couldHold, attemptLimit, takesJobs } from '../../../src/matching/feasibility.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
-import { decide } from '../../../src/pools/decide.ts';
-import type { Outlook, PoolInput, WaitingClass } from '../../../src/pools/decision.ts';
-import { problemOf } from '../../../src/pools/problem.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
+import type { ClassOutlook, PoolInput, WaitingClass } from '../../../src/pools/decision.ts';
+import { currentPoolProblem } from '../../../src/pools/problem.ts';
 import { withOneMore } from '../../../src/queue/use.ts';
 import { buildPoolInput, waitingClassKey } from '../../../src/scheduling/index.ts';
-import { type ClusterState, machinesOf, settingsOf } from '../../../src/state/index.ts';
+import { type ClusterState, machinesOf, queueSettingsOf } from '../../../src/state/index.ts';
 import { findLimit, nothingWaitsAhead } from '../../../src/state/placement/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 
@@ -49,14 +49,14 @@ export function hasRoomForJob(
   const next = classOf(state, plan, 'next', now);
   const pools = next.pools.filter((name) => {
     const pool = state.pools.get(name);
-    if (pool === undefined || problemOf(pool, machinesOf(state, name), now) === null) return true;
+    if (pool === undefined || currentPoolProblem(pool, machinesOf(state, name), now) === null) return true;
     // Only a new machine shows that a pool's problem is over, and one waiting job is enough to have it started.
     return !ahead.some((one) => one.jobs > 0 && one.pools.includes(name));
   });
   if (pools.length === 0 && !isFirst) return false;
 
-  const before = decide({ ...input, waiting: ahead }).waiting;
-  const after = decide({ ...input, waiting: [...ahead, { ...next, pools }] }).waiting;
+  const before = decideScaling({ ...input, waiting: ahead }).waiting;
+  const after = decideScaling({ ...input, waiting: [...ahead, { ...next, pools }] }).waiting;
   // The next job is likely to resemble the queued jobs of the same server, so it has no room if one of them has none.
   if (queued.some((job) => job.isOwn && !isServed(before.get(waitingClassKey(state, job.plan))))) return false;
   const outlook = after.get(next.key);
@@ -81,7 +81,7 @@ function isWithinLimits(state: ClusterState, plan: JobPlan, ahead: readonly JobP
   const limit = findLimit(state, plan, (use, covers) =>
     ahead.filter(covers).reduce((sum, { demand }) => withOneMore(sum, demand), use),
   );
-  return limit === null && settingsOf(state, plan.queue).state !== 'paused';
+  return limit === null && queueSettingsOf(state, plan.queue).state !== 'paused';
 }
 
 /**
@@ -105,6 +105,6 @@ function classOf(state: ClusterState, plan: JobPlan, key: string, since: Timesta
   return { key, demand: plan.demand, jobs: 1, since, pools, mismatches: [], runsOn };
 }
 
-function isServed(outlook: Outlook | undefined): boolean {
+function isServed(outlook: ClassOutlook | undefined): boolean {
   return outlook?.kind === 'room' || (outlook?.kind === 'coming' && outlook.obstacles.length === 0);
 }

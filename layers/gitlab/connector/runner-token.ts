@@ -7,7 +7,7 @@ import type { ConnectorContext } from './connector-context.ts';
 import type { GitlabAnswer, GitlabClient } from './gitlab-client.ts';
 
 /** The runner token of a connection, which the state stores encrypted. */
-export interface RunnerToken {
+export interface ConnectionToken {
   readonly value: string;
   /** The hash of the token that the server was connected with. It stays when the token is renewed. */
   readonly origin: string;
@@ -24,12 +24,12 @@ const expiry = z.object({ token_expires_at: z.string() });
 const apiError = z.object({ message: z.string().startsWith('403') });
 
 /** Returns the record of a token that a user has supplied, whose expiry is not known yet. */
-export function givenToken(value: string): RunnerToken {
+export function givenToken(value: string): ConnectionToken {
   return { value, origin: sha256(value), renewAt: null };
 }
 
 /** Decrypts the token of a connection. Returns null if it was encrypted for another cluster. */
-export function openToken(sealer: Sealer, { name, sealed }: GitlabConnection): RunnerToken | null {
+export function openToken(sealer: Sealer, { name, sealed }: GitlabConnection): ConnectionToken | null {
   try {
     // A token contains no blank, and is stored alone until it is known to expire.
     const [value = '', origin, renewAt] = sealer.open(runnerTokenName(name), sealed).split(' ');
@@ -43,7 +43,7 @@ export function openToken(sealer: Sealer, { name, sealed }: GitlabConnection): R
 /**
  * Encrypts a token with its origin and renewal time. Only a cluster with the feature `gitlabTokenRenewal` can read it.
  */
-export function sealToken(sealer: Sealer, name: string, { value, origin, renewAt }: RunnerToken): string {
+export function sealToken(sealer: Sealer, name: string, { value, origin, renewAt }: ConnectionToken): string {
   return sealer.seal(runnerTokenName(name), `${value} ${origin} ${renewAt ?? ''}`);
 }
 

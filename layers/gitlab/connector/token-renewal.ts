@@ -10,7 +10,7 @@ import type { GitlabConnection } from '../rules/connection.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ConnectorContext } from './connector-context.ts';
 import { type GitlabAnswer, GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
-import { openToken, renewalTimeOf, type RunnerToken, sealToken, sendToken } from './runner-token.ts';
+import { openToken, renewalTimeOf, type ConnectionToken, sealToken, sendToken } from './runner-token.ts';
 import type { GitlabTimes } from './times.ts';
 
 const resetAnswer = z.object({ token: runnerTokenSchema });
@@ -54,7 +54,7 @@ export class TokenRenewal {
     }
   }
 
-  async #learnExpiry(connection: GitlabConnection, token: RunnerToken): Promise<void> {
+  async #learnExpiry(connection: GitlabConnection, token: ConnectionToken): Promise<void> {
     const { sealed } = connection;
     if (this.#asked?.sealed === sealed && performance.now() < this.#asked.againAt) return;
     this.#asked = { sealed, againAt: performance.now() + this.#times.retryMaxMs };
@@ -63,7 +63,7 @@ export class TokenRenewal {
     else await this.#replace(connection, { ...token, renewAt });
   }
 
-  async #renew(connection: GitlabConnection, token: RunnerToken): Promise<void> {
+  async #renew(connection: GitlabConnection, token: ConnectionToken): Promise<void> {
     const { name } = connection;
     // This write proves that the cluster can store a token, and that the connection still has this one. It also makes
     // the next try wait, even at another leader.
@@ -83,7 +83,7 @@ export class TokenRenewal {
   }
 
   /** Stores the new token through any leader, unless a user has removed the connection or given it another token. */
-  async #storeRenewed(name: string, old: RunnerToken, renewed: RunnerToken): Promise<void> {
+  async #storeRenewed(name: string, old: ConnectionToken, renewed: ConnectionToken): Promise<void> {
     const { replica, sealer, logger } = this.#context;
     const deadline = performance.now() + this.#times.giveUpMs;
     for (;;) {
@@ -105,7 +105,7 @@ export class TokenRenewal {
    * Replaces the stored token of a connection.
    * @throws Rejection `conflict` if the stored token has changed since the connection was read.
    */
-  async #replace({ name, sealed: previous }: GitlabConnection, token: RunnerToken): Promise<void> {
+  async #replace({ name, sealed: previous }: GitlabConnection, token: ConnectionToken): Promise<void> {
     const { replica, sealer } = this.#context;
     const sealed = sealToken(sealer, name, token);
     throwIfRefused(await replica.propose(SYSTEM, [{ kind: 'replaceGitlabToken', name, previous, sealed }]));
@@ -118,7 +118,7 @@ export class TokenRenewal {
   async #send(
     connection: GitlabConnection,
     action: Parameters<typeof sendToken>[1],
-    { value }: RunnerToken,
+    { value }: ConnectionToken,
   ): Promise<GitlabAnswer> {
     const client = new GitlabClient(connection, this.#times.stallMs);
     const answer = await sendToken(client, action, { token: value, self: this.#context.self, signal: this.#stopped });

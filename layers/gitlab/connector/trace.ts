@@ -99,7 +99,7 @@ export class Trace {
  * Combines the chunks that arrive within a pause, until they reach `maxBytes`. Yields an empty array after a pause in
  * which nothing has arrived.
  */
-export async function* inBatches(
+export async function* batchLogChunks(
   source: AsyncIterable<Uint8Array>,
   { maxBytes, pauseMs }: { readonly maxBytes: number; readonly pauseMs: () => number },
 ): AsyncGenerator<Uint8Array, void> {

@@ -13,7 +13,7 @@ import type { PipelineContext } from './pipeline-context.ts';
 import type { PipelineEvaluation } from './pipeline-evaluation.ts';
 import { PipelineControllers } from './pipeline-controllers.ts';
 import { PipelineThreads } from './pipeline-threads.ts';
-import type { Access, ThreadCalls, JobsPage, PipelineAction } from './thread/calls.ts';
+import type { PipelineAccess, ThreadCalls, JobsPage, PipelineAction } from './thread/calls.ts';
 
 /** A thread without work ends after this time. */
 const IDLE_MS = 60_000;
@@ -89,7 +89,7 @@ class PipelineRequests implements PipelineEvaluation {
     { principal }: Identity,
     pipeline: GroupId,
     signal: AbortSignal,
-    call: (calls: ThreadCalls, access: Access) => Promise<Result>,
+    call: (calls: ThreadCalls, access: PipelineAccess) => Promise<Result>,
   ): Promise<Result> {
     using lent = this.#context.tokens.lend(principal);
     return await this.#threads.run({ pipeline, run: (calls) => call(calls, { pipeline, token: lent.token }) }, signal);

@@ -13,7 +13,7 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { PipelineContext } from './pipeline-context.ts';
 import { type Activity, type PipelineThreads, Unevaluable } from './pipeline-threads.ts';
-import type { Driving, Progress, ThreadCalls } from './thread/calls.ts';
+import type { DriveTask, DriveProgress, ThreadCalls } from './thread/calls.ts';
 
 /** The backoff after an error, which may have been temporary. */
 const RETRY = { minMs: 1000, maxMs: 5 * 60_000 };
@@ -40,9 +40,9 @@ export class PipelineController {
   /** The log index of the last change that the thread must know. */
   #changedAt = 0;
   #isOpen: boolean;
-  #observes: Driving['observes'];
+  #observes: DriveTask['observes'];
   /** The latest progress that the thread has reported for the running pipeline, or null. */
-  #latest: Progress | null = null;
+  #latest: DriveProgress | null = null;
 
   constructor(dependencies: ControllerDependencies, pipeline: Pipeline) {
     this.#dependencies = dependencies;
@@ -89,7 +89,7 @@ export class PipelineController {
   }
 
   /** Records the pipeline's progress. A changed problem is written at once, while counts wait for the next review. */
-  report(progress: Progress): void {
+  report(progress: DriveProgress): void {
     if (this.pipeline.status !== 'running') return;
     const before = this.#latest ?? this.#stored();
     this.#latest = progress;
@@ -151,7 +151,7 @@ export class PipelineController {
       await this.#write(this.#noteOf({ ...last, status, asOf: replica.applier.applied }));
   }
 
-  async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<Progress> {
+  async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<DriveProgress> {
     const { id: pipeline, project, owner, job } = this.pipeline;
     const { tokens } = this.#dependencies;
     const observes = this.#observes;
@@ -202,7 +202,7 @@ export class PipelineController {
     return this.#dependencies.replica.state.of(GitlabTables).pipelines.get(this.pipeline.id) ?? this.pipeline;
   }
 
-  #noteOf({ status, counts, problem, asOf }: Progress): NotePipelineCommand {
+  #noteOf({ status, counts, problem, asOf }: DriveProgress): NotePipelineCommand {
     const { id, epoch } = this.pipeline;
     return { kind: 'notePipeline', id, epoch, status, counts, asOf, problem: problem && clip(problem) };
   }

@@ -10,7 +10,7 @@ import { revealSecret } from '../../../node/server/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { PipelineContext } from './pipeline-context.ts';
 import { type ControllerDependencies, PipelineController } from './pipeline-controller.ts';
-import type { ChildSources, NodeCalls } from './thread/calls.ts';
+import type { ChildSecretsAndHosts, NodeCalls } from './thread/calls.ts';
 
 const REVIEW_MS = 1000;
 /** The counts of running pipelines are written in turn, at most this many at each review. */
@@ -152,7 +152,7 @@ export class PipelineControllers {
    * Returns the secrets and hosts with which a child pipeline is evaluated. Only the secrets that the state lists for
    * the pipeline are revealed, because its record could name any.
    */
-  #childSources(task: number): ChildSources {
+  #childSources(task: number): ChildSecretsAndHosts {
     const pipeline = this.#pipelineOf(task);
     const { replica, sealer } = this.#dependencies;
     const { project } = pipeline;

@@ -3,7 +3,7 @@ import type { NodeCalls, ThreadCalls, ThreadData } from './thread/calls.ts';
 
 const CHECK_MS = 100;
 
-export interface ThreadOptions {
+export interface PipelineThreadOptions {
   readonly entry: URL;
   /** The URL of this node's HTTP API. */
   readonly url: string;
@@ -19,7 +19,7 @@ export class ThreadEnded extends Error {
 /** Runs one thread for pipelines, and ends it when it uses too much memory or does not answer. */
 export class PipelineThread {
   readonly #thread: Thread<ThreadCalls>;
-  readonly #options: ThreadOptions;
+  readonly #options: PipelineThreadOptions;
   readonly #timer: NodeJS.Timeout;
   #users = 0;
   /**
@@ -29,7 +29,7 @@ export class PipelineThread {
   #unanswered: number | null = null;
   #isMeasuring = false;
 
-  constructor(node: NodeCalls, options: ThreadOptions) {
+  constructor(node: NodeCalls, options: PipelineThreadOptions) {
     this.#options = options;
     this.#thread = new Thread(options.entry, {
       name: 'pipelines',

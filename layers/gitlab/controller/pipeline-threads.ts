@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { createLru } from '../../../node/platform/lru.ts';
-import { PipelineThread, ThreadEnded, type ThreadOptions } from './pipeline-thread.ts';
+import { PipelineThread, ThreadEnded, type PipelineThreadOptions } from './pipeline-thread.ts';
 import type { NodeCalls, ThreadCalls } from './thread/calls.ts';
 
 /** The number of pipelines that are remembered as the reason why a thread ended. */
@@ -39,7 +39,7 @@ export interface Activity {
 export class PipelineThreads {
   readonly #node: () => NodeCalls;
   readonly #logger: Pick<Logger, 'warn'>;
-  readonly #options: ThreadOptions & { readonly idleMs: number };
+  readonly #options: PipelineThreadOptions & { readonly idleMs: number };
   readonly #threads = new Map<'shared' | 'trial', PipelineThread>();
   readonly #trials = new Semaphore(1);
   readonly #culprits = createLru<string, true>(MAX_CULPRITS);
@@ -48,7 +48,7 @@ export class PipelineThreads {
 
   constructor(
     { node, logger }: { readonly node: () => NodeCalls; readonly logger: Pick<Logger, 'warn'> },
-    options: ThreadOptions & { readonly idleMs: number },
+    options: PipelineThreadOptions & { readonly idleMs: number },
   ) {
     this.#node = node;
     this.#logger = logger;

@@ -1,4 +1,4 @@
-import { type Route, stateRoute } from '../../../node/server/index.ts';
+import { type HttpRoute, stateRoute } from '../../../node/server/index.ts';
 import type { LayerContext } from '../../../node/server/layer.ts';
 import type { Endpoint } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -20,9 +20,9 @@ interface RouteContext extends Pick<LayerContext, 'self' | 'sealer'> {
  * Returns the route that connects a GitLab server unless it refuses the token. An unreachable server is accepted,
  * because it may be reachable later.
  */
-export function connectionRoute({ core, sealer, self }: RouteContext): Route {
+export function connectionRoute({ core, sealer, self }: RouteContext): HttpRoute {
   const declared = setGitlabConnection as unknown as Endpoint;
-  const connect: Route['handle'] = async (input) => {
+  const connect: HttpRoute['handle'] = async (input) => {
     const { params, body } = input as ConnectionRequest;
     const known = await core.state.read('linearizable', (state) =>
       clusterHas(state, 'gitlabTokenRenewal') ? state.of(GitlabTables).gitlab.connections.get(params.name) : undefined,

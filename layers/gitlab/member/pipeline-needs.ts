@@ -10,14 +10,14 @@ import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/index.ts';
 import { CHILD_LABEL, GROUP_LABELS, type Pipeline } from '../rules/pipelines/pipeline.ts';
-import type { Need } from '../../../node/blobs/index.ts';
+import type { ContentNeed } from '../../../node/blobs/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 
 /** What one running pipeline needs. */
 interface RunningPipeline {
   /** The plan, the decisions and the sources of the pipeline. */
-  own: readonly Need[];
-  readonly ofJobs: Map<JobId, readonly Need[]>;
+  own: readonly ContentNeed[];
+  readonly ofJobs: Map<JobId, readonly ContentNeed[]>;
 }
 
 const RETRY_MS = 1000;
@@ -128,7 +128,7 @@ class PipelineNeeds implements LayerNeeds {
   }
 }
 
-function ownNeeds(pipeline: Pipeline, decisions: string | undefined): readonly Need[] {
+function ownNeeds(pipeline: Pipeline, decisions: string | undefined): readonly ContentNeed[] {
   const { project, record, sources = [] } = pipeline;
   return [...needsOfPlan(project, record), ...needsOfPlan(project, decisions), ...needsOfTrees(project, sources)];
 }
@@ -136,14 +136,14 @@ function ownNeeds(pipeline: Pipeline, decisions: string | undefined): readonly N
 /**
  * Returns what a pipeline needs of one job. The job's inputs stand for the sources if the client has not named them.
  */
-function needsOfJob(job: Job): readonly Need[] {
+function needsOfJob(job: Job): readonly ContentNeed[] {
   const { spec, plan } = job;
   const ofChild = needsOfPlan(plan.project, spec.labels?.[CHILD_LABEL]);
   return [...needsOfSpec(spec), ...ofChild, ...(isFinal(job) ? needsOfOutputs(job) : [])];
 }
 
 /** Returns the need for the blob of a plan. The digest is checked, because it may come from a label with any text. */
-function needsOfPlan(project: string, digest: string | undefined): readonly Need[] {
+function needsOfPlan(project: string, digest: string | undefined): readonly ContentNeed[] {
   return digest !== undefined && /^sha256:[\da-f]{64}$/.test(digest)
     ? [{ project, use: 'inputs', content: 'blob', digest }]
     : [];

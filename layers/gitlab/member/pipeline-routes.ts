@@ -1,4 +1,4 @@
-import { findRecords, handle, json, type Route, type StateAccess } from '../../../node/server/index.ts';
+import { findRecords, handle, json, type HttpRoute, type StateAccess } from '../../../node/server/index.ts';
 import { firstPage } from '../../../src/api/endpoints/first-page.ts';
 import {
   getJobDefinition,
@@ -11,7 +11,7 @@ import {
 import { toPipelineView } from '../api/pipeline-view.ts';
 import type { PipelineEvaluation } from '../controller/pipeline-evaluation.ts';
 
-export function pipelineRoutes(state: StateAccess, evaluation: () => PipelineEvaluation): readonly Route[] {
+export function pipelineRoutes(state: StateAccess, evaluation: () => PipelineEvaluation): readonly HttpRoute[] {
   return [
     handle(listPipelines, async (request) => {
       const pipelines = await findRecords(state, request, pipelineListing);

@@ -1,4 +1,4 @@
-import type { LayerTraces, Span, TraceContext } from '../../../node/server/index.ts';
+import type { LayerTraces, TraceSpan, TraceContext } from '../../../node/server/index.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { SpanContext } from '../../../src/jobs/traceparent.ts';
@@ -26,7 +26,7 @@ class PipelineTraces implements LayerTraces {
     return group !== null && pipelines.has(group) ? this.#contextOf(group) : null;
   }
 
-  changed(change: ChangeEvent): Span | null {
+  changed(change: ChangeEvent): TraceSpan | null {
     if (change.kind !== 'pipeline') return null;
     if (change.pipeline !== null) return this.#follow(change.pipeline);
     this.#starters.delete(change.id);
@@ -39,7 +39,7 @@ class PipelineTraces implements LayerTraces {
   }
 
   /** Returns the span when the pipeline first stops running. A span cannot be continued when a client resumes it. */
-  #follow(pipeline: Pipeline): Span | null {
+  #follow(pipeline: Pipeline): TraceSpan | null {
     const { replica, within } = this.#context;
     const { id } = pipeline;
     const links = this.#starters.getOrInsertComputed(id, () => within(pipeline.job));

@@ -13,8 +13,8 @@ import { allJobs, locateJobs } from './run/pipeline-state.ts';
 import { LABELS } from './run/record.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
-import { type Controller, workingCopyId, pipelineSubject } from './start-pipeline.ts';
-import type { Variable } from '../rules/job/variables.ts';
+import { type PipelineAdvancer, workingCopyId, pipelineSubject } from './start-pipeline.ts';
+import type { CiVariable } from '../rules/job/variables.ts';
 
 /**
  * Returns the id of the last pipeline that was started in the working copy of this folder, or null if the cluster lists
@@ -59,7 +59,7 @@ export async function activatePipeline(
  * Lets the cluster continue a pipeline with the rights of the caller, also one that a command has driven so far.
  * @returns `command` if the cluster cannot do that
  */
-export async function handOver(run: StoredRun): Promise<Controller> {
+export async function handOver(run: StoredRun): Promise<PipelineAdvancer> {
   const adopt = { ...pipelineSubject(run.record), secrets: [...run.record.secrets] };
   const resumed = await run.client.pipelines
     .resume(run.group.id, { adopt, reopen: hasNewWork(run) })
@@ -77,7 +77,7 @@ function hasNewWork(run: StoredRun): boolean {
 export async function playJobs(
   { run, starter }: ActivePipeline,
   name: string,
-  variables: readonly Variable[],
+  variables: readonly CiVariable[],
 ): Promise<void> {
   const state = run.state();
   const playable = playableJobs(state, name);

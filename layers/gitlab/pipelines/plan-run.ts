@@ -1,15 +1,15 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import { distinctProblems, type Problem, configProblems } from './config/problem.ts';
+import { distinctProblems, type ConfigProblem, configProblems } from './config/problem.ts';
 import { checkPipeline, planPipeline } from './plan/plan-pipeline.ts';
-import type { Planned, PlannedJob, PlanRequest } from './plan/plan.ts';
+import type { PlanningResult, PlannedJob, PlanRequest } from './plan/plan.ts';
 import { detachJobs, predecessorsOf } from './plan/predecessors.ts';
 import type { Project } from './project/open-project.ts';
 import { isGenerated } from './run/child-pipeline.ts';
 
 /** Matches the suffix that `parallel` adds to the name of a job. */
 const INSTANCE_SUFFIX = / \d+\/\d+|: \[.*\]/;
-const SKIPPED: Planned = {
+const SKIPPED: PlanningResult = {
   plan: null,
   reason: 'the commit message has [skip ci]; to run it anyway, add --variable CI_COMMIT_MESSAGE=TEXT',
   excluded: [],
@@ -25,14 +25,14 @@ export interface JobSelection {
   readonly play?: readonly string[] | undefined;
 }
 
-export interface PlannedRun extends Planned {
+export interface PlannedRun extends PlanningResult {
   /** The manual jobs that start automatically. */
   readonly played: readonly string[];
 }
 
 interface Findings {
-  readonly errors: Problem[];
-  readonly warnings: Problem[];
+  readonly errors: ConfigProblem[];
+  readonly warnings: ConfigProblem[];
 }
 
 export interface CheckResult extends Findings {
@@ -59,7 +59,7 @@ export async function planRun(
  * Reduces a plan to the named jobs and, unless `alone` is set, those that they wait for.
  * @throws UsageError for a job that the pipeline does not have
  */
-function selectJobs(planned: Planned, names: readonly string[], alone: boolean): Planned {
+function selectJobs(planned: PlanningResult, names: readonly string[], alone: boolean): PlanningResult {
   const named = new Set(names.flatMap((name) => findJobs(planned, name)));
   const { plan } = planned;
   if (plan === null || named.size === 0) return planned;
@@ -77,7 +77,7 @@ function selectJobs(planned: Planned, names: readonly string[], alone: boolean):
  * Returns the job with this name, or all instances of the `parallel` job with this name.
  * @throws UsageError if there is none
  */
-function findJobs({ plan, excluded, reason }: Planned, name: string): readonly PlannedJob[] {
+function findJobs({ plan, excluded, reason }: PlanningResult, name: string): readonly PlannedJob[] {
   const found = plan?.jobs.filter((job) => job.name === name || job.definition === name) ?? [];
   if (found.length > 0) return found;
   const pattern = new RegExp(`^${RegExp.escape(name)}(?:${INSTANCE_SUFFIX.source})?$`);

@@ -10,11 +10,11 @@ import type { PipelineRequest } from '../../../src/client/resources/pipelines-cl
 import { FOLDERS } from '../rules/job/ci-job.ts';
 import { Variables } from '../rules/job/variables.ts';
 import { retryRequest } from '../../../node/client/retry-request.ts';
-import { formatProblem, InvalidConfig, type Problem } from './config/problem.ts';
+import { formatProblem, InvalidConfig, type ConfigProblem } from './config/problem.ts';
 import { isDaemonWarning } from './plan/daemon-warnings.ts';
-import { type Lookup, lookupIn } from './plan/job-checkout.ts';
-import type { Plan, PlanRequest } from './plan/plan.ts';
-import { buildJobTrees, type JobTrees, type TreesRequest } from './project/job-trees.ts';
+import { type JobVariableLookup, lookupIn } from './plan/job-checkout.ts';
+import type { PipelinePlan, PlanRequest } from './plan/plan.ts';
+import { buildJobTrees, type CheckoutTrees, type TreesRequest } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
 import { PackCatalog } from './project/packs/pack-catalog.ts';
 import { storeSources } from './project/store-sources.ts';
@@ -23,7 +23,14 @@ import { readClusterLevel } from './run/cluster-level.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import { nullIfNeedsUpgrade } from './run/needs-upgrade.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
-import { keep, LABELS, type PipelineRecord, type RecordedSources, type RunRecord, storeRecord } from './run/record.ts';
+import {
+  keepPipelineContent,
+  LABELS,
+  type PipelineRecord,
+  type RecordedSources,
+  type RunRecord,
+  storeRecord,
+} from './run/record.ts';
 import { recordSources } from './run/recorded-sources.ts';
 import { planForLevel } from './run/status.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
@@ -40,11 +47,11 @@ export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detac
  * Who advances a pipeline. It is the `command` if the cluster is below level 3, and jobs then start only while
  * `followPipeline` runs.
  */
-export type Controller = 'cluster' | 'command';
+export type PipelineAdvancer = 'cluster' | 'command';
 
 interface Created {
   readonly run: StoredRun;
-  readonly controller: Controller;
+  readonly controller: PipelineAdvancer;
 }
 
 interface Uploaded {
@@ -122,9 +129,9 @@ async function upload(
     // The cluster chooses the project if the settings name none.
     const [digest, { project }] = await Promise.all([
       storeRecord(client, settings.template.project, record),
-      keep(client, settings.template.project, sources, 'tree'),
+      keepPipelineContent(client, settings.template.project, sources, 'tree'),
     ]);
-    for (const root of otherRoots) await keep(client, project, root, 'tree');
+    for (const root of otherRoots) await keepPipelineContent(client, project, root, 'tree');
     return { digest, project };
   };
   const { digest, project } = await storeSources(client, trees, keepAll, call);
@@ -168,7 +175,10 @@ async function create(
   }
 }
 
-function describe(source: Project, plan: Plan): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
+function describe(
+  source: Project,
+  plan: PipelinePlan,
+): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
     CI_COMMIT_REF_NAME: ref,
@@ -200,12 +210,12 @@ function shortHash(value: unknown): string {
 async function prepareSources(
   cleanup: AsyncDisposableStack,
   source: Project,
-  { plan, ...cluster }: Pick<TreesRequest, 'catalog' | 'canJoinIndex'> & { readonly plan: Plan },
+  { plan, ...cluster }: Pick<TreesRequest, 'catalog' | 'canJoinIndex'> & { readonly plan: PipelinePlan },
   { onEvent }: PipelineOptions,
-): Promise<{ readonly trees: JobTrees; readonly recorded: RecordedSources }> {
+): Promise<{ readonly trees: CheckoutTrees; readonly recorded: RecordedSources }> {
   const { recorded, ...sources } = recordSources(source.request);
   const request = { ...source.request, ...sources };
-  const ofChildren: Problem[] = [];
+  const ofChildren: ConfigProblem[] = [];
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
   const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.checkout, ...cluster });
   for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
@@ -222,8 +232,8 @@ async function* variablesOfJobs(
   request: PlanRequest,
   { plan, variables: given }: PipelineRecord,
   above: readonly string[],
-  warnings: Problem[],
-): AsyncGenerator<Lookup, void> {
+  warnings: ConfigProblem[],
+): AsyncGenerator<JobVariableLookup, void> {
   for (const job of plan.jobs) {
     yield lookupIn(Variables.ofJob(given, job));
     if (job.kind !== 'trigger') continue;

@@ -1,9 +1,9 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { InvalidConfig } from './config/problem.ts';
 import type { PlannedJob } from './plan/plan.ts';
-import { type ChildSources, isGenerated, planChild } from './run/child-pipeline.ts';
+import { type ChildConfigSources, isGenerated, planChild } from './run/child-pipeline.ts';
 import { uploadedRepository } from './run/job-starter.ts';
-import { fullName, type JobState, locateJobs } from './run/pipeline-state.ts';
+import { fullName, type PipelineJobState, locateJobs } from './run/pipeline-state.ts';
 import type { PipelineRecord } from './run/record.ts';
 import { NotRecorded, recordedSourcesOf } from './run/recorded-sources.ts';
 import { hasEnded } from './run/status.ts';
@@ -17,7 +17,7 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
   const triggers = locateJobs(run.state()).filter(({ job }) => isAhead(job));
   if (triggers.length === 0) return [];
   const { others, changesSince } = recordedSourcesOf(run.record);
-  const sources: ChildSources = {
+  const sources: ChildConfigSources = {
     repository: await uploadedRepository(run),
     others,
     changes: async (ref) => (ref === null ? run.record.changes : changesSince(ref)),
@@ -34,7 +34,7 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
  * Returns whether a trigger job may still need a child to be planned. A known child that was submitted but has not
  * begun can still contain generated ones.
  */
-function isAhead({ planned, child, status, view }: JobState): boolean {
+function isAhead({ planned, child, status, view }: PipelineJobState): boolean {
   if (planned.kind !== 'trigger' || child !== null || hasEnded(status)) return false;
   return view === null || !isGenerated(planned.target);
 }
@@ -43,7 +43,7 @@ async function reasonsToWait(
   { variables: given }: PipelineRecord,
   job: PlannedJob,
   path: readonly string[],
-  sources: ChildSources,
+  sources: ChildConfigSources,
 ): Promise<readonly string[]> {
   if (job.kind !== 'trigger') return [];
   const name = fullName({ path });

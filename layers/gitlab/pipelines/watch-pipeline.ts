@@ -3,7 +3,7 @@ import type { PipelineView } from '../api/pipeline-view.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { retryRequest } from '../../../node/client/retry-request.ts';
-import { dueJobs, forEach } from './run/advance.ts';
+import { dueJobs, forEachWithRetry } from './run/advance.ts';
 import { GroupChanges } from './run/group-changes.ts';
 import type { JobStarter } from './run/job-starter.ts';
 import { type PipelineListener, type PipelineOptions, triggerNeedingUser, waitsForRoom } from './run/pipeline-event.ts';
@@ -16,7 +16,7 @@ export interface WatchedPipeline {
   readonly starter: JobStarter | null;
 }
 
-export interface Watched {
+export interface WatchResult {
   readonly state: PipelineState;
   /** The reason why the pipeline cannot advance, or null if it has ended or waits for a manual job. */
   readonly problem: string | null;
@@ -26,7 +26,10 @@ export interface Watched {
  * Reports the states of a pipeline that the cluster advances, until it has ended, waits for a manual job, or has a
  * problem and no running job.
  */
-export async function watchPipeline(pipeline: WatchedPipeline, { signal, onEvent }: PipelineOptions): Promise<Watched> {
+export async function watchPipeline(
+  pipeline: WatchedPipeline,
+  { signal, onEvent }: PipelineOptions,
+): Promise<WatchResult> {
   const { run } = pipeline;
   const cancelFailed = Promise.withResolvers<never>();
   let isCancelling = false;
@@ -42,7 +45,7 @@ async function watch(
   { run, starter }: WatchedPipeline,
   onEvent: PipelineListener,
   isCancelling: () => boolean,
-): Promise<Watched> {
+): Promise<WatchResult> {
   await retryRequest(() => run.reload());
   using changes = new GroupChanges(run.client, run.group, ['pipeline']);
   let reported: string | null = null;
@@ -65,7 +68,7 @@ async function watch(
     const patienceMs = isIdle && problem !== null && !isCancelling() ? patienceWith(problem) : null;
     const changed = await nextChanges(changes, patienceMs);
     if (changed === null) return { state, problem };
-    await (changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id)));
+    await (changed === 'all' ? retryRequest(() => run.reload()) : forEachWithRetry(changed, (id) => run.reloadJob(id)));
   }
 }
 

@@ -13,8 +13,8 @@ import { withRunnerVariables } from './job/runner-variables.ts';
 import { helperOf } from './job/script/helper-stages.ts';
 import { jobScript } from './job/script/job-script.ts';
 import { SHELL } from './job/script/shell.ts';
-import { readSettings, type Settings } from './job/settings.ts';
-import { placeOf } from './job/stored-values.ts';
+import { readSettings, type CiJobSettings } from './job/settings.ts';
+import { secretLocationOf } from './job/stored-values.ts';
 import type { Variables } from './job/variables.ts';
 
 export interface Translation {
@@ -22,7 +22,7 @@ export interface Translation {
    * The spec, without the fields that the cluster's level lacks. The caller adds the inputs, and where the job belongs.
    */
   readonly spec: JobSpec;
-  readonly settings: Settings;
+  readonly settings: CiJobSettings;
   /** Where the job's inputs must have the uploaded checkout. Without this, it stays in `FOLDERS.checkout`. */
   readonly subtree?: { readonly path: string; readonly at: string };
   /** The variables for expanding texts that every reader of the job may see. */
@@ -58,7 +58,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   ];
   const secrets = [...variables]
     .filter((variable) => variable.private && !isJobToken(variable))
-    .map((variable) => placeOf(variable).secret);
+    .map((variable) => secretLocationOf(variable).secret);
   const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
   const spec: JobSpec = {
     ...template,

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { Busboy, type BusboyFileStream, type BusboyHeaders, type BusboyInstance } from '@fastify/busboy';
 import type { JobAttempt } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { type Answer, type Core, readChunks } from '../../../node/server/index.ts';
+import { type RouteAnswer, type CoreServices, readChunks } from '../../../node/server/index.ts';
 import { unzip, type UnzipLimit, zipFolder } from '../archives/zip.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { currentJob, type ReportedAttempt } from './runner-access.ts';
@@ -21,11 +21,11 @@ const FOLDERS_FILE_BYTES = 16 * 1024;
  * on.
  */
 export async function sendInputs(
-  core: Core,
+  core: CoreServices,
   attempt: ReportedAttempt,
   number: number,
   signal: AbortSignal,
-): Promise<Answer<never>> {
+): Promise<RouteAnswer<never>> {
   const job = await currentJob(core, attempt, number);
   if (job.spec.inputs === undefined) throw new RunnerAnswer(404, 'Not Found: the job has no inputs');
   const { files } = core.hosted;
@@ -56,12 +56,12 @@ export async function sendInputs(
 
 /** Stores the outputs of a job. They are in the state before the answer, so any node can accept the end of the job. */
 export async function receiveOutputs(
-  core: Core,
+  core: CoreServices,
   attempt: JobAttempt,
   number: number,
   { raw, signal }: { readonly raw: IncomingMessage; readonly signal: AbortSignal },
   limit: number,
-): Promise<Answer<never>> {
+): Promise<RouteAnswer<never>> {
   const { files } = core.hosted;
   await currentJob(core, attempt, number);
   return await files.withFolder(async (folder) => {

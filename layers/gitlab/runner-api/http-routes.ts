@@ -3,14 +3,20 @@ import { z } from 'zod';
 import { endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 import { hash32 } from '../../../src/base/hash.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Answer, type Core, handle, type Route } from '../../../node/server/index.ts';
+import { type RouteAnswer, type CoreServices, handle, type HttpRoute } from '../../../node/server/index.ts';
 import type { WorkerLayer } from '../../../node/worker/layer.ts';
 import { receiveOutputs, sendInputs } from './exchange-files.ts';
 import { gitlabProtocol } from './gitlab-protocol.ts';
 import { LogIntake } from './log-intake.ts';
 import { receiveLog, reportBody, reportState } from './report-job.ts';
 import { leave, requestJob, runnerBody } from './request-job.ts';
-import { attemptOf, checkTokens, holderIn, runnerToken, type RunnerToken } from './runner-access.ts';
+import {
+  attemptOfRequest,
+  checkTokens,
+  holderIn,
+  authenticateRunner,
+  type AuthenticatedRunnerToken,
+} from './runner-access.ts';
 
 const summary = 'Serve the protocol between GitLab and its runners';
 /** The routes are public because their handlers check the tokens, which are not where those of other clients are. */
@@ -22,9 +28,9 @@ const runnerJson = jsonBody(runnerBody, { limit: 'publicBodyBytes' });
 
 /** Returns the routes that `gitlab-runner` expects of a GitLab server, so that every node can act as one. */
 export function httpRoutes(
-  { core, layers }: { readonly core: Core; readonly layers: readonly WorkerLayer[] },
+  { core, layers }: { readonly core: CoreServices; readonly layers: readonly WorkerLayer[] },
   limits: { readonly archiveBytes: number } = { archiveBytes: LIMITS.hostedArtifactBytes },
-): readonly Route[] {
+): readonly HttpRoute[] {
   const context = { core, intake: new LogIntake(), now: Date.now };
   const verify = endpoint({
     method: 'POST',
@@ -83,38 +89,43 @@ export function httpRoutes(
   const aboutJobs: readonly string[] = [report.path, log.path, files.path];
   return [
     handle(download, async ({ headers, params: { id }, signal }) => {
-      return await sendInputs(core, attemptOf(core, undefined, headers), id, signal());
+      return await sendInputs(core, attemptOfRequest(core, undefined, headers), id, signal());
     }),
     handle(upload, async ({ headers, params: { id }, raw, signal }) => {
-      const attempt = attemptOf(core, undefined, headers);
+      const attempt = attemptOfRequest(core, undefined, headers);
       const answer = await receiveOutputs(core, attempt, id, { raw, signal: signal() }, limits.archiveBytes);
       context.intake.noteUpload(attempt);
       return answer;
     }),
-    handle(verify, async (input) => registrationAnswer(await runnerToken(core, input.body.token, input.headers), 200)),
+    handle(verify, async (input) =>
+      registrationAnswer(await authenticateRunner(core, input.body.token, input.headers), 200),
+    ),
     handle(register, async (input) =>
-      registrationAnswer(await runnerToken(core, input.body.token, input.headers), 201),
+      registrationAnswer(await authenticateRunner(core, input.body.token, input.headers), 201),
     ),
     handle(unregister, async (input) => {
-      await leave(core, await runnerToken(core, input.body.token, input.headers), input.body);
+      await leave(core, await authenticateRunner(core, input.body.token, input.headers), input.body);
       return { kind: 'empty', status: 204 };
     }),
     handle(request, async (input) => {
-      const token = await runnerToken(core, input.body.token, input.headers);
+      const token = await authenticateRunner(core, input.body.token, input.headers);
       return await requestJob({ core, layers }, token, input.body, { raw: input.raw, signal: input.signal() });
     }),
     handle(report, async (input) => {
-      const attempt = attemptOf(core, input.body.token, input.headers);
+      const attempt = attemptOfRequest(core, input.body.token, input.headers);
       return await reportState(context, attempt, input.params.id, input.body);
     }),
     handle(log, async (input) => {
-      return await receiveLog(context, attemptOf(core, undefined, input.headers), input.params.id, input.raw);
+      return await receiveLog(context, attemptOfRequest(core, undefined, input.headers), input.params.id, input.raw);
     }),
   ].map((route) => ({ ...route, protocol, ...(aboutJobs.includes(route.path) && { quorum: 'optional' as const }) }));
 }
 
 /** Answers a registration or verification. The runner keeps its token, which already has all that it needs. */
-function registrationAnswer({ firstId, text: token, expiresAt }: RunnerToken, status: 200 | 201): Answer<never> {
+function registrationAnswer(
+  { firstId, text: token, expiresAt }: AuthenticatedRunnerToken,
+  status: 200 | 201,
+): RouteAnswer<never> {
   const expiry = expiresAt === null ? null : new Date(expiresAt).toISOString();
   return { kind: 'json', status, body: { id: hash32(firstId), token, token_expires_at: expiry } as never };
 }

@@ -7,7 +7,7 @@ import { FRAMED_BEGINNING, type FramedReading } from './translation/framed-log.t
 import { BEGINNING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */
-export interface Received {
+export interface ReceivedLog {
   /** The number of bytes, as the runner sent them. */
   readonly size: number;
   readonly crc: number;
@@ -25,11 +25,11 @@ const MAX_ATTEMPTS = 10_000;
  * when another node gets the next piece, the runner is asked for the whole log.
  */
 export class LogIntake {
-  readonly #received = createLru<string, Received>(MAX_ATTEMPTS);
+  readonly #received = createLru<string, ReceivedLog>(MAX_ATTEMPTS);
   readonly #uploads = createLru<string, true>(MAX_ATTEMPTS);
   readonly #locks = new KeyedLock(intakeKey);
 
-  get(attempt: ReportedAttempt): Received {
+  get(attempt: ReportedAttempt): ReceivedLog {
     const reading = attempt.format === 'framed' ? FRAMED_BEGINNING : BEGINNING;
     return this.#received.peek(intakeKey(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
   }
@@ -39,7 +39,7 @@ export class LogIntake {
     return await this.#locks.run(attempt, work);
   }
 
-  add(attempt: ReportedAttempt, bytes: Uint8Array, reading: Received['reading']): Received {
+  add(attempt: ReportedAttempt, bytes: Uint8Array, reading: ReceivedLog['reading']): ReceivedLog {
     const { size, crc, tail: before } = this.get(attempt);
     const tail = (before + Buffer.from(bytes.subarray(-TAIL_CHARACTERS)).toString('latin1')).slice(-TAIL_CHARACTERS);
     const received = { size: size + bytes.length, crc: crc32(bytes, crc), reading, tail };
@@ -66,7 +66,7 @@ export class LogIntake {
 
 /** Returns whether the received log has the reported size and checksum. Runners before 13.6 report neither. */
 export function isWhole(
-  { size, crc }: Received,
+  { size, crc }: ReceivedLog,
   output: { readonly checksum?: string | undefined; readonly bytesize?: number | undefined } | undefined,
 ): boolean {
   if (output?.bytesize !== undefined && output.bytesize !== size) return false;

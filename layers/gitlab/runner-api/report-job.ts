@@ -6,10 +6,10 @@ import { shortText } from '../../../src/base/fields.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Answer, type Core, type Headers, readBytes } from '../../../node/server/index.ts';
+import { type RouteAnswer, type CoreServices, type Headers, readBytes } from '../../../node/server/index.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
-import { isWhole, type LogIntake, type Received } from './log-intake.ts';
-import { currentJob, hasEnded, type ReportedAttempt, toHostedAttempt } from './runner-access.ts';
+import { isWhole, type LogIntake, type ReceivedLog } from './log-intake.ts';
+import { currentJob, hasEndedAsReported, type ReportedAttempt, toHostedAttempt } from './runner-access.ts';
 import { cutsOf, type ReportedEnd, toAttemptEnd, toFramedEnd } from './translation/attempt-end.ts';
 import { readFramedLog } from './translation/framed-log.ts';
 import { readLog, readLogEnd } from './translation/log-lines.ts';
@@ -24,7 +24,7 @@ export const reportBody = z.object({
 type Report = z.output<typeof reportBody>;
 
 export interface ReportContext {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly intake: LogIntake;
   readonly now: () => number;
 }
@@ -41,13 +41,13 @@ export async function reportState(
   attempt: ReportedAttempt,
   number: number,
   report: Report,
-): Promise<Answer<object>> {
+): Promise<RouteAnswer<object>> {
   const { core, intake } = context;
   const { state, output } = report;
   return await intake.inTurn(attempt, async () => {
     const isEnd = state === 'success' || state === 'failed';
     // The runner may repeat the report of an end whose answer was lost.
-    if (isEnd && (await hasEnded(core, attempt))) return { kind: 'json', status: 200, body: {} };
+    if (isEnd && (await hasEndedAsReported(core, attempt))) return { kind: 'json', status: 200, body: {} };
     const job = await recordHeartbeat(context, attempt, number);
     const status = await statusOf(context, job);
     const key = toHostedAttempt(job);
@@ -78,7 +78,7 @@ async function endAttempt(
   { core, intake }: ReportContext,
   job: LiveJob,
   report: ReportedEnd,
-  { reading, tail }: Received,
+  { reading, tail }: ReceivedLog,
 ): Promise<void> {
   const key = toHostedAttempt(job);
   if (reading.format === 'plain') return await core.hosted.ended(key, toAttemptEnd(report, tail));
@@ -97,7 +97,7 @@ export async function receiveLog(
   attempt: ReportedAttempt,
   number: number,
   raw: IncomingMessage,
-): Promise<Answer<never>> {
+): Promise<RouteAnswer<never>> {
   const { core, intake } = context;
   return await intake.inTurn(attempt, async () => {
     const job = await recordHeartbeat(context, attempt, number);
@@ -142,7 +142,7 @@ async function recordHeartbeat({ core }: ReportContext, attempt: JobAttempt, num
  * Checks that the job may still run under this node's lease.
  * @throws RunnerAnswer 403, at which the runner stops the job.
  */
-function expectLease(core: Core, { id }: LiveJob): void {
+function expectLease(core: CoreServices, { id }: LiveJob): void {
   if (!core.hosted.isEnding(id)) return;
   throw new RunnerAnswer(403, 'Forbidden: this node is cut off from the cluster, which runs the job again elsewhere');
 }

@@ -12,9 +12,9 @@ import type { LiveJob } from '../../../src/jobs/job.ts';
 import { EXECUTOR_LABEL } from '../../../src/matching/hosted-runner.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
-import type { Answer, Core, HostedRegistration } from '../../../node/server/index.ts';
+import type { RouteAnswer, CoreServices, HostedRegistration } from '../../../node/server/index.ts';
 import { routePathsOf, type WorkerLayer } from '../../../node/worker/layer.ts';
-import { type RunnerToken, toHostedAttempt } from './runner-access.ts';
+import { type AuthenticatedRunnerToken, toHostedAttempt } from './runner-access.ts';
 import type { LogFormat } from './translation/frames.ts';
 import { toJobResponse, whyUnsupported } from './translation/job-response.ts';
 
@@ -65,7 +65,7 @@ function executorIdOf({ info }: RunnerBody): string {
 }
 
 /** Describes the runner that sent a request. It keeps its id across restarts, and its jobs have leases of their own. */
-function registrationOf({ id: token, firstId, terms }: RunnerToken, body: RunnerBody): HostedRegistration {
+function registrationOf({ id: token, firstId, terms }: AuthenticatedRunnerToken, body: RunnerBody): HostedRegistration {
   const { info = {} } = body;
   const { platform, architecture, features = {} } = info;
   return {
@@ -90,7 +90,7 @@ function registrationOf({ id: token, firstId, terms }: RunnerToken, body: Runner
 }
 
 /** Removes all runners of a system, because a system that leaves does not say which executors it had. */
-export async function leave(core: Core, token: RunnerToken, body: RunnerBody): Promise<void> {
+export async function leave(core: CoreServices, token: AuthenticatedRunnerToken, body: RunnerBody): Promise<void> {
   const system = systemIdOf(token.firstId, body);
   // This node may not have applied yet that the runner registered at another one.
   const leaving = await core.state.read('linearizable', ({ runners }) =>
@@ -101,11 +101,11 @@ export async function leave(core: Core, token: RunnerToken, body: RunnerBody): P
 
 /** Answers with the next job for the runner, or with 204. */
 export async function requestJob(
-  { core, layers }: { readonly core: Core; readonly layers: readonly WorkerLayer[] },
-  token: RunnerToken,
+  { core, layers }: { readonly core: CoreServices; readonly layers: readonly WorkerLayer[] },
+  token: AuthenticatedRunnerToken,
   body: RunnerBody,
   { raw, signal }: { readonly raw: IncomingMessage; readonly signal: AbortSignal },
-): Promise<Answer<object>> {
+): Promise<RouteAnswer<object>> {
   const registration = registrationOf(token, body);
   await core.hosted.register(registration);
   const waitMs = body.last_update === LAST_UPDATE ? token.terms.waitMs : 0;
@@ -131,7 +131,7 @@ export async function requestJob(
   }
 }
 
-async function logFormatFor(core: Core, { info }: RunnerBody): Promise<LogFormat> {
+async function logFormatFor(core: CoreServices, { info }: RunnerBody): Promise<LogFormat> {
   if (info?.shell !== 'bash' && info?.shell !== 'sh') return 'plain';
   return levelHas(await core.state.read('stale', levelOf), 'framedGitlabLogs') ? 'framed' : 'plain';
 }
@@ -140,14 +140,14 @@ async function logFormatFor(core: Core, { info }: RunnerBody): Promise<LogFormat
  * Returns whether the runner may get the job. A job that may be started only once is recorded as started before the
  * runner has it, because the runner's first report may be lost.
  */
-async function mayAnswer(core: Core, job: LiveJob, signal: AbortSignal): Promise<boolean> {
+async function mayAnswer(core: CoreServices, job: LiveJob, signal: AbortSignal): Promise<boolean> {
   if (job.plan.retry.lostMax > 0) return true;
   // The response would not be read, and the attempt would be lost needlessly.
   if (signal.aborted) return false;
   return await unlessOver(core.hosted.started(toHostedAttempt(job)));
 }
 
-async function refuse(core: Core, job: LiveJob, reason: string | null): Promise<void> {
+async function refuse(core: CoreServices, job: LiveJob, reason: string | null): Promise<void> {
   const end = { outcome: 'failed', exitCode: null, signal: null, reason, usage: null } as const;
   await unlessOver(core.hosted.ended(toHostedAttempt(job), end));
 }

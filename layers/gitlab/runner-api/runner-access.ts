@@ -5,7 +5,7 @@ import type { TokenId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
-import { type Core, type HostedAttempt, jobOfToken, plainRunnerToken } from '../../../node/server/index.ts';
+import { type CoreServices, type HostedAttempt, jobOfToken, plainRunnerToken } from '../../../node/server/index.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
 import { type LogFormat, splitReportToken } from './translation/frames.ts';
 import { gitlabJobNumber } from './translation/job-response.ts';
@@ -16,7 +16,7 @@ export interface ReportedAttempt extends JobAttempt {
 }
 
 /** The authenticated token of a gitlab-runner. */
-export interface RunnerToken {
+export interface AuthenticatedRunnerToken {
   readonly id: TokenId;
   /** The id of the token before any rotation. It stays the same, so that the token's runners keep their ids. */
   readonly firstId: TokenId;
@@ -37,7 +37,7 @@ function tokenIn(kind: keyof typeof HEADERS, body: string | undefined, headers: 
 /**
  * Implements `RouteProtocol.hostedHolder`. The headers suffice, as only old runners have their token in the body alone.
  */
-export function holderIn(core: Core, headers: IncomingHttpHeaders): string | null {
+export function holderIn(core: CoreServices, headers: IncomingHttpHeaders): string | null {
   return (
     tokensIn(headers)
       .map((text) => core.hosted.holderOfToken(text))
@@ -49,7 +49,7 @@ export function holderIn(core: Core, headers: IncomingHttpHeaders): string | nul
  * Authenticates every token in the headers.
  * @throws Rejection `unauthenticated` or `tokenExpired`
  */
-export async function checkTokens(core: Core, headers: IncomingHttpHeaders): Promise<void> {
+export async function checkTokens(core: CoreServices, headers: IncomingHttpHeaders): Promise<void> {
   for (const text of tokensIn(headers)) await core.tokens.authenticate(plainRunnerToken(text) ?? text);
 }
 
@@ -62,11 +62,11 @@ function tokensIn(headers: IncomingHttpHeaders): readonly string[] {
  * Authenticates the runner token of a request.
  * @throws RunnerAnswer 403, or Rejection `unauthenticated` or `tokenExpired`
  */
-export async function runnerToken(
-  core: Core,
+export async function authenticateRunner(
+  core: CoreServices,
   inBody: string | undefined,
   headers: IncomingHttpHeaders,
-): Promise<RunnerToken> {
+): Promise<AuthenticatedRunnerToken> {
   const text = tokenIn('runner', inBody, headers);
   const plain = plainRunnerToken(text);
   if (plain === null) throw new RunnerAnswer(403, 'Forbidden: this is not a runner token');
@@ -80,7 +80,11 @@ export async function runnerToken(
 /**
  * Returns the attempt whose token a request has. `currentJob` checks that the number in the path is that of its job.
  */
-export function attemptOf(core: Core, inBody: string | undefined, headers: IncomingHttpHeaders): ReportedAttempt {
+export function attemptOfRequest(
+  core: CoreServices,
+  inBody: string | undefined,
+  headers: IncomingHttpHeaders,
+): ReportedAttempt {
   const { token, format } = splitReportToken(tokenIn('job', inBody, headers));
   const attempt = core.hosted.parseToken(token);
   if (attempt === null) throw new RunnerAnswer(403, 'Forbidden: this is not a job token');
@@ -91,7 +95,7 @@ export function attemptOf(core: Core, inBody: string | undefined, headers: Incom
  * Returns the job if it has this number, and the attempt is still its current one at a hosted runner.
  * @throws RunnerAnswer 403, at which the runner stops the job.
  */
-export async function currentJob(core: Core, attempt: JobAttempt, number: number): Promise<LiveJob> {
+export async function currentJob(core: CoreServices, attempt: JobAttempt, number: number): Promise<LiveJob> {
   const find = (state: ClusterState): LiveJob | null => {
     const job = jobOfToken(state, attempt);
     return job !== null && gitlabJobNumber(job) === number && state.runners.get(job.current.runner)?.hosted
@@ -105,7 +109,7 @@ export async function currentJob(core: Core, attempt: JobAttempt, number: number
 }
 
 /** Returns whether the attempt has ended as its runner reported, and not because it was lost. */
-export async function hasEnded(core: Core, { id, attempt }: JobAttempt): Promise<boolean> {
+export async function hasEndedAsReported(core: CoreServices, { id, attempt }: JobAttempt): Promise<boolean> {
   try {
     const { attempts } = await core.jobs.get(id, 'stale');
     const ended = attempts.find((one) => one.attempt === attempt);

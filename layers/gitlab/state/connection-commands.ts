@@ -13,7 +13,7 @@ import {
   orNull,
   positiveUpTo,
   shape,
-  textOf,
+  textUpTo,
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
@@ -40,7 +40,7 @@ import { type ChangeSet, identify, limitJob } from '../../../src/state/index.ts'
 import { GitlabTables } from './tables.ts';
 
 const isTemplate: Check<GitlabConnection['template']> = isSpec;
-const isSealedToken = textOf(2 * LIMITS.gitlabTokenLength);
+const isSealedToken = textUpTo(2 * LIMITS.gitlabTokenLength);
 
 /** Makes the cluster a runner of a GitLab server, or replaces the settings of the connection with this name. */
 export const setGitlabConnection = defineLogCommand({
@@ -48,11 +48,11 @@ export const setGitlabConnection = defineLogCommand({
   fields: {
     name: isKeyPart,
     url: isName,
-    ca: optional(textOf(LIMITS.identityKeysLength)),
+    ca: optional(textUpTo(LIMITS.identityKeysLength)),
     sealed: isSealedToken,
     maxJobs: positiveUpTo(LIMITS.gitlabJobs),
     template: isTemplate,
-    defaultImage: optional(textOf(LIMITS.imageNameLength)),
+    defaultImage: optional(textUpTo(LIMITS.imageNameLength)),
     privileged: optional(oneOf(true)),
     /** Keeps the stored token if the connection exists with this URL, because that token may be newer than `sealed`. */
     keepsToken: optional(oneOf(true)),
@@ -118,7 +118,7 @@ export const deleteGitlabConnection = defineLogCommand({
  */
 export const noteGitlabProblem = defineLogCommand({
   kind: 'noteGitlabProblem',
-  fields: { name: isKeyPart, problem: orNull(textOf(LIMITS.nameLength)) },
+  fields: { name: isKeyPart, problem: orNull(textUpTo(LIMITS.nameLength)) },
   feature: 'gitlabConnections',
   scope: null,
   system: 'may',
@@ -153,7 +153,7 @@ export const replaceGitlabToken = defineLogCommand({
  */
 export const receiveGitlabJob = defineLogCommand({
   kind: 'receiveGitlabJob',
-  fields: { connection: isKeyPart, id: isCount, job: isNewJobId, sealed: textOf(2 * LIMITS.gitlabJobBytes) },
+  fields: { connection: isKeyPart, id: isCount, job: isNewJobId, sealed: textUpTo(2 * LIMITS.gitlabJobBytes) },
   feature: 'gitlabConnections',
   scope: null,
   system: 'may',
@@ -178,9 +178,9 @@ export const submitGitlabJob = defineLogCommand({
   fields: {
     connection: isKeyPart,
     id: isCount,
-    sealed: textOf(2 * LIMITS.gitlabJobBytes),
+    sealed: textUpTo(2 * LIMITS.gitlabJobBytes),
     spec: isSpec,
-    secrets: listOf(LIMITS.jobSecrets, shape({ name: isKeyPart, sealed: textOf(2 * LIMITS.gitlabJobBytes) })),
+    secrets: listOf(LIMITS.jobSecrets, shape({ name: isKeyPart, sealed: textUpTo(2 * LIMITS.gitlabJobBytes) })),
   },
   feature: 'gitlabConnections',
   featuresOfFields: ({ spec }) => featuresOfSpec(spec),

@@ -1,5 +1,5 @@
 import type { GitlabConnection, GitlabJob } from '../rules/connection.ts';
-import { type Counting, Table } from '../../../src/state/layer.ts';
+import { type LimitCounting, Table } from '../../../src/state/layer.ts';
 
 type GitlabRecord = GitlabConnection | GitlabJob;
 
@@ -7,7 +7,7 @@ type GitlabRecord = GitlabConnection | GitlabJob;
  * Subtracts the secrets that exist only for jobs from the limit, so that they do not keep users from creating their
  * own.
  */
-const SECRETS_OF_JOBS: Counting<GitlabRecord> = {
+const SECRETS_OF_JOBS: LimitCounting<GitlabRecord> = {
   limit: 'secrets',
   projectOf: (record) => ('job' in record ? record.project : null),
   amountOf: (record) => ('job' in record ? -record.secrets.length : 0),

@@ -16,7 +16,7 @@ import {
   orNull,
   partialShape,
   shape,
-  textOf,
+  textUpTo,
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
@@ -178,7 +178,7 @@ export const notePipeline = defineLogCommand({
     asOf: isCount,
     status: oneOf(...PIPELINE_STATUSES),
     counts: partialShape(eachOf(PIPELINE_JOB_STATUSES, isCount)),
-    problem: orNull(textOf(LIMITS.pipelineProblemLength)),
+    problem: orNull(textUpTo(LIMITS.pipelineProblemLength)),
   },
   feature: 'pipelines',
   scope: null,

@@ -3,7 +3,7 @@ import { secretKey } from '../../../src/access/secret.ts';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { holderOf, type Holding } from '../../../src/base/shares.ts';
+import { holderOf, type ProjectAmount } from '../../../src/base/shares.ts';
 import { type Group, reopenGroup, unfinishedOf } from '../../../src/jobs/group.ts';
 import type { UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
@@ -128,7 +128,7 @@ export function roomForPipeline(state: ClusterState, project: string, secretByte
 function roomIn(
   state: ClusterState,
   limit: 'pipelines' | 'pipelineSecretBytes',
-  wanted: Holding,
+  wanted: ProjectAmount,
   amountOf: (pipeline: Pipeline) => number,
 ): Pipeline[] | Refusal {
   const [project, amount] = wanted;
@@ -150,7 +150,12 @@ function roomIn(
   }
   const removed = new Set(lost.sort(comparePipelines));
   const refusal = (): Refusal | null =>
-    refuseOverShare(state, limit, wanted, ...Array.from(removed, (one): Holding => [one.project, -amountOf(one)]));
+    refuseOverShare(
+      state,
+      limit,
+      wanted,
+      ...Array.from(removed, (one): ProjectAmount => [one.project, -amountOf(one)]),
+    );
   for (const one of idleOf(holderOf(project))) {
     if (one.project !== project || removed.has(one)) continue;
     if (refusal() === null) break;

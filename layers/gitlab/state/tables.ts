@@ -2,7 +2,7 @@ import type { GroupId } from '../../../src/base/ids.ts';
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
 import { ALL } from '../../../src/state/index.ts';
-import { beginningOf, LISTED, type Rules, Table } from '../../../src/state/layer.ts';
+import { hashPrefixTerm, LISTED, type Rules, Table } from '../../../src/state/layer.ts';
 import { type PipelineSettings, sizeOfSettings } from '../rules/pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, isFinished, type Pipeline, type PipelineCounter } from '../rules/pipelines/pipeline.ts';
 import { GitlabTable } from './gitlab-table.ts';
@@ -22,8 +22,8 @@ const PIPELINE_INDEXES = {
   name: { termOf: ({ name }) => name },
   number: { termOf: ({ number = null }) => number },
   ref: { termOf: ({ ref }) => ref },
-  commit: { termOf: ({ commit }) => commit && beginningOf(commit) },
-  origin: { termOf: ({ origin }) => origin && beginningOf(origin) },
+  commit: { termOf: ({ commit }) => commit && hashPrefixTerm(commit) },
+  origin: { termOf: ({ origin }) => origin && hashPrefixTerm(origin) },
   status: { termOf: ({ status }) => status },
   job: { termOf: ({ job }) => job },
   root: { termOf: ({ lineage }) => lineage?.root ?? null },

@@ -1,11 +1,11 @@
 import { Fault } from '../../../src/base/errors.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ImageRepository } from '../../../src/content/images/repository.ts';
 import type { ClusterState, NewName } from '../../../src/state/index.ts';
-import type { Answer } from '../../../node/server/index.ts';
+import type { RouteAnswer } from '../../../node/server/index.ts';
 import { contentAnswer, findByDigest } from './content.ts';
 import { RegistryError } from './registry-error.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
-import { findUser, hasBlob, uploadName } from './repository.ts';
+import { findManifestUsing, hasBlob, uploadName } from './repository.ts';
 
 /** How long an uploaded blob is kept while no manifest lists it. */
 const UPLOADED_TTL_MS = 24 * 60 * 60 * 1000;
@@ -13,10 +13,10 @@ const UPLOADED_TTL_MS = 24 * 60 * 60 * 1000;
 /** Serves a blob, which is possible only through a repository that has it. */
 export async function getBlob(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   digest: string,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const isThere = (state: ClusterState) => hasBlob(state, repository, digest) || null;
   if ((await findByDigest(context, isThere)) === null) throw unknownBlob();
   try {
@@ -33,10 +33,10 @@ export async function getBlob(
 /** Adds a blob that was just stored to the repository. */
 export async function nameBlob(
   { core }: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   { digest, bytes }: Pick<NewName, 'digest' | 'bytes'>,
   { identity }: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const content = { digest, content: 'blob', parts: [], bytes, attributes: {}, ttlMs: UPLOADED_TTL_MS } as const;
   const set = [{ ...uploadName(repository, digest), ...content }];
   await core.state.propose(identity, { kind: 'changeNames', set, deleted: [], owner: null }, () => null);
@@ -48,13 +48,13 @@ export async function nameBlob(
 /** Removes a blob from the repository, unless a manifest needs it. */
 export async function deleteBlob(
   { core }: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   digest: string,
   { identity }: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const manifest = await core.state.read('linearizable', (state) => {
     if (!hasBlob(state, repository, digest)) throw unknownBlob();
-    return findUser(state, repository, digest)?.digest;
+    return findManifestUsing(state, repository, digest)?.digest;
   });
   if (manifest !== undefined) {
     throw new RegistryError('UNSUPPORTED', `delete the manifest ${manifest} first, which references this blob`, {

@@ -1,6 +1,6 @@
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
-import { type Answer, type Headers, HttpError, serveBlob } from '../../../node/server/index.ts';
+import { type RouteAnswer, type Headers, HttpError, serveBlob } from '../../../node/server/index.ts';
 import type { RegistryContext, RegistryRequest } from './registry-request.ts';
 
 /**
@@ -12,7 +12,7 @@ export async function contentAnswer(
   digest: string,
   own: Headers,
   request: RegistryRequest,
-): Promise<Answer | null> {
+): Promise<RouteAnswer | null> {
   const name = parseName(digest);
   const found = await blobs.stat(name);
   if (found === null) return null;

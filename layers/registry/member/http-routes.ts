@@ -5,14 +5,14 @@ import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { FEATURES } from '../../../src/base/features.ts';
 import { IMAGE_SPACE, permitNames } from '../../../src/content/content-name.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ImageRepository } from '../../../src/content/images/repository.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import {
-  type Answer,
+  type RouteAnswer,
   handle,
   NameUses,
   readTokenOrPassword,
-  type Route,
+  type HttpRoute,
   type RouteProtocol,
 } from '../../../node/server/index.ts';
 import { deleteBlob, getBlob } from './blobs.ts';
@@ -48,19 +48,19 @@ const LOGIN_HINT = 'log in with any user name, and a token of the cluster as the
  * Returns the routes of the OCI distribution specification 1.1, with which every node is a registry of the cluster's
  * images.
  */
-export function httpRoutes(dependencies: RegistryDependencies): readonly Route[] {
+export function httpRoutes(dependencies: RegistryDependencies): readonly HttpRoute[] {
   const context = { ...dependencies, uses: new NameUses(dependencies.core.state, dependencies.logger) };
   const ping = endpoint({ method: 'GET', path: '/v2/', scope: 'anyToken', summary, query, responses: {} });
   const catalog = endpoint({ method: 'GET', path: '/v2/_catalog', scope: 'blobs:read', summary, query, responses: {} });
   const verbs = Object.keys(SCOPES) as readonly Verb[];
   return [
     handle(ping, async () => ({ kind: 'json', status: 200, body: {} as never, headers: VERSION_HEADER })),
-    handle(catalog, async (request) => (await listRepositories(context, request.query)) as Answer<never>),
+    handle(catalog, async (request) => (await listRepositories(context, request.query)) as RouteAnswer<never>),
     ...verbs.map((method) => methodRoute(method, context)),
   ].map((route) => ({ ...route, protocol: registryProtocol }));
 }
 
-function methodRoute(method: Verb, context: RegistryContext): Route {
+function methodRoute(method: Verb, context: RegistryContext): HttpRoute {
   const body = { kind: 'stream', types: null, content: null } as const;
   const served = endpoint({
     method,
@@ -86,7 +86,7 @@ async function serve(
   method: Verb,
   path: RegistryPath,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const { repository } = path;
   if (!allowsIn(request.identity, SCOPES[method], repository.project)) {
     throw new Rejection('forbidden', `this needs the scope ${SCOPES[method]} in the project ${repository.project}`);
@@ -130,7 +130,7 @@ async function serve(
 async function expectMayChange(
   { core }: RegistryContext,
   { identity }: RegistryRequest,
-  { project }: Repository,
+  { project }: ImageRepository,
 ): Promise<void> {
   const refusal =
     permitNames(identity, [{ space: IMAGE_SPACE, project }]) ??

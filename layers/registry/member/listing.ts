@@ -2,9 +2,9 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
 import { INDEX_TYPE, parseManifest } from '../../../src/content/images/manifest.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ImageRepository } from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
-import type { Answer, Headers } from '../../../node/server/index.ts';
+import type { RouteAnswer, Headers } from '../../../node/server/index.ts';
 import { RegistryError } from './registry-error.ts';
 import { type RegistryContext, type RegistryQuery, type RegistryRequest, queryValue } from './registry-request.ts';
 import { referrersOf, repositoriesOf, tagsOf } from './repository.ts';
@@ -18,9 +18,9 @@ const REFERRER_BYTES_PER_PAGE = LIMITS.manifestBytes;
 
 export async function listTags(
   { core }: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   { query }: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const all = await core.state.read('linearizable', (state) => {
     if (!state.names.images.has(repository.project, repository.path))
       throw new RegistryError('NAME_UNKNOWN', 'there is no such repository');
@@ -33,7 +33,7 @@ export async function listTags(
 /**
  * Lists the names of all repositories. This endpoint is not in the specification, but many clients know it from Docker.
  */
-export async function listRepositories({ core }: RegistryContext, query: RegistryQuery): Promise<Answer> {
+export async function listRepositories({ core }: RegistryContext, query: RegistryQuery): Promise<RouteAnswer> {
   const { items: repositories, headers } = selectPage(
     await core.state.read('linearizable', repositoriesOf),
     query,
@@ -69,10 +69,10 @@ function nextPage(path: string, query: Readonly<Record<string, string>>): Header
 /** Lists the manifests that name the digest as their subject, as an index. */
 export async function listReferrers(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   digest: string,
   { query }: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const type = queryValue(query, 'artifactType');
   const last = queryValue(query, 'last') ?? '';
   const found = await context.core.state.read('linearizable', (state) =>
@@ -103,7 +103,7 @@ export async function listReferrers(
   return { kind: 'json', status: 200, body: { schemaVersion: 2, mediaType: INDEX_TYPE, manifests }, headers };
 }
 
-function findReferrers(state: ClusterState, repository: Repository, subject: string): readonly ContentName[] {
+function findReferrers(state: ClusterState, repository: ImageRepository, subject: string): readonly ContentName[] {
   return referrersOf(state, repository, subject).toSorted((a, b) => (a.digest < b.digest ? -1 : 1));
 }
 

@@ -5,7 +5,7 @@ import { text, wellFormed } from '../../../src/base/fields.ts';
 import {
   type Descriptor,
   isForeign,
-  type Manifest,
+  type OciManifest,
   MEDIA_TYPE,
   mediaTypeOf,
   parseManifest,
@@ -56,7 +56,7 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
 /** Without `image-manifest=true`, BuildKit exports its cache as an index that lists this config and layers. */
 const BUILDKIT_CACHE = 'application/vnd.buildkit.cacheconfig.v0';
 
-function partsOf(manifest: Manifest): Readonly<Record<'files' | 'manifests', readonly Descriptor[]>> {
+function partsOf(manifest: OciManifest): Readonly<Record<'files' | 'manifests', readonly Descriptor[]>> {
   if (manifest.kind === 'image') {
     const { config, layers } = manifest;
     return { files: config === null ? layers : [config, ...layers], manifests: [] };
@@ -76,7 +76,7 @@ const pushed = z.object({
   annotations: z.record(wellFormed, wellFormed),
 });
 
-function readManifest(bytes: Uint8Array): Manifest {
+function readManifest(bytes: Uint8Array): OciManifest {
   try {
     const manifest = parseManifest(bytes);
     checkInput(pushed, manifest);

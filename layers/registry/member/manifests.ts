@@ -5,11 +5,11 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type ContentName, nameKey, type NameReference } from '../../../src/content/content-name.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
-import { isDigest, nameOfImage, type Repository } from '../../../src/content/images/repository.ts';
+import { isDigest, nameOfImage, type ImageRepository } from '../../../src/content/images/repository.ts';
 import type { ClusterState, NewName } from '../../../src/state/index.ts';
 import { NO_RETENTION } from '../../../node/blobs/index.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
-import { type Answer, type Headers, mediaType, readBytes } from '../../../node/server/index.ts';
+import { type RouteAnswer, type Headers, mediaType, readBytes } from '../../../node/server/index.ts';
 import { contentAnswer, findByDigest } from './content.ts';
 import { type ManifestSummary, summarizeManifest } from './manifest.ts';
 import { RegistryError } from './registry-error.ts';
@@ -26,10 +26,10 @@ const CONCURRENT_STATS = 16;
 
 export async function getManifest(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   reference: string,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const find = (state: ClusterState): ContentName | null => {
     const image = findManifest(state, repository, reference);
     // HEAD counts too: a client that has the image already only asks for the digest of its tag.
@@ -49,10 +49,10 @@ export async function getManifest(
 /** Stores the manifest as a blob, and names it together with its tags. */
 export async function putManifest(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   reference: string,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const { core, blobs } = context;
   const bytes = await readBytes(request.raw, MANIFEST_BYTES);
   const name = isDigest(reference) ? parseName(reference).function : 'sha256';
@@ -111,7 +111,7 @@ interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
 }
 
 /** @throws RegistryError if the repository lacks something that the manifest lists */
-function contentOf(state: ClusterState, repository: Repository, manifest: ManifestSummary): ManifestContent {
+function contentOf(state: ClusterState, repository: ImageRepository, manifest: ManifestSummary): ManifestContent {
   const children = manifest.manifests.map((digest) => findManifest(state, repository, digest));
   refuseMissing([
     ...manifest.blobs.filter((digest) => !hasBlob(state, repository, digest)),
@@ -167,10 +167,10 @@ function refuseMissing(digests: readonly string[]): void {
 /** Deletes a tag, or a manifest with its tags and all that only it needs. */
 export async function deleteManifest(
   { core }: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   reference: string,
   { identity }: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   if (!isDigest(reference)) {
     await core.state.read('linearizable', (state) => {
       if (findManifest(state, repository, reference) === null) throw unknownManifest();

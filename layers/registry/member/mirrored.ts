@@ -2,7 +2,7 @@ import { shareHolder } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type MirroredRepository, repositoryAt } from '../../../src/content/images/image-name.ts';
-import type { Answer } from '../../../node/server/index.ts';
+import type { RouteAnswer } from '../../../node/server/index.ts';
 import { contentAnswer } from './content.ts';
 import { RegistryError } from './registry-error.ts';
 import type { RegistryPath } from './registry-path.ts';
@@ -17,7 +17,7 @@ export async function serveMirrored(
   method: string,
   path: RegistryPath,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const { project: registry, path: name } = path.repository;
   if (method !== 'GET') {
     const text = `images of ${registry} cannot be changed here: push to ${registry}, or under a name without a host`;
@@ -57,7 +57,7 @@ async function blobAnswer(
   repository: MirroredRepository,
   digest: string,
   request: RegistryRequest,
-): Promise<Answer | null> {
+): Promise<RouteAnswer | null> {
   const { mirror } = context;
   const name = parseName(digest);
   const holder = shareHolder(request.identity);

@@ -1,9 +1,9 @@
 import { type DigestFunction, isHash } from '../../../src/content/cas/digest.ts';
-import { isDigest, type Repository, repositoryOf } from '../../../src/content/images/repository.ts';
+import { isDigest, type ImageRepository, repositoryOf } from '../../../src/content/images/repository.ts';
 import { RegistryError } from './registry-error.ts';
 
 /** What a path below `/v2/` names. */
-export type RegistryPath = { readonly repository: Repository } & (
+export type RegistryPath = { readonly repository: ImageRepository } & (
   | { readonly kind: 'manifest'; /** A tag or a digest. */ readonly reference: string }
   | { readonly kind: 'blob' | 'referrers'; readonly digest: string }
   | { readonly kind: 'uploads' | 'tags' }
@@ -52,7 +52,7 @@ export function parsePath(path: string): RegistryPath {
   throw new RegistryError('UNSUPPORTED', 'the registry has no such path', { status: 404 });
 }
 
-export function parseRepository(name: string): Repository {
+export function parseRepository(name: string): ImageRepository {
   if (name.length > NAME_MAX_LENGTH || !NAME.test(name)) {
     const form = 'parts of lower-case letters and digits, joined by one of . _ __ - and separated by slashes';
     throw new RegistryError(

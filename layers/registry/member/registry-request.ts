@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
 import type { BlobStore } from '../../../node/blobs/index.ts';
-import type { Core, MirroredImages, NameUses, RouteInput } from '../../../node/server/index.ts';
+import type { CoreServices, MirroredImages, NameUses, RouteInput } from '../../../node/server/index.ts';
 
 /** What the registry needs of the node. */
 export interface RegistryDependencies {
-  readonly core: Pick<Core, 'state'>;
+  readonly core: Pick<CoreServices, 'state'>;
   readonly mirror: Pick<MirroredImages, 'has' | 'manifest' | 'provide' | 'beginFetch' | 'openArrival'>;
   readonly blobs: Pick<BlobStore, 'put' | 'open' | 'stat' | 'missing' | 'uploads'>;
   readonly logger: Pick<Logger, 'debug'>;

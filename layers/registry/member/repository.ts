@@ -1,5 +1,10 @@
 import { type ContentName, IMAGE_SPACE, type NameReference, UPLOAD_SPACE } from '../../../src/content/content-name.ts';
-import { canonicalName, nameOfImage, prefixesOf, type Repository } from '../../../src/content/images/repository.ts';
+import {
+  canonicalName,
+  nameOfImage,
+  prefixesOf,
+  type ImageRepository,
+} from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 
 /** What the names of a manifest and of its tags record about it, besides its digest and its parts. */
@@ -13,23 +18,27 @@ export interface ManifestAttributes {
 }
 
 /** Returns the name that keeps an uploaded blob until a manifest lists it. */
-export function uploadName({ project, path }: Repository, digest: string): NameReference {
+export function uploadName({ project, path }: ImageRepository, digest: string): NameReference {
   return { space: UPLOAD_SPACE, project, name: `${path}@${digest}` };
 }
 
-export function findManifest(state: ClusterState, repository: Repository, reference: string): ContentName | null {
+export function findManifest(state: ClusterState, repository: ImageRepository, reference: string): ContentName | null {
   return state.names.in(IMAGE_SPACE, repository.project).get(nameOfImage(repository, reference).name) ?? null;
 }
 
 /** Returns the tags of a repository, in any order. */
-export function tagsOf({ names }: ClusterState, repository: Repository): IteratorObject<string> {
+export function tagsOf({ names }: ClusterState, repository: ImageRepository): IteratorObject<string> {
   const prefix = prefixesOf(repository).tags;
   const { tags } = names.images.of(repository.project, repository.path);
   return tags.all().map((name) => name.slice(prefix.length));
 }
 
 /** Returns the manifests that have this digest as their subject, in any order. */
-export function referrersOf({ names }: ClusterState, { project, path }: Repository, digest: string): ContentName[] {
+export function referrersOf(
+  { names }: ClusterState,
+  { project, path }: ImageRepository,
+  digest: string,
+): ContentName[] {
   const referrers = names.images.of(project, path).referrers.of(digest);
   return [...referrers].flatMap((name) => names.in(IMAGE_SPACE, project).get(name) ?? []);
 }
@@ -41,7 +50,7 @@ export function repositoriesOf({ names }: ClusterState): ReadonlySet<string> {
 }
 
 /** Returns whether the blob was uploaded to the repository, is one of its manifests, or is listed by one. */
-export function hasBlob(state: ClusterState, repository: Repository, digest: string): boolean {
+export function hasBlob(state: ClusterState, repository: ImageRepository, digest: string): boolean {
   const { project, path } = repository;
   return (
     state.names.images.of(project, path).parts.has(digest) ||
@@ -53,7 +62,11 @@ export function hasBlob(state: ClusterState, repository: Repository, digest: str
 /**
  * Returns a manifest that lists the blob or is the blob, or null. Finding one that lists it scans the whole repository.
  */
-export function findUser(state: ClusterState, repository: Repository, digest: string): ContentName | null {
+export function findManifestUsing(
+  state: ClusterState,
+  repository: ImageRepository,
+  digest: string,
+): ContentName | null {
   const { manifests, parts } = state.names.images.of(repository.project, repository.path);
   if (!parts.has(digest)) return findManifest(state, repository, digest);
   const names = state.names.in(IMAGE_SPACE, repository.project);

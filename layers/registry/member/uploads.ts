@@ -1,9 +1,9 @@
 import { shareHolder } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
+import type { ImageRepository } from '../../../src/content/images/repository.ts';
 import type { PutRequest } from '../../../node/blobs/index.ts';
-import { type Answer, hasBody, type Headers, readChunks } from '../../../node/server/index.ts';
+import { type RouteAnswer, hasBody, type Headers, readChunks } from '../../../node/server/index.ts';
 import { nameBlob } from './blobs.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseFunction, parseOwnDigest } from './registry-path.ts';
@@ -12,9 +12,9 @@ import { type RegistryContext, type RegistryRequest, queryValue } from './regist
 /** Mounts a blob from another repository, stores the blob in this request, or begins an upload, as the query asks. */
 export async function beginUpload(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const { blobs } = context;
   const mounted = queryValue(request.query, 'mount');
   if (mounted !== null) {
@@ -42,17 +42,21 @@ function putRequest({ headers, identity }: RegistryRequest): PutRequest {
   return { project: shareHolder(identity), ...(length !== undefined && { size: Number(length) }) };
 }
 
-export async function uploadStatus({ blobs }: RegistryContext, repository: Repository, id: string): Promise<Answer> {
+export async function uploadStatus(
+  { blobs }: RegistryContext,
+  repository: ImageRepository,
+  id: string,
+): Promise<RouteAnswer> {
   const size = await withUploadErrors(() => blobs.uploads.size(id));
   return { kind: 'empty', status: 204, headers: progressHeaders(repository, id, size) };
 }
 
 export async function appendToUpload(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   id: string,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const size = await append(context, repository, id, request);
   return { kind: 'empty', status: 202, headers: progressHeaders(repository, id, size) };
 }
@@ -60,24 +64,24 @@ export async function appendToUpload(
 /** Appends what the request contains, if anything, and makes the upload a blob of the repository. */
 export async function finishUpload(
   context: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   id: string,
   request: RegistryRequest,
-): Promise<Answer> {
+): Promise<RouteAnswer> {
   const digest = parseOwnDigest(queryValue(request.query, 'digest') ?? '');
   if (hasBody(request.raw)) await append(context, repository, id, request);
   const { size } = await withUploadErrors(() => context.blobs.uploads.finish(id, parseName(digest)));
   return await nameBlob(context, repository, { digest, bytes: size }, request);
 }
 
-export async function cancelUpload({ blobs }: RegistryContext, id: string): Promise<Answer> {
+export async function cancelUpload({ blobs }: RegistryContext, id: string): Promise<RouteAnswer> {
   await withUploadErrors(() => blobs.uploads.drop(id));
   return { kind: 'empty', status: 204 };
 }
 
 async function append(
   { blobs: { uploads } }: RegistryContext,
-  repository: Repository,
+  repository: ImageRepository,
   id: string,
   { headers, raw }: RegistryRequest,
 ): Promise<number> {
@@ -122,7 +126,7 @@ async function withUploadErrors<Result>(work: () => Promise<Result>): Promise<Re
 /**
  * Returns the headers that report the state of an upload. As in other registries, an empty upload has the range `0-0`.
  */
-function progressHeaders({ name }: Repository, id: string, size: number): Headers {
+function progressHeaders({ name }: ImageRepository, id: string, size: number): Headers {
   return {
     location: `/v2/${name}/blobs/uploads/${id}`,
     range: `0-${Math.max(0, size - 1)}`,

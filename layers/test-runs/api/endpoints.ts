@@ -4,7 +4,13 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { groupReference, identifier, jobReference, readBy, shortText, text } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
-import { among, type ClusterState, type Listing, matchesId, withSimilarId } from '../../../src/state/index.ts';
+import {
+  narrowToTerms,
+  type ClusterState,
+  type RecordListing,
+  matchesId,
+  withSimilarId,
+} from '../../../src/state/index.ts';
 import { TEST_RUN_RESULTS, TEST_RUN_STATES, type TestRunRecord, VERDICTS } from '../rules/test-run.ts';
 import {
   anyId,
@@ -233,7 +239,7 @@ type FilterName = (typeof PLAIN_FILTERS)[number] | 'project' | 'job' | 'search' 
 type Filter = { readonly [Name in FilterName]?: string | undefined };
 
 /** Returns the listing of the test runs that match the filter and that the caller may see. */
-export function testRunListing(state: ClusterState, filter: Filter, sees: Sees): Listing<TestRunRecord> {
+export function testRunListing(state: ClusterState, filter: Filter, sees: Sees): RecordListing<TestRunRecord> {
   const { by } = state.of(TestRunTables).testRuns;
   const { project, job, search, cursor } = filter;
   const given = PLAIN_FILTERS.filter((name) => filter[name] !== undefined);
@@ -242,8 +248,8 @@ export function testRunListing(state: ClusterState, filter: Filter, sees: Sees):
     sees,
     project,
     narrowings: [
-      ...given.map((name) => among(by[name], filter[name])),
-      among(by.job, job),
+      ...given.map((name) => narrowToTerms(by[name], filter[name])),
+      narrowToTerms(by.job, job),
       search === undefined ? undefined : withSimilarId(by, search),
     ],
     matches: (run) =>

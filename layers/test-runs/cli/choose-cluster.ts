@@ -1,9 +1,9 @@
 import { connect as connectSocket } from 'node:net';
-import type { ConnectionOptions } from '../../../node/cli/flags/options.ts';
+import type { ConnectionFlagValues } from '../../../node/cli/flags/options.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type CommandContext, connect, nodeAddresses } from '../../../node/cli/index.ts';
 
-interface ClusterChoiceOptions extends ConnectionOptions {
+interface ClusterChoiceOptions extends ConnectionFlagValues {
   readonly local?: true;
 }
 
@@ -24,7 +24,7 @@ export async function chooseCluster(
 }
 
 /** Returns whether the token belongs to a job that has not asked for access to its project. */
-export function lacksAccess({ env }: CommandContext, options: ConnectionOptions): boolean {
+export function lacksAccess({ env }: CommandContext, options: ConnectionFlagValues): boolean {
   return (options.token ?? env['QUORATE_TOKEN'])?.startsWith('qjob_') === true && env['QUORATE_ACCESS'] !== 'project';
 }
 

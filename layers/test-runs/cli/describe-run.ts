@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { formatCount, formatDuration, inWords } from '../../../src/api/wording/format.ts';
+import { formatCount, formatShortDuration, inWords } from '../../../src/api/wording/format.ts';
 import { NEEDS_NEIGHBOURS } from '../../../src/testing/batch-outcome.ts';
 import { countVerdicts, type CaseReport, type Verdict } from '../../../src/testing/report.ts';
 import type { Attachment, CaseResult } from '../../../src/testing/test.ts';
@@ -13,8 +13,8 @@ import {
   skipReason,
 } from '../run/results/describe-case.ts';
 import type { CoverageEvent, Remark, RunReport, TestRunEvent } from '../run/results/run-report.ts';
-import { type Output, plain, type Style } from '../../../node/cli/index.ts';
-import { printableLine } from './live-output.ts';
+import { type ProgramOutput, plain, type Style } from '../../../node/cli/index.ts';
+import { printableLine } from './batch-live-output.ts';
 import { needsNeighbours } from './repeat-command.ts';
 
 /** How much the terminal shows. The HTML report has the rest. */
@@ -34,7 +34,7 @@ const REMARK_HEADINGS: Readonly<Record<Remark['kind'], string>> = {
 };
 
 /** An event that is printed as one line of text, beside the results. */
-export type Warning = CoverageEvent | Extract<TestRunEvent, { readonly kind: 'notice' | 'historyFailed' }>;
+export type WarningEvent = CoverageEvent | Extract<TestRunEvent, { readonly kind: 'notice' | 'historyFailed' }>;
 
 /** What the user can do after a run. */
 export interface NextSteps {
@@ -46,7 +46,7 @@ export interface NextSteps {
   readonly record: string | null;
 }
 
-export function describeEvent(event: Warning): string {
+export function describeEvent(event: WarningEvent): string {
   switch (event.kind) {
     case 'notice':
       return event.text;
@@ -65,10 +65,10 @@ export function describeEvent(event: Warning): string {
 }
 
 /** Returns the text that is printed at the end of a run: remarks, notable cases, counts and next steps. */
-export function summaryOf(
+export function describeSummary(
   report: RunReport,
   { repeat, page, record }: NextSteps,
-  output: Pick<Output, 'paint'>,
+  output: Pick<ProgramOutput, 'paint'>,
 ): string {
   const { cases, batches, totalMs, result } = report;
   const counts = Object.entries(countVerdicts(cases))
@@ -84,7 +84,7 @@ export function summaryOf(
     ),
     '',
     output.paint('bold', output.paint(RESULT_STYLES[result], `${result}: ${counts.join(', ')}`)),
-    `time:   ${formatDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}`,
+    `time:   ${formatShortDuration(totalMs)} with ${distinct('worker')} on ${distinct('machine')}`,
     ...(repeat === null ? [] : [`repeat: ${repeat}`]),
     `report: ${plain(page)}`,
     ...(record === null ? [] : [`        ${plain(record)}`]),
@@ -99,7 +99,7 @@ function remarksByKind({ remarks = [] }: RunReport): readonly string[] {
 function remarkLines({ kind, sources: [first = '', ...others], text }: Remark): readonly string[] {
   if (kind === 'duration') return [`  ${plain(text)} ${plain(first)}`];
   const heading = `  ${plain(first)}${others.length > 0 ? ` and ${others.length} more` : ''}`;
-  return [heading, ...linesOf(text).map((line) => `    ${line}`.trimEnd())];
+  return [heading, ...printableLines(text).map((line) => `    ${line}`.trimEnd())];
 }
 
 /** Returns the lines that count the skipped cases by their reason, with the most frequent reason first. */
@@ -123,13 +123,13 @@ function verdictSection(
   cases: readonly CaseReport[],
   verdict: Verdict,
   folder: string,
-  output: Pick<Output, 'paint'>,
+  output: Pick<ProgramOutput, 'paint'>,
 ): readonly string[] {
   const all = cases.filter((one) => one.verdict === verdict);
   const lines = all.slice(0, SHOWN.names).flatMap((one) => {
     const runs = ownAttempts(one).length;
     const remark = needsNeighbours(one) ? NEEDS_NEIGHBOURS : `${failedAttempts(one).length} of ${runs} runs failed`;
-    const title = `  ${titleOf(one)}${runs > 1 ? output.paint('dim', ` (${remark})`) : ''}`;
+    const title = `  ${printableTitle(one)}${runs > 1 ? output.paint('dim', ` (${remark})`) : ''}`;
     return [title, ...selectorLines(one), ...attachmentLines(failedAttempts(one)[0]?.attachments ?? [], folder)];
   });
   if (all.length > SHOWN.names) lines.push(`  and ${all.length - SHOWN.names} more`);
@@ -157,7 +157,7 @@ export function attachmentLines(attachments: readonly Attachment[], folder: stri
 }
 
 /** Returns the printable title of a case. A case that stands for a whole file or command has that name only once. */
-export function titleOf({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
+export function printableTitle({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
   return plain(caseTitle({ suite: suite === name ? '' : suite, name, pool }));
 }
 
@@ -165,15 +165,17 @@ export function titleOf({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name'
  * Returns the message and output of a failure as indented lines. The output of a crash is that of its whole batch, so
  * the lines about passed tests are left out.
  */
-export function detailsOf(failure: CaseResult): readonly string[] {
+export function failureLines(failure: CaseResult): readonly string[] {
   const isOfBatch = failure.outside === true || failure.suite === '';
-  const lines = linesOf(plainAttemptText(failure).details).filter((line) => !(isOfBatch && PASSED_LINE.test(line)));
+  const lines = printableLines(plainAttemptText(failure).details).filter(
+    (line) => !(isOfBatch && PASSED_LINE.test(line)),
+  );
   const excess = lines.length - SHOWN.firstLines - SHOWN.lastLines;
   if (excess > 1) lines.splice(SHOWN.firstLines, excess, `[… ${excess} more lines in the report …]`);
   return lines.map((line) => `    ${plain(clipOutput(line, SHOWN.lineLength))}`.trimEnd());
 }
 
 /** Splits output into lines that are safe to print. Blank output has no lines. */
-export function linesOf(text: string): string[] {
+export function printableLines(text: string): string[] {
   return text.trim() === '' ? [] : text.trimEnd().split('\n').map(printableLine);
 }

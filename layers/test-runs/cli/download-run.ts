@@ -4,7 +4,7 @@ import type { TestRunView } from '../api/test-run-view.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import type { TestRunsClient } from '../../../src/client/resources/result-clients.ts';
 import type { Attachment } from '../../../src/testing/test.ts';
-import { writeWhole } from '../../../node/client/write-whole.ts';
+import { writeFileAtomically } from '../../../node/client/write-whole.ts';
 import { REPORT_FILES, safeAttachments } from '../run/results/report-files.ts';
 
 /** Matches a `path` field in the JSON report. The output of a test cannot match, because its quotes are escaped. */
@@ -22,7 +22,7 @@ export async function downloadRun(
   async function download(name: string): Promise<void> {
     const path = join(folder, name);
     await mkdir(dirname(path), { recursive: true });
-    await writeWhole(path, await testRuns.file(id, name));
+    await writeFileAtomically(path, await testRuns.file(id, name));
   }
   for (const name of reports) await download(name);
   if (!reports.includes(REPORT_FILES.json)) return [];

@@ -5,8 +5,8 @@ import { fixedSize } from '../../../src/testing/batching.ts';
 import { preventive, type Strategies, times } from '../../../src/testing/strategies.ts';
 import { qualifiedName, type Test } from '../../../src/testing/test.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import type { Settings, TestRunSettings, WorkerSettings } from '../run/settings/settings.ts';
-import { type CommandContext, readDurationFlag, variablesOf } from '../../../node/cli/index.ts';
+import type { BaseTestSettings, TestRunSettings, WorkerSettings } from '../run/settings/settings.ts';
+import { type CommandContext, readDurationFlag, parseEnvFlags } from '../../../node/cli/index.ts';
 import type { TEST } from './test-commands.ts';
 
 /** With `--preventive`, the desired probability that at least one run of a flaky test passes. */
@@ -44,12 +44,12 @@ export async function readSettings(
     junitFile: options.junit,
     quarantineFile: options.quarantine,
     history: options.history === false ? 'ignore' : 'use',
-    workers: { ...workersOf(options), device, env: variablesOf(options.env ?? [], context.env, site) },
+    workers: { ...workersOf(options), device, env: parseEnvFlags(options.env ?? [], context.env, site) },
   };
 }
 
 function expectCommandOrApks(
-  { android, usesSerial }: Settings,
+  { android, usesSerial }: BaseTestSettings,
   command: readonly string[],
   { file, framework, list }: TestOptions,
   site: 'local' | 'cluster',
@@ -94,11 +94,11 @@ function workersOf(options: TestOptions): WorkerSettings {
 }
 
 /** Returns the settings of the Marathonfile, if there is one, overridden by the flags. */
-async function overrideMarathonfile({ env }: CommandContext, options: TestOptions): Promise<Settings> {
+async function overrideMarathonfile({ env }: CommandContext, options: TestOptions): Promise<BaseTestSettings> {
   const { file, filter = [], exclude = [], poolBy, suite, results, batchTimeout, outputTimeout } = options;
   for (const flag of ['retries', 'preventive', 'count'] as const) expectWithin(flag, options[flag], 'testRuns');
   expectWithin('workers', options.workers, 'testWorkers');
-  const read: Settings =
+  const read: BaseTestSettings =
     file === undefined
       ? { strategies: {} }
       : await (await import('../run/marathon/read-marathonfile.ts')).readMarathonfile(file, { env, now: Date.now() });

@@ -5,9 +5,22 @@ import { numberRepeated } from '../../../src/testing/verdicts.ts';
 import { jsonOf } from '../run/reports/write-reports.ts';
 import { failedAttempts } from '../run/results/describe-case.ts';
 import type { RunReport, TestRunEvent } from '../run/results/run-report.ts';
-import { type ActionContext, type Output, plain, printWaitNotice, Progress } from '../../../node/cli/index.ts';
-import { describeEvent, detailsOf, linesOf, summaryOf, titleOf, type Warning } from './describe-run.ts';
-import { LiveOutput } from './live-output.ts';
+import {
+  type ActionContext,
+  type ProgramOutput,
+  plain,
+  printWaitNotice,
+  ProgressMeter,
+} from '../../../node/cli/index.ts';
+import {
+  describeEvent,
+  failureLines,
+  printableLines,
+  describeSummary,
+  printableTitle,
+  type WarningEvent,
+} from './describe-run.ts';
+import { BatchLiveOutput } from './batch-live-output.ts';
 import { RunStatus } from './run-status.ts';
 
 /** The number of failures that are shown with their output. Further failures get one line each. */
@@ -34,14 +47,14 @@ export interface TerminalOptions extends QuietOption {
 export class TerminalReport implements Disposable {
   readonly #context: ActionContext;
   readonly #options: TerminalOptions;
-  readonly #progress: Progress;
+  readonly #progress: ProgressMeter;
   readonly #shownFailures = new Set<string>();
   readonly #shownNotices = new Set<string>();
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
   /** The notices that are shown again after a failure. */
   readonly #reminders: string[] = [];
   /** The live output of each running batch, or null if the batch repeats a command whose output was already shown. */
-  readonly #outputs = new Map<Batch, LiveOutput | null>();
+  readonly #outputs = new Map<Batch, BatchLiveOutput | null>();
   /** The text beside the progress until the tests are listed. */
   #phase = 'starting';
   /** One status for each listing. A script has one for itself, and one for each framework that it starts. */
@@ -57,7 +70,7 @@ export class TerminalReport implements Disposable {
     this.#context = context;
     this.#options = options;
     const quiet = context.format === 'json' || options.quiet;
-    this.#progress = new Progress(context, { what: () => this.#describeProgress(), total: null, quiet });
+    this.#progress = new ProgressMeter(context, { what: () => this.#describeProgress(), total: null, quiet });
   }
 
   show(event: TestRunEvent): void {
@@ -104,7 +117,7 @@ export class TerminalReport implements Disposable {
    * @param output the output of the step that failed, if any did
    */
   showEarlyFailure(output = ''): void {
-    this.#print(this.#context.stderr, linesOf(output));
+    this.#print(this.#context.stderr, printableLines(output));
     this.#showReminders();
   }
 
@@ -179,7 +192,7 @@ export class TerminalReport implements Disposable {
     if (!this.#outputs.has(batch)) {
       const status = this.#statusOf(batch);
       const company = status?.total === 1 ? 'alone' : 'withOthers';
-      this.#outputs.set(batch, status?.isRepetition(batch) ? null : new LiveOutput(batch, company));
+      this.#outputs.set(batch, status?.isRepetition(batch) ? null : new BatchLiveOutput(batch, company));
     }
     this.#print(this.#context.stdout, this.#outputs.get(batch)?.push(text) ?? []);
   }
@@ -218,7 +231,7 @@ export class TerminalReport implements Disposable {
     for (const one of failures.filter(({ name, output }) => output || !parents.has(`${name}/`))) {
       if (isExplained && one.isSummary && !one.output) continue;
       if (!wasPrinted) this.#showFailure(one, worker);
-      else if (isExplained) this.#shownFailures.add(titleOf({ ...one, pool: worker.pool }));
+      else if (isExplained) this.#shownFailures.add(printableTitle({ ...one, pool: worker.pool }));
       else this.#showFailure({ ...one, output: '' }, worker);
     }
   }
@@ -226,12 +239,12 @@ export class TerminalReport implements Disposable {
   /** Shows a case when it fails for the first time. */
   #showFailure(one: CaseResult, { pool, machine }: Pick<Worker, 'pool' | 'machine'>): void {
     const { stdout } = this.#context;
-    const title = titleOf({ ...one, pool });
+    const title = printableTitle({ ...one, pool });
     if (this.#shownFailures.has(title)) return;
     const place = this.#options.site === 'local' ? '' : stdout.paint('dim', ` on ${plain(machine)}`);
     const heading = `${stdout.paint('red', 'FAIL')} ${stdout.paint('bold', title)}${place}`;
     const isDetailed = this.#shownFailures.add(title).size <= DETAILED_FAILURES;
-    this.#print(stdout, isDetailed ? ['', heading, ...detailsOf(one)] : [heading]);
+    this.#print(stdout, isDetailed ? ['', heading, ...failureLines(one)] : [heading]);
   }
 
   /**
@@ -264,13 +277,15 @@ export class TerminalReport implements Disposable {
         ...(this.#warnings.length > 0 && { warnings: this.#warnings }),
       },
       text:
-        report.cases.length > 0 ? () => summaryOf(report, { repeat: repeat(report), page, record }, stdout) : undefined,
+        report.cases.length > 0
+          ? () => describeSummary(report, { repeat: repeat(report), page, record }, stdout)
+          : undefined,
     });
     // The error is not lost: `flush` returns this promise to the caller.
     this.#written.catch(() => undefined);
   }
 
-  #warn(event: Warning): void {
+  #warn(event: WarningEvent): void {
     const detail = describeEvent(event);
     this.#warnings.push({ code: event.kind, detail });
     if (event.kind === 'notice' && event.mayExplainFailure) this.#reminders.push(detail);
@@ -292,7 +307,7 @@ export class TerminalReport implements Disposable {
   }
 
   /** Prints lines in place of the progress bar. With `--json` it prints nothing. */
-  #print(output: Output, lines: readonly string[]): void {
+  #print(output: ProgramOutput, lines: readonly string[]): void {
     if (this.#context.format === 'json' || lines.length === 0) return;
     this.#progress.clear();
     // A failure of the stream is reported when the stream is flushed.

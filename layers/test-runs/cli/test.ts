@@ -1,6 +1,6 @@
 import type { Action } from '../../../node/cli/flags/define-command.ts';
 import type { RunReport, TestRunEvent } from '../run/results/run-report.ts';
-import type { Settings } from '../run/settings/settings.ts';
+import type { BaseTestSettings } from '../run/settings/settings.ts';
 import { openTestRun, RunCancelled, runTests } from '../run/test-run.ts';
 import { StepFailed, WorkerLost } from '../run/workers/workspace.ts';
 import { connect, EXIT, interruptExitCode, printReport, untilInterrupted } from '../../../node/cli/index.ts';
@@ -61,7 +61,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
   return await untilInterrupted(context, work, async (exitCode) => exitCode);
 };
 
-function exitCodeOf({ result, cases }: RunReport, { ignoreFailures }: Settings): number {
+function exitCodeOf({ result, cases }: RunReport, { ignoreFailures }: BaseTestSettings): number {
   if (result === 'interrupted') return INTERRUPTED;
   if (result === 'failed' && !ignoreFailures) return EXIT.failed;
   return result === 'incomplete' || cases.some(({ verdict }) => verdict === 'notRun') ? EXIT.unreachable : EXIT.done;

@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import type { Action, OptionsOf } from '../../../node/cli/flags/define-command.ts';
 import type { TestCaseView, TestRunView } from '../api/test-run-view.ts';
-import { formatCount, formatDuration, inWords } from '../../../src/api/wording/format.ts';
+import { formatCount, formatShortDuration, inWords } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { VERDICTS } from '../rules/test-run.ts';
@@ -16,7 +16,7 @@ import {
   type ActionContext,
   connect,
   EXIT,
-  fields,
+  formatFields,
   pageResult,
   plain,
   printReport,
@@ -104,8 +104,8 @@ export const tests: Action<typeof TESTS> = {
       limitedTable(slowestTests(history), options, {
         heading: ['MEDIAN', 'P90', 'RUNS', 'LAST RUN', 'TEST'],
         rowOf: (one) => [
-          formatDuration(one.medianMs),
-          formatDuration(one.p90Ms),
+          formatShortDuration(one.medianMs),
+          formatShortDuration(one.p90Ms),
           `${one.runs}`,
           one.lastRunAt,
           one.name,
@@ -123,7 +123,7 @@ export const tests: Action<typeof TESTS> = {
         rowOf: ({ name, at, pool, passed, ms }) => [
           at,
           passed ? 'passed' : 'failed',
-          formatDuration(ms),
+          formatShortDuration(ms),
           withPool(name, pool),
         ],
       });
@@ -158,7 +158,7 @@ async function readCases(
 }
 
 function describeRun(run: TestRunView): string {
-  return fields([
+  return formatFields([
     ['test run', run.id],
     ['state', run.cancelledBy === null ? run.state : `${run.state}, cancelled by ${run.cancelledBy}`],
     ['problem', run.problem],
@@ -192,7 +192,7 @@ function formatVerdicts({ counts }: TestRunView): string {
 }
 
 function formatRunTime({ durationMs, startedAt }: TestRunView): string {
-  return formatDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
+  return formatShortDuration(durationMs ?? Math.max(0, Date.now() - Date.parse(startedAt)));
 }
 
 /** Returns the history that `quorate test` would use with the same flags. */

@@ -20,19 +20,19 @@ import type { JobView } from '../../../src/api/views/views.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Progress, testRunWithKey } from '../state/commands.ts';
+import { type TestRunProgressUpdate, testRunWithKey } from '../state/commands.ts';
 import type { Command } from '../../../src/state/index.ts';
 import { inertMediaType, RESULTS_TREE } from '../rules/results-tree.ts';
 import type { StoredResults, TestRunOrigin, TestRunRecord } from '../rules/test-run.ts';
 import { newId } from '../../../node/platform/new-id.ts';
 import {
-  type Core,
+  type CoreServices,
   expectContent,
   findRecords,
   handle,
   type Headers,
   json,
-  type Route,
+  type HttpRoute,
   serveBlob,
   type ServedBlobs,
 } from '../../../node/server/index.ts';
@@ -52,13 +52,13 @@ const PAGE_POLICY = [
   "frame-ancestors 'self'",
 ].join('; ');
 
-export function testRunRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
+export function testRunRoutes(core: CoreServices, blobs: ServedBlobs): readonly HttpRoute[] {
   const stored = new StoredCases(blobs);
   return [...readRoutes(core, stored), ...writeRoutes(core, blobs, stored)];
 }
 
 /** Returns the routes that list test runs and read their cases, files and history. */
-function readRoutes({ state }: Pick<Core, 'state'>, stored: StoredCases): readonly Route[] {
+function readRoutes({ state }: Pick<CoreServices, 'state'>, stored: StoredCases): readonly HttpRoute[] {
   const findResults = (identity: Identity, id: string, consistency: Consistency): Promise<string | undefined> =>
     state.read(consistency, (now) => findTestRun(now, id, readableBy(identity)).results?.digest);
   return [
@@ -140,13 +140,13 @@ function headersFor(path: string): Headers {
 }
 
 /** Returns the routes that record and cancel test runs. */
-function writeRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): readonly Route[] {
+function writeRoutes(core: CoreServices, blobs: ServedBlobs, stored: StoredCases): readonly HttpRoute[] {
   async function checkResults(digest: string): Promise<StoredResults> {
     const bytes = await expectContent(blobs, { digest, content: 'tree', parts: [] });
     const { files } = await stored.folder(digest, [RESULTS_TREE.files]);
     return { digest, bytes, reports: files.slice(0, LIMITS.testRunReports).map(({ name }) => name) };
   }
-  async function toProgress(identity: Identity, project: string, body: ProgressBody): Promise<Progress> {
+  async function toProgress(identity: Identity, project: string, body: ProgressBody): Promise<TestRunProgressUpdate> {
     const { result = null, group = null, counts, openTests = null, results, problem = null } = body;
     if (results !== undefined) expectScope(identity, 'blobs:write', project);
     const kept = results === undefined ? null : await checkResults(results);
@@ -201,7 +201,7 @@ function writeRoutes(core: Core, blobs: ServedBlobs, stored: StoredCases): reado
  * @throws Rejection `notFound` unless the job is in the project of the run and had this attempt
  */
 async function findJobAndPipeline(
-  core: Core,
+  core: CoreServices,
   { principal }: Identity,
   given: { readonly project: string; readonly job?: string | undefined; readonly attempt?: number | undefined },
 ): Promise<Pick<TestRunOrigin, 'job' | 'pipeline'>> {
@@ -223,7 +223,7 @@ async function findJobAndPipeline(
 }
 
 /** Returns the pipeline of the job, or of the nearest job above it in the same project, or null if there is none. */
-async function findPipeline(core: Core, first: JobView): Promise<GroupId | null> {
+async function findPipeline(core: CoreServices, first: JobView): Promise<GroupId | null> {
   let job: JobView | null = first;
   for (let depth = 0; job?.project === first.project && depth <= LIMITS.childDepth; depth += 1) {
     const group = job.group as GroupId | null;
@@ -235,7 +235,7 @@ async function findPipeline(core: Core, first: JobView): Promise<GroupId | null>
   return null;
 }
 
-function findJob(core: Core, id: JobId): Promise<JobView | null> {
+function findJob(core: CoreServices, id: JobId): Promise<JobView | null> {
   return core.jobs.get(id, 'linearizable').catch((error: unknown) => {
     if (error instanceof Rejection && error.code === 'notFound') return null;
     throw error;

@@ -14,7 +14,7 @@ import { VERDICTS } from './test-run.ts';
 export const RESULTS_TREE = { cases: 'cases', index: 'index', files: 'files' } as const;
 
 /** Identifies a chunk of cases within a results tree. */
-export interface ChunkPlace {
+export interface ChunkId {
   readonly verdict: Verdict;
   /** The position among the chunks of the verdict, counted from 0. */
   readonly number: number;
@@ -44,7 +44,7 @@ const INERT_TYPES: Readonly<Record<string, string>> = {
   '.md': 'text/plain',
 };
 
-export function chunkName({ verdict, number }: ChunkPlace): string {
+export function chunkName({ verdict, number }: ChunkId): string {
   return `${verdict}-${String(number).padStart(NUMBER_DIGITS, '0')}`;
 }
 
@@ -52,7 +52,7 @@ export function chunkName({ verdict, number }: ChunkPlace): string {
  * Returns the content of the file `index`.
  * @param entries the qualified name of each case, with its chunk
  */
-export function encodeIndex(entries: readonly (readonly [string, ChunkPlace])[]): Uint8Array<ArrayBuffer> {
+export function encodeIndex(entries: readonly (readonly [string, ChunkId])[]): Uint8Array<ArrayBuffer> {
   const view = new DataView(new ArrayBuffer(entries.length * INDEX_ENTRY_BYTES));
   for (const [at, [name, { verdict, number }]] of entries.entries()) {
     view.setUint32(at * INDEX_ENTRY_BYTES, hash32(name));

@@ -18,10 +18,10 @@ import type { Framework } from './frameworks/common/framework.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { shortHash } from './history/segment-store.ts';
-import { hintsFor, noticesOf } from './project/differences.ts';
+import { hintsFor, noticesBeforeRun } from './project/differences.ts';
 import { findEnclosingJob } from './project/enclosing-job.ts';
 import { type LocatedProject, locateProject, type ProjectLocation } from './project/locate-project.ts';
-import { findNamedFiles, findProjectFiles, type ProjectRequest } from './project/project-files.ts';
+import { findNamedFiles, findProjectFiles, type ProjectFilesRequest } from './project/project-files.ts';
 import { RunSecrets } from './project/run-secrets.ts';
 import { maskNames, maskReport } from './record/mask-results.ts';
 import { asNote } from './record/results-builder.ts';
@@ -246,7 +246,7 @@ async function execute(
       notify(hintsFor(project, files, error instanceof StepFailed ? error.output : error.message));
     throw error;
   };
-  notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesOf(project, files)]);
+  notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesBeforeRun(project, files)]);
   const site = await openSite(run, { ...project, files, cleanup }).catch(explain);
   const remarks = new Remarks();
   let isEmptyAsConfigured = false;
@@ -357,7 +357,7 @@ function selectionOf({ settings }: TestRun): string {
   );
 }
 
-function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
+function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesRequest {
   const { location, folder, framework, settings, dependencies } = run;
   const site = dependencies.client === null ? 'local' : 'cluster';
   const jobSecrets = dependencies.env['QUORATE_JOB_ID'] ? run.secrets : undefined;
@@ -375,7 +375,7 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectRequest {
 
 function openSite(
   run: TestRun,
-  given: ProjectRequest & Pick<SiteRequest, 'files' | 'cleanup'>,
+  given: ProjectFilesRequest & Pick<SiteRequest, 'files' | 'cleanup'>,
 ): Promise<Site<CopyWorkspace>> {
   const { suite, framework, targets, job, secrets } = run;
   const { client, onEvent } = run.dependencies;

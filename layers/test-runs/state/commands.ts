@@ -13,7 +13,7 @@ import {
   optional,
   orNull,
   shape,
-  textOf,
+  textUpTo,
 } from '../../../src/base/checks.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -54,12 +54,12 @@ import { compareTestRuns, TestRunTables } from './tables.ts';
 import { putTestRun, removeTestRun } from './test-runs.ts';
 
 /** An update of a test run. A `group` or `results` of null keeps the previous one. */
-export interface Progress extends TestRunProgress {
+export interface TestRunProgressUpdate extends TestRunProgress {
   /** The result that ends the run, or null if the run continues. */
   readonly result: TestRunResult | null;
 }
 
-const isText = textOf(LIMITS.testRunTextLength);
+const isText = textUpTo(LIMITS.testRunTextLength);
 const isOrigin = shape({
   project: isKeyPart,
   key: isName,
@@ -83,7 +83,7 @@ const isProgress = shape({
   openTests: orNull(isCount),
   results: orNull(isResults),
   problem: orNull(isText),
-} satisfies ChecksOf<Progress>);
+} satisfies ChecksOf<TestRunProgressUpdate>);
 
 const RULE = { feature: 'testRuns', scope: 'jobs:write', system: 'mayNot' } as const;
 
@@ -191,7 +191,7 @@ export const cancelTestRun = defineLogCommand({
 function permitTestWorkers(
   state: ClusterState,
   caller: JobCaller,
-  { progress }: { readonly progress: Progress | null },
+  { progress }: { readonly progress: TestRunProgressUpdate | null },
 ): Refusal | null {
   const group = progress?.group ?? null;
   return permitWithAccess(state, caller) ?? (group === null ? null : permitOwnGroup(state, caller, group));
@@ -211,7 +211,7 @@ export function testRunWithKey(
 /** Returns the content name under which a command keeps the results of a run, or null if it has no results. */
 function keptResults(
   run: Pick<TestRunRecord, 'id' | 'project'> | undefined,
-  progress: Progress | null,
+  progress: TestRunProgressUpdate | null,
 ): KeptByCommand | null {
   const name = run === undefined ? null : nameResults(run, progress?.results ?? null);
   return name === null ? null : { kind: 'names', set: [name], deleted: [] };
@@ -241,7 +241,11 @@ function refuseEndedJob({ jobs }: ClusterState, { job: started }: TestRunRecord)
   return refuse('alreadyFinal', 'job: this attempt is not running, so its test run needs a result', 'job');
 }
 
-function refuseProgress(state: ClusterState, run: TestRunRecord, { group, results }: Progress): Refusal | null {
+function refuseProgress(
+  state: ClusterState,
+  run: TestRunRecord,
+  { group, results }: TestRunProgressUpdate,
+): Refusal | null {
   if (group !== null && group !== run.group && state.groups.get(group)?.project !== run.project) {
     return refuse('unknownGroup', `the project of the test run has no group with the id ${group}`, 'group');
   }
@@ -249,7 +253,7 @@ function refuseProgress(state: ClusterState, run: TestRunRecord, { group, result
   return name === null ? null : refuseNames(state, [name], []);
 }
 
-function recordProgress(changes: ChangeSet, run: TestRunRecord, progress: Progress): CommandResult {
+function recordProgress(changes: ChangeSet, run: TestRunRecord, progress: TestRunProgressUpdate): CommandResult {
   const { state, now } = changes;
   const { result, counts, openTests, results, problem } = progress;
   const name = nameResults(run, results);

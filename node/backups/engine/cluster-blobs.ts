@@ -17,7 +17,7 @@ export interface SentBlob {
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
-export interface ReadOptions {
+export interface ClusterReadOptions {
   readonly signal?: AbortSignal | undefined;
   /** The delays before each retry of one blob. */
   readonly retryMs?: readonly number[] | undefined;
@@ -36,7 +36,7 @@ export async function readFromCluster(
   client: BackupClient,
   wanted: readonly WantedBlob[],
   onBlob: (name: BlobName, blob: SentBlob | null) => Promise<void>,
-  { signal, retryMs = RETRY_MS }: ReadOptions,
+  { signal, retryMs = RETRY_MS }: ClusterReadOptions,
 ): Promise<void> {
   let done = 0;
   let retries = 0;

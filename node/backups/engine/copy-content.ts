@@ -3,14 +3,14 @@ import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/dige
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { concat } from '../../blobs/bytes/index.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import { type Catalog, expectFewBlobs } from '../format/catalog.ts';
+import { type BackupCatalog, expectFewBlobs } from '../format/catalog.ts';
 import { compactName } from '../format/pack-index.ts';
 import { FOLDER_PACK_BYTES, PackReader } from '../format/pack-reader.ts';
 import { blobsOfState, type ReadFolders } from '../format/state-content.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
-import { type BackupClient, readFromCluster, type ReadOptions, type SentBlob } from './cluster-blobs.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
+import { type BackupClient, readFromCluster, type ClusterReadOptions, type SentBlob } from './cluster-blobs.ts';
 import { PackWriter } from './pack-writer.ts';
-import { type Reused, ReusedPacks } from './reused-packs.ts';
+import { type ReusedTotals, ReusedPacks } from './reused-packs.ts';
 import type { TakenState } from './take-state.ts';
 
 const FILE_PACK_BYTES = 16 * 1024 * 1024;
@@ -21,27 +21,27 @@ export interface BackupDependencies {
   readonly client: BackupClient;
   /** The layers of the state, whose records refer to content too. */
   readonly layers: readonly StateLayer[];
-  readonly target: Target;
+  readonly target: StorageTarget;
 }
 
 /** The number and total size of the blobs that a backup has written to its target. */
-export interface Sent {
+export interface SentTotals {
   readonly blobs: number;
   readonly bytes: number;
 }
 
-export interface CopyOptions extends ReadOptions {
-  readonly onProgress?: ((sent: Sent) => void) | undefined;
+export interface CopyOptions extends ClusterReadOptions {
+  readonly onProgress?: ((sent: SentTotals) => void) | undefined;
   /** Replaces the limit `backupCheckBytes`. */
   readonly checkBytes?: number;
 }
 
 export interface CopiedContent {
-  readonly catalog: Catalog;
+  readonly catalog: BackupCatalog;
   /** The blobs that the state refers to and the cluster no longer has. Their sizes are 0. */
   readonly missing: readonly Digest[];
-  readonly sent: Sent;
-  readonly reused: Reused;
+  readonly sent: SentTotals;
+  readonly reused: ReusedTotals;
   /** The IDs of earlier packs that are missing or damaged, and were not used. */
   readonly damagedPacks: readonly string[];
 }
@@ -72,7 +72,7 @@ export async function copyContent(
 async function copyAbsent(
   { client, target, layers, packs }: BackupDependencies & { readonly packs: ReusedPacks },
   state: AsyncGenerator<Uint8Array, void>,
-  options: ReadOptions & { readonly onSent: (blob: Digest) => void },
+  options: ClusterReadOptions & { readonly onSent: (blob: Digest) => void },
 ): Promise<Pick<CopiedContent, 'catalog' | 'missing'>> {
   const catalog = await packs.load();
   await using files = new PackWriter({ target, catalog }, FILE_PACK_BYTES);

@@ -1,7 +1,7 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { FORMAT, MANIFESTS, MISSING, STATES } from '../format/layout.ts';
-import { type Backup, encodeManifest, type Manifest } from '../format/manifest.ts';
+import { type Backup, encodeManifest, type BackupManifest } from '../format/manifest.ts';
 import { encodeIndex } from '../format/pack-index.ts';
 import { prepareRepository } from '../format/repository.ts';
 import { sealKeys } from '../format/sealed-keys.ts';
@@ -42,7 +42,7 @@ export async function makeBackup(dependencies: BackupDependencies, options: Back
   await target.put(`${STATES}${sha256}`, state.read());
   const list = encodeIndex(missing);
   if (missing.length > 0) await target.put(`${MISSING}${list.id}`, list.bytes);
-  const manifest: Manifest = {
+  const manifest: BackupManifest = {
     format: FORMAT,
     clusterId: head.clusterId,
     version: head.version,

@@ -1,20 +1,23 @@
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import type { Catalog } from '../format/catalog.ts';
+import type { BackupCatalog } from '../format/catalog.ts';
 import { INDEXES, PACKS } from '../format/layout.ts';
 import { compactName, encodeIndex, PACK_BLOBS } from '../format/pack-index.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
 /** Collects blobs in a pack, and writes it while the next one is collected. */
 export class PackWriter {
-  readonly #target: Target;
-  readonly #catalog: Catalog;
+  readonly #target: StorageTarget;
+  readonly #catalog: BackupCatalog;
   readonly #packBytes: number;
   #blobs = new Map<string, Digest>();
   #buffer: Buffer | null = null;
   #filled = 0;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor({ target, catalog }: { readonly target: Target; readonly catalog: Catalog }, packBytes: number) {
+  constructor(
+    { target, catalog }: { readonly target: StorageTarget; readonly catalog: BackupCatalog },
+    packBytes: number,
+  ) {
     this.#target = target;
     this.#catalog = catalog;
     this.#packBytes = packBytes;
@@ -79,7 +82,10 @@ export class PackWriter {
     this.#filled = 0;
   }
 
-  async #write({ id, bytes }: ReturnType<typeof encodeIndex>, content: Parameters<Target['put']>[1]): Promise<void> {
+  async #write(
+    { id, bytes }: ReturnType<typeof encodeIndex>,
+    content: Parameters<StorageTarget['put']>[1],
+  ): Promise<void> {
     await this.#target.put(`${PACKS}${id}`, content);
     await this.#target.put(`${INDEXES}${id}`, bytes);
   }

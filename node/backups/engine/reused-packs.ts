@@ -1,18 +1,18 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { concat } from '../../blobs/bytes/index.ts';
-import { Catalog } from '../format/catalog.ts';
+import { BackupCatalog } from '../format/catalog.ts';
 import { CHECKED, INDEXES, OBJECT_ID, PACKS, RETIRED } from '../format/layout.ts';
 import { forEachPack, readPack } from '../format/pack-reader.ts';
 import { isDamage, listBackupIds, readIndex, readManifest, retirePack } from '../format/repository.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
 const INDEXES_AT_ONCE = 16;
 /** However large a target is, about this many backups together read all the packs that they reuse. */
 const BACKUPS_PER_ROUND = 30;
 const ID_BYTES = 64;
 
-export interface Reused {
+export interface ReusedTotals {
   /** The total size of the packs that the backup uses and did not write. */
   readonly bytes: number;
   /**
@@ -32,21 +32,21 @@ export interface ReuseOptions {
 export class ReusedPacks {
   /** The IDs of the packs that were retired as damaged since the last backup of the cluster. */
   readonly damaged = new Set<string>();
-  readonly #target: Target;
+  readonly #target: StorageTarget;
   readonly #options: ReuseOptions;
   /** The sizes of the packs that may be reused, by their IDs. */
   readonly #earlier = new Map<string, number>();
   readonly #written = new Set<string>();
   readonly #intact = new Set<string>();
 
-  constructor(target: Target, options: ReuseOptions) {
+  constructor(target: StorageTarget, options: ReuseOptions) {
     this.#target = target;
     this.#options = options;
   }
 
   /** Returns a catalog of the packs that are not retired, have an intact index, and have the right size. */
-  async load(): Promise<Catalog> {
-    const catalog = new Catalog();
+  async load(): Promise<BackupCatalog> {
+    const catalog = new BackupCatalog();
     // A pack's mark as retired is deleted after the pack, and its index is written after the pack. Marks and indexes
     // are therefore listed before the packs.
     const retired = await this.#sizes(RETIRED);
@@ -79,7 +79,7 @@ export class ReusedPacks {
    * Reads back the reused packs whose turn it is, or all of them once any damage is known.
    * @returns null if the catalog uses a damaged pack, which the next catalog from `load` leaves out
    */
-  async check(catalog: Catalog): Promise<Reused | null> {
+  async check(catalog: BackupCatalog): Promise<ReusedTotals | null> {
     const used = catalog.usedPacks().map(({ id }) => id);
     for (const id of used) if (!this.#earlier.has(id)) this.#written.add(id);
     const reused = used.filter((id) => this.#earlier.has(id)).toSorted();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { sleep } from '../../../src/async/sleep.ts';
 import { storageError, withStorageErrors } from '../../platform/fs/storage-error.ts';
 import { checkState, type CheckedState, unarchivedLogs } from '../format/state-content.ts';
-import type { BackupClient, ReadOptions } from './cluster-blobs.ts';
+import type { BackupClient, ClusterReadOptions } from './cluster-blobs.ts';
 
 const READ_BYTES = 1024 * 1024;
 /** The delays before the state is read again. A member gathers logs for a second before it archives them. */
@@ -12,7 +12,7 @@ const ARCHIVE_WAIT_MS = [1500, 4000, 10_000];
 /** A log that is still not archived after this time is not waited for, because its machine may never return. */
 const RECENT_LOG_MS = 60_000;
 
-export interface TakeOptions extends ReadOptions {
+export interface TakeOptions extends ClusterReadOptions {
   /** The folder for a copy of the state while the backup runs, so that the node can release its snapshot. */
   readonly tempDir: string;
 }

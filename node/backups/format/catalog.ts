@@ -1,10 +1,10 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
-import type { Manifest } from './manifest.ts';
+import type { BackupManifest } from './manifest.ts';
 import { compactName, PACK_BLOBS } from './pack-index.ts';
 
-export interface Location {
+export interface PackLocation {
   readonly pack: string;
   readonly offset: number;
   readonly size: number;
@@ -20,7 +20,7 @@ interface Pack {
 }
 
 /** Where the blobs of a target are, and which of them one backup uses. */
-export class Catalog {
+export class BackupCatalog {
   readonly #packs: Pack[] = [];
   /**
    * The position of each blob by its `compactName`, as the number of its pack × `PACK_BLOBS` + its position in that
@@ -30,7 +30,7 @@ export class Catalog {
   readonly #content = { blobs: 0, bytes: 0 };
 
   /** The number and total size of the used blobs. */
-  get content(): Manifest['content'] {
+  get content(): BackupManifest['content'] {
     return { ...this.#content };
   }
 
@@ -50,7 +50,7 @@ export class Catalog {
     expectFewBlobs(this.#positions.size);
   }
 
-  find(name: BlobName): Location | null {
+  find(name: BlobName): PackLocation | null {
     const found = this.#locate(name);
     if (found === null) return null;
     const { id, offsets } = found.pack;
@@ -69,7 +69,7 @@ export class Catalog {
     return true;
   }
 
-  usedPacks(): Manifest['packs'] {
+  usedPacks(): BackupManifest['packs'] {
     const packs = this.#packs.filter(({ used }) => used.some((byte) => byte !== 0));
     return packs.map(({ id, used }) => ({ id, used: used.toString('base64') }));
   }

@@ -26,13 +26,13 @@ const manifestSchema = z.object({
   keys: z.base64url().nullable(),
 });
 
-export type Manifest = z.output<typeof manifestSchema>;
+export type BackupManifest = z.output<typeof manifestSchema>;
 
-export interface Backup extends Manifest {
+export interface Backup extends BackupManifest {
   readonly id: string;
 }
 
-export function encodeManifest(manifest: Manifest): { readonly id: string; readonly bytes: Uint8Array } {
+export function encodeManifest(manifest: BackupManifest): { readonly id: string; readonly bytes: Uint8Array } {
   const bytes = Buffer.from(`${JSON.stringify(manifest)}\n`);
   return { id: `${manifest.madeAt.replaceAll(/[-:.]/g, '')}-${checksumDigits(bytes)}`, bytes };
 }
@@ -61,7 +61,7 @@ export function readVersioned<Value>(schema: z.ZodType<Value>, bytes: Uint8Array
 }
 
 /** Returns the keys of all objects that the backup needs besides its manifest. */
-export function neededObjects({ state, packs, missing }: Manifest): readonly string[] {
+export function neededObjects({ state, packs, missing }: BackupManifest): readonly string[] {
   return [
     `${STATES}${state.sha256}`,
     ...packs.flatMap(({ id }) => [`${INDEXES}${id}`, `${PACKS}${id}`]),

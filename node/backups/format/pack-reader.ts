@@ -4,10 +4,10 @@ import type { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { areIntact, blobHash, concat } from '../../blobs/bytes/index.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
-import type { Catalog } from './catalog.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
+import type { BackupCatalog } from './catalog.ts';
 import { PACKS } from './layout.ts';
-import { damaged, openObject } from './repository.ts';
+import { damagedObjectFault, openObject } from './repository.ts';
 
 /** The size of the packs that contain only folders. Such packs are read whole and kept in memory. */
 export const FOLDER_PACK_BYTES = 1024 * 1024;
@@ -16,14 +16,14 @@ const PACKS_AT_ONCE = 4;
 
 /** Reads single blobs of a target. */
 export class PackReader {
-  readonly #target: Target;
-  readonly #catalog: Catalog;
+  readonly #target: StorageTarget;
+  readonly #catalog: BackupCatalog;
   readonly #cache = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
     sizeCalculation: ({ length }) => length + 1,
   });
 
-  constructor(target: Target, catalog: Catalog) {
+  constructor(target: StorageTarget, catalog: BackupCatalog) {
     this.#target = target;
     this.#catalog = catalog;
   }
@@ -52,7 +52,7 @@ export interface Pack {
   readonly blobs: readonly Digest[];
 }
 
-export interface PackedBlob {
+export interface BackupPackBlob {
   readonly digest: Digest;
   /** The position of the blob in the index of its pack. */
   readonly position: number;
@@ -72,15 +72,15 @@ export async function forEachPack<Item extends { readonly id: string }>(
  * Yields the blobs of a pack, reading it from its beginning to its end.
  * @throws Fault `corrupt`
  */
-export async function* readPack(target: Target, { id, blobs }: Pack): AsyncGenerator<PackedBlob, void> {
+export async function* readPack(target: StorageTarget, { id, blobs }: Pack): AsyncGenerator<BackupPackBlob, void> {
   const key = `${PACKS}${id}`;
   const reader = new ByteReader(await openObject(target, key));
   const failure = (digest: Digest, how: Damage): Fault =>
-    how === 'truncated' ? damaged(target, key, 'is truncated') : altered(target, id, digest);
+    how === 'truncated' ? damagedObjectFault(target, key, 'is truncated') : altered(target, id, digest);
   try {
     for (const [position, digest] of blobs.entries())
       yield { digest, position, bytes: readBlob(reader, digest, (how) => failure(digest, how)) };
-    if ((await reader.read()) !== null) throw damaged(target, key, 'has trailing bytes');
+    if ((await reader.read()) !== null) throw damagedObjectFault(target, key, 'has trailing bytes');
   } finally {
     await reader.close();
   }
@@ -107,6 +107,6 @@ export async function* readBlob(
   if (sum.digest() !== digest.hash) throw failure('altered');
 }
 
-function altered(target: Target, pack: string, name: BlobName): Fault {
-  return damaged(target, `${PACKS}${pack}`, `is altered: the blob ${formatName(name)} has a wrong checksum`);
+function altered(target: StorageTarget, pack: string, name: BlobName): Fault {
+  return damagedObjectFault(target, `${PACKS}${pack}`, `is altered: the blob ${formatName(name)} has a wrong checksum`);
 }

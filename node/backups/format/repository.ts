@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { readObject, type Target } from '../../platform/object-storage/target.ts';
+import { readObject, type StorageTarget } from '../../platform/object-storage/target.ts';
 import { FORMAT, INDEXES, LOCKS, MANIFESTS, MARKER_KEY, MISSING, RETIRED, STATES } from './layout.ts';
-import { type Backup, BACKUP_ID, decodeManifest, type Manifest, readVersioned } from './manifest.ts';
+import { type Backup, BACKUP_ID, decodeManifest, type BackupManifest, readVersioned } from './manifest.ts';
 import { decodeIndex, ENTRY_BYTES_MAX, NONCE_BYTES, PACK_BLOBS } from './pack-index.ts';
 
 const MARKER = JSON.stringify({ format: FORMAT });
@@ -16,7 +16,7 @@ const MANIFEST_BYTES_MAX = 256 * 1024 * 1024;
  * Marks an empty target as one for backups. Other targets are refused, because old backups are deleted there.
  * @throws Rejection `conflict`, `wrongVersion`; Fault
  */
-export async function prepareRepository(target: Target): Promise<void> {
+export async function prepareRepository(target: StorageTarget): Promise<void> {
   if (await hasMarker(target)) return;
   for await (const { key } of target.list('')) {
     if (key.startsWith(LOCKS)) continue;
@@ -28,12 +28,12 @@ export async function prepareRepository(target: Target): Promise<void> {
 }
 
 /** @throws Rejection `notFound`, `wrongVersion`; Fault */
-export async function expectRepository(target: Target): Promise<void> {
+export async function expectRepository(target: StorageTarget): Promise<void> {
   if (!(await hasMarker(target)))
     throw new Rejection('notFound', `there are no backups in ${target.name}: it has no ${MARKER_KEY}`);
 }
 
-async function hasMarker(target: Target): Promise<boolean> {
+async function hasMarker(target: StorageTarget): Promise<boolean> {
   const bytes = await readObject(target, MARKER_KEY, MARKER_BYTES_MAX);
   if (bytes === null) return false;
   try {
@@ -48,13 +48,13 @@ async function hasMarker(target: Target): Promise<boolean> {
 }
 
 /** Returns the IDs of the complete backups, the oldest first. */
-export async function listBackupIds(target: Target): Promise<string[]> {
+export async function listBackupIds(target: StorageTarget): Promise<string[]> {
   const ids = await Array.fromAsync(target.list(MANIFESTS), ({ key }) => key.slice(MANIFESTS.length));
   return ids.filter((id) => BACKUP_ID.test(id)).toSorted();
 }
 
 /** @throws Rejection `notFound`, `wrongVersion`; Fault */
-export async function readManifest(target: Target, id: string): Promise<Backup> {
+export async function readManifest(target: StorageTarget, id: string): Promise<Backup> {
   const bytes = BACKUP_ID.test(id) ? await readObject(target, `${MANIFESTS}${id}`, MANIFEST_BYTES_MAX) : null;
   if (bytes === null) throw new Rejection('notFound', `there is no backup ${id} in ${target.name}`);
   return decodeManifest(id, bytes);
@@ -72,7 +72,7 @@ export interface BackupChoice {
  * @throws the errors of `readManifest`
  */
 export async function findBackups(
-  target: Target,
+  target: StorageTarget,
   { backup, cluster }: BackupChoice,
 ): Promise<readonly [Backup, ...Backup[]]> {
   await expectRepository(target);
@@ -105,12 +105,12 @@ export function clustersOf(backups: readonly Backup[]): string {
  * Returns the blobs that the index of a pack lists.
  * @throws Fault `corrupt`, also if the index is absent
  */
-export async function readIndex(target: Target, id: string): Promise<readonly Digest[]> {
+export async function readIndex(target: StorageTarget, id: string): Promise<readonly Digest[]> {
   return await readList(target, INDEXES, id, PACK_BLOBS);
 }
 
 /** Marks a pack so that no backup that begins afterwards uses it. Backups that already list the pack keep it. */
-export async function retirePack(target: Target, id: string): Promise<void> {
+export async function retirePack(target: StorageTarget, id: string): Promise<void> {
   await target.put(`${RETIRED}${id}`, new Uint8Array(0));
 }
 
@@ -118,15 +118,15 @@ export async function retirePack(target: Target, id: string): Promise<void> {
  * Returns the blobs that a backup lists as missing.
  * @throws the errors of `readIndex`
  */
-export async function readMissing(target: Target, { missing }: Manifest): Promise<readonly Digest[]> {
+export async function readMissing(target: StorageTarget, { missing }: BackupManifest): Promise<readonly Digest[]> {
   return missing === null ? [] : await readList(target, MISSING, missing.sha256, LIMITS.backupBlobs);
 }
 
-async function readList(target: Target, prefix: string, id: string, blobs: number): Promise<readonly Digest[]> {
+async function readList(target: StorageTarget, prefix: string, id: string, blobs: number): Promise<readonly Digest[]> {
   const key = `${prefix}${id}`;
   const bytes = await readObject(target, key, NONCE_BYTES + blobs * ENTRY_BYTES_MAX);
-  if (bytes === null) throw damaged(target, key, 'is missing');
-  if (hash('sha256', bytes) !== id) throw damaged(target, key, 'has a wrong checksum');
+  if (bytes === null) throw damagedObjectFault(target, key, 'is missing');
+  if (hash('sha256', bytes) !== id) throw damagedObjectFault(target, key, 'has a wrong checksum');
   return decodeIndex(bytes);
 }
 
@@ -134,14 +134,14 @@ async function readList(target: Target, prefix: string, id: string, blobs: numbe
  * Yields the bytes of a backup's state file, which are verified only once they have ended.
  * @throws Fault `corrupt`
  */
-export async function* readState(target: Target, { state }: Manifest): AsyncGenerator<Uint8Array, void> {
+export async function* readState(target: StorageTarget, { state }: BackupManifest): AsyncGenerator<Uint8Array, void> {
   const key = `${STATES}${state.sha256}`;
   const sum = createHash('sha256');
   for await (const chunk of await openObject(target, key)) {
     sum.update(chunk);
     yield chunk;
   }
-  if (sum.digest('hex') !== state.sha256) throw damaged(target, key, 'is truncated or altered');
+  if (sum.digest('hex') !== state.sha256) throw damagedObjectFault(target, key, 'is truncated or altered');
 }
 
 /**
@@ -149,11 +149,11 @@ export async function* readState(target: Target, { state }: Manifest): AsyncGene
  * @throws Fault `corrupt` if the object is absent
  */
 export async function openObject(
-  target: Target,
-  ...object: Parameters<Target['get']>
+  target: StorageTarget,
+  ...object: Parameters<StorageTarget['get']>
 ): Promise<AsyncIterable<Uint8Array>> {
   const content = await target.get(...object);
-  if (content === null) throw damaged(target, object[0], 'is missing');
+  if (content === null) throw damagedObjectFault(target, object[0], 'is missing');
   return content;
 }
 
@@ -167,6 +167,6 @@ export function isDamage(error: unknown): error is Fault {
   return error.code === 'corrupt' || (error.code === 'diskFailed' && cause?.code === 'EIO');
 }
 
-export function damaged(target: Target, key: string, how: string): Fault {
+export function damagedObjectFault(target: StorageTarget, key: string, how: string): Fault {
   return new Fault('corrupt', `${target.name}/${key} ${how}`);
 }

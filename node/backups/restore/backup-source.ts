@@ -1,7 +1,7 @@
 import { DIRECTORY_BYTES_MAX } from '../../blobs/trees/index.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import type { RestoreSource } from '../../server/recovery/index.ts';
-import { Catalog, hasBit } from '../format/catalog.ts';
+import { BackupCatalog, hasBit } from '../format/catalog.ts';
 import type { Backup } from '../format/manifest.ts';
 import { forEachPack, PackReader, readPack } from '../format/pack-reader.ts';
 import { readIndex, readMissing, readState } from '../format/repository.ts';
@@ -14,10 +14,10 @@ export interface SourceOptions {
 }
 
 /** Returns a complete backup as a source for `restore`. */
-export function backupSource(target: Target, backup: Backup, { keys, onBlob }: SourceOptions): RestoreSource {
+export function backupSource(target: StorageTarget, backup: Backup, { keys, onBlob }: SourceOptions): RestoreSource {
   const writeContent: RestoreSource['writeContent'] = async (put) => {
     const missing = await readMissing(target, backup);
-    const catalog = new Catalog();
+    const catalog = new BackupCatalog();
     await forEachPack(backup.packs, async ({ id, used }) => {
       const blobs = await readIndex(target, id);
       const bits = Buffer.from(used, 'base64');

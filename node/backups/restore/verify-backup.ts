@@ -1,14 +1,14 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
-import { Catalog } from '../format/catalog.ts';
+import { BackupCatalog } from '../format/catalog.ts';
 import { PACKS, STATES } from '../format/layout.ts';
 import type { Backup } from '../format/manifest.ts';
 import { compactName } from '../format/pack-index.ts';
 import { forEachPack, PackReader, readPack } from '../format/pack-reader.ts';
-import { damaged, isDamage, readIndex, readMissing, readState } from '../format/repository.ts';
+import { damagedObjectFault, isDamage, readIndex, readMissing, readState } from '../format/repository.ts';
 import { blobsOfState, checkState, type ReadFolders } from '../format/state-content.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
 /** A message names at most this many damaged objects. */
 const NAMED_PROBLEMS = 10;
@@ -20,7 +20,7 @@ const NAMED_PROBLEMS = 10;
  * @throws Fault `corrupt`, which names the damaged objects; Rejection `wrongVersion`; the errors of the target
  */
 export async function verifyBackup(
-  target: Target,
+  target: StorageTarget,
   backup: Backup,
   layers: readonly StateLayer[],
   onBlob?: () => void,
@@ -35,10 +35,12 @@ export async function verifyBackup(
   };
   await checkState(readState(target, backup)).catch((error: unknown) => {
     const isUnnamed = error instanceof Fault && error.code === 'corrupt' && !error.message.includes(STATES);
-    note(isUnnamed ? damaged(target, `${STATES}${backup.state.sha256}`, `is damaged: ${error.message}`) : error);
+    note(
+      isUnnamed ? damagedObjectFault(target, `${STATES}${backup.state.sha256}`, `is damaged: ${error.message}`) : error,
+    );
   });
   const missing = (await readMissing(target, backup).catch(note)) ?? [];
-  const catalog = new Catalog();
+  const catalog = new BackupCatalog();
   const verifyPack = async ({ id, used }: Backup['packs'][number]): Promise<void> => {
     const blobs = await readIndex(target, id);
     catalog.add(id, blobs, Buffer.from(used, 'base64'));
@@ -61,9 +63,9 @@ export async function verifyBackup(
 }
 
 async function expectComplete(
-  target: Target,
+  target: StorageTarget,
   backup: Backup,
-  catalog: Catalog,
+  catalog: BackupCatalog,
   missing: ReadonlySet<string>,
   layers: readonly StateLayer[],
 ): Promise<void> {

@@ -3,9 +3,9 @@ import type { BackupDependencies } from '../engine/copy-content.ts';
 import { type BackupOptions, expectExport, type MadeBackup, makeBackup } from '../engine/make-backup.ts';
 import { MANIFESTS } from '../format/layout.ts';
 import { prepareRepository } from '../format/repository.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { CLEAN_UP_MS, Lock, LOCK_TIMES, type LockTimes } from './lock.ts';
-import { type Removal, removeOld } from './remove-old.ts';
+import { type BackupRemoval, removeOld } from './remove-old.ts';
 
 export interface BackUpOptions extends BackupOptions {
   /** The number of backups to keep, or null to keep all. */
@@ -18,7 +18,7 @@ export interface BackUpOptions extends BackupOptions {
 
 export interface BackedUp extends MadeBackup {
   /** The outcome of removing old backups, or null without `keep`. The new backup is complete in every case. */
-  readonly removal: Removal | { readonly kind: 'failed'; readonly error: string } | null;
+  readonly removal: BackupRemoval | { readonly kind: 'failed'; readonly error: string } | null;
 }
 
 /**
@@ -62,7 +62,7 @@ async function makeLocked(dependencies: BackupDependencies, options: BackUpOptio
   }
 }
 
-async function withdraw(target: Target, id: string, cause: unknown): Promise<void> {
+async function withdraw(target: StorageTarget, id: string, cause: unknown): Promise<void> {
   try {
     await target.until(AbortSignal.timeout(CLEAN_UP_MS)).delete(`${MANIFESTS}${id}`);
   } catch {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LOCKS } from '../format/layout.ts';
-import { readObject, type Target } from '../../platform/object-storage/target.ts';
+import { readObject, type StorageTarget } from '../../platform/object-storage/target.ts';
 
 /**
  * The kind of work that a lock announces. Backups may run together, but data is removed only while nothing else runs
@@ -35,7 +35,7 @@ const EXCLUDED_BY: Readonly<Record<LockKind, RegExp>> = {
  * Returns whether a process seems to use the target, judged by the clock of this machine. Unlike a `Lock`, this check
  * writes nothing and excludes no other process.
  */
-export async function hasRecentLock(target: Target, { now, expiryMs }: LockTimes): Promise<boolean> {
+export async function hasRecentLock(target: StorageTarget, { now, expiryMs }: LockTimes): Promise<boolean> {
   const all = await Array.fromAsync(target.list(LOCKS));
   return all.some(({ key, modifiedAt }) => EXCLUDED_BY.removal.test(key) && now() - modifiedAt <= expiryMs);
 }
@@ -45,7 +45,7 @@ export async function hasRecentLock(target: Target, { now, expiryMs }: LockTimes
  * holders at least one sees the other.
  */
 export class Lock {
-  readonly #target: Target;
+  readonly #target: StorageTarget;
   readonly #kind: LockKind;
   readonly #key: string;
   readonly #times: LockTimes;
@@ -55,7 +55,7 @@ export class Lock {
   /** The time at which the last successful write began. */
   #renewedAt: number;
 
-  private constructor(target: Target, kind: LockKind, times: LockTimes) {
+  private constructor(target: StorageTarget, kind: LockKind, times: LockTimes) {
     this.#target = target;
     this.#kind = kind;
     this.#key = `${LOCKS}${kind}-${randomBytes(8).toString('hex')}`;
@@ -63,7 +63,7 @@ export class Lock {
     this.#renewedAt = times.now();
   }
 
-  static async announce(target: Target, kind: LockKind, times: LockTimes, signal: AbortSignal): Promise<Lock> {
+  static async announce(target: StorageTarget, kind: LockKind, times: LockTimes, signal: AbortSignal): Promise<Lock> {
     const lock = new Lock(target, kind, times);
     await lock.#write(signal);
     lock.#renewing = lock.#keepRenewed();
@@ -137,7 +137,7 @@ export class Lock {
    * Lists the other locks that exclude this one, with their ages relative to it. An age is negative if that lock is
    * newer, or if the clock of the storage was set back.
    */
-  async #excluding(target: Target): Promise<{ readonly key: string; readonly ageMs: number }[]> {
+  async #excluding(target: StorageTarget): Promise<{ readonly key: string; readonly ageMs: number }[]> {
     const all = await Array.fromAsync(target.list(LOCKS));
     const own = all.find(({ key }) => key === this.#key);
     if (own === undefined) throw new Fault('corrupt', `${target.name} does not list an object that was just written`);

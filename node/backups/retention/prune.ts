@@ -3,15 +3,22 @@ import { DATA_PREFIXES } from '../format/layout.ts';
 import { neededObjects } from '../format/manifest.ts';
 import {
   clustersOf,
-  damaged,
+  damagedObjectFault,
   expectRepository,
   findBackups,
   listBackupIds,
   readManifest,
 } from '../format/repository.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
-import { backupsOfCluster, type Guard, guardOf, oldAmong, type OldBackups, removeBackups } from './remove-old.ts';
+import {
+  backupsOfCluster,
+  type RemovalGuard,
+  guardOf,
+  selectOldBackups,
+  type OldBackups,
+  removeBackups,
+} from './remove-old.ts';
 
 export interface PruneOptions {
   /** The number of backups to keep. If it is absent, all are kept and only unused data is deleted. */
@@ -29,7 +36,7 @@ export interface Pruned extends OldBackups {
  * Removes old backups like `removeOld`, but without a new backup before.
  * @throws Rejection `conflict` while the target is in use; the errors of `findBackups`
  */
-export async function prune(all: Target, options: PruneOptions): Promise<Pruned> {
+export async function prune(all: StorageTarget, options: PruneOptions): Promise<Pruned> {
   const { signal } = options;
   await expectRepository(all.until(signal));
   await using lock = await Lock.announce(all, 'removal', LOCK_TIMES, signal);
@@ -43,7 +50,7 @@ export async function prune(all: Target, options: PruneOptions): Promise<Pruned>
  * Prunes a target that refuses every write, and so cannot be locked. A backup that begins meanwhile may be damaged.
  * @throws the errors of `prune`
  */
-export async function pruneWithoutLock(all: Target, options: PruneOptions): Promise<Pruned> {
+export async function pruneWithoutLock(all: StorageTarget, options: PruneOptions): Promise<Pruned> {
   const target = all.until(options.signal);
   const beforeStep = async (): Promise<void> => {
     if (await hasRecentLock(target, LOCK_TIMES)) throw inUse(target);
@@ -53,13 +60,17 @@ export async function pruneWithoutLock(all: Target, options: PruneOptions): Prom
   return await pruneWith(target, { beforeStep, beforeChange() {}, async retire() {} }, options);
 }
 
-async function pruneWith(target: Target, guard: Guard, options: PruneOptions): Promise<Pruned> {
+async function pruneWith(target: StorageTarget, guard: RemovalGuard, options: PruneOptions): Promise<Pruned> {
   const ids = await listBackupIds(target);
   const old = await chooseOld(target, ids, options);
   return { ...old, bytes: await removeBackups(target, guard, ids, old.backups) };
 }
 
-async function chooseOld(target: Target, ids: readonly string[], { keep, cluster }: PruneOptions): Promise<OldBackups> {
+async function chooseOld(
+  target: StorageTarget,
+  ids: readonly string[],
+  { keep, cluster }: PruneOptions,
+): Promise<OldBackups> {
   if (keep === undefined || ids.length === 0) return { backups: [] };
   const found = await findBackups(target, { cluster });
   if (found.length > 1) {
@@ -72,17 +83,18 @@ async function chooseOld(target: Target, ids: readonly string[], { keep, cluster
   const own = await backupsOfCluster(target, ids, newest);
   const { id } = own[0] ?? newest;
   await expectObjects(target, id);
-  return oldAmong(own, { certain: id, keep, uncertain: 1 });
+  return selectOldBackups(own, { certain: id, keep, uncertain: 1 });
 }
 
-async function expectObjects(target: Target, id: string): Promise<void> {
+async function expectObjects(target: StorageTarget, id: string): Promise<void> {
   const absent = new Set(neededObjects(await readManifest(target, id)));
   for (const prefix of DATA_PREFIXES) for await (const { key } of target.list(prefix)) absent.delete(key);
   const [key] = absent;
-  if (key !== undefined) throw damaged(target, key, `is missing from the last backup, ${id}, so nothing was deleted`);
+  if (key !== undefined)
+    throw damagedObjectFault(target, key, `is missing from the last backup, ${id}, so nothing was deleted`);
 }
 
-function inUse({ name }: Target): Rejection {
+function inUse({ name }: StorageTarget): Rejection {
   const when = `when it has ended, or ${LOCK_TIMES.expiryMs / 60_000} minutes after it was killed`;
   return new Rejection('conflict', `another process has locked ${name}: try again ${when}`);
 }

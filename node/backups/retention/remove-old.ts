@@ -3,7 +3,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import { DATA_PREFIXES, INDEXES, MANIFESTS, OBJECT_ID, PACKS, RETIRED } from '../format/layout.ts';
 import { type Backup, BACKUP_ID, neededObjects } from '../format/manifest.ts';
 import { listBackupIds, readManifest, retirePack } from '../format/repository.ts';
-import type { StoredObject, Target } from '../../platform/object-storage/target.ts';
+import type { StoredObject, StorageTarget } from '../../platform/object-storage/target.ts';
 import { Lock, type LockTimes } from './lock.ts';
 
 const CHANGES_AT_ONCE = 8;
@@ -14,7 +14,7 @@ export interface OldBackups {
   readonly keptForSecrets?: readonly string[];
 }
 
-export type Removal =
+export type BackupRemoval =
   | (OldBackups & { readonly kind: 'done'; readonly bytes: number })
   /** Another process uses the target, or did until it was killed. No space was freed. */
   | (OldBackups & { readonly kind: 'postponed' });
@@ -31,7 +31,10 @@ export interface RemovalOptions {
  * Deletes old backups, and then the objects that no backup needs. Each listed backup stays complete wherever this is
  * interrupted. Nothing is deleted unless every manifest can be read.
  */
-export async function removeOld(all: Target, { newest, keep, times, signal }: RemovalOptions): Promise<Removal> {
+export async function removeOld(
+  all: StorageTarget,
+  { newest, keep, times, signal }: RemovalOptions,
+): Promise<BackupRemoval> {
   await using lock = await Lock.announce(all, 'removal', times, signal);
   const target = all.until(AbortSignal.any([signal, lock.signal]));
   const others = await lock.excludedBy(signal);
@@ -40,7 +43,7 @@ export async function removeOld(all: Target, { newest, keep, times, signal }: Re
   const ids = await listBackupIds(target);
   if (!ids.includes(newest.id)) throw new Fault('corrupt', `${target.name} does not list the backup ${newest.id}`);
   const own = await backupsOfCluster(target, ids, newest);
-  const old = oldAmong(own, { certain: newest.id, keep, uncertain: others.has('backup') ? Infinity : 1 });
+  const old = selectOldBackups(own, { certain: newest.id, keep, uncertain: others.has('backup') ? Infinity : 1 });
   if (!others.has('backup'))
     return { kind: 'done', ...old, bytes: await removeBackups(target, guard, ids, old.backups) };
   // A running backup needs no manifest, but may reuse any pack.
@@ -49,13 +52,13 @@ export async function removeOld(all: Target, { newest, keep, times, signal }: Re
 }
 
 /** Keeps a removal from deleting what another process uses. Its checks throw. */
-export interface Guard {
+export interface RemovalGuard {
   beforeStep(): Promise<void>;
   beforeChange(): void;
   retire(pack: string): Promise<void>;
 }
 
-export function guardOf(lock: Lock, target: Target, signal: AbortSignal): Guard {
+export function guardOf(lock: Lock, target: StorageTarget, signal: AbortSignal): RemovalGuard {
   return {
     beforeStep: () => lock.confirm(signal),
     beforeChange: () => lock.expectHeld(),
@@ -70,7 +73,7 @@ export function guardOf(lock: Lock, target: Target, signal: AbortSignal): Guard 
  * @param uncertain the number of backups that may yet withdraw their manifests: those that are running, and one whose
  * lock is gone
  */
-export function oldAmong(
+export function selectOldBackups(
   own: readonly OwnBackup[],
   { certain, keep, uncertain }: { readonly certain: string; readonly keep: number; readonly uncertain: number },
 ): OldBackups {
@@ -86,8 +89,8 @@ export function oldAmong(
  * @returns the size of that data in bytes
  */
 export async function removeBackups(
-  target: Target,
-  guard: Guard,
+  target: StorageTarget,
+  guard: RemovalGuard,
   ids: readonly string[],
   old: readonly string[],
 ): Promise<number> {
@@ -108,7 +111,11 @@ export async function removeBackups(
   return unused.reduce((sum, { size }) => sum + size, 0);
 }
 
-async function step(guard: Guard, names: readonly string[], change: (name: string) => Promise<void>): Promise<void> {
+async function step(
+  guard: RemovalGuard,
+  names: readonly string[],
+  change: (name: string) => Promise<void>,
+): Promise<void> {
   await guard.beforeStep();
   await forEachAtOnce(names, CHANGES_AT_ONCE, async (name) => {
     guard.beforeChange();
@@ -119,7 +126,7 @@ async function step(guard: Guard, names: readonly string[], change: (name: strin
 /**
  * Returns the data objects that none of these backups needs. A pack that one of them lists keeps its mark as retired.
  */
-async function unusedBy(target: Target, ids: Iterable<string>): Promise<StoredObject[]> {
+async function unusedBy(target: StorageTarget, ids: Iterable<string>): Promise<StoredObject[]> {
   const needed = new Set<string>();
   for (const id of ids) {
     const backup = await readManifest(target, id);
@@ -148,7 +155,7 @@ interface OwnBackup {
  * time in an ID comes from the clock of whichever member made it.
  */
 export async function backupsOfCluster(
-  target: Target,
+  target: StorageTarget,
   ids: readonly string[],
   newest: RemovalOptions['newest'],
 ): Promise<OwnBackup[]> {

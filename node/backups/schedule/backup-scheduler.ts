@@ -6,7 +6,7 @@ import { backoffMs } from '../../../src/base/backoff.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { activeBackupSchedule } from '../../../src/state/index.ts';
-import type { Reused } from '../engine/reused-packs.ts';
+import type { ReusedTotals } from '../engine/reused-packs.ts';
 import { newId } from '../../platform/new-id.ts';
 import { CronLines, throwIfRefused } from '../../server/index.ts';
 import type { BackupContext } from './backup-context.ts';
@@ -23,7 +23,7 @@ const DAMAGE = 'the new backup is complete, but earlier backups are damaged: che
 export interface BackupResult {
   readonly id: string | null;
   readonly error: string | null;
-  readonly reused?: Reused;
+  readonly reused?: ReusedTotals;
   readonly damagedPacks?: readonly string[];
   readonly isRemovalPostponed?: boolean;
 }

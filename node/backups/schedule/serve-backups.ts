@@ -4,7 +4,7 @@ import { loadStateLayers, type MemberLayer } from '../../server/layer.ts';
 import { expectRepository } from '../format/repository.ts';
 import { backUp } from '../retention/back-up.ts';
 import { openTarget } from '../targets/open-target.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { createLightFetch } from '../../client/light-fetch.ts';
 import { connectToParent } from '../../platform/threads/thread-calls.ts';
 import type { BackupResult } from './backup-scheduler.ts';
@@ -41,7 +41,7 @@ async function run(
  * Throws unless the target has the earlier backups. A leader that has not mounted the storage would otherwise start a
  * new target on its own disk.
  */
-async function expectSameTarget(target: Target): Promise<void> {
+async function expectSameTarget(target: StorageTarget): Promise<void> {
   try {
     await expectRepository(target);
   } catch (error) {

@@ -4,7 +4,12 @@ import { dirname, join, resolve } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
 import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { type ByteRange, checkKey, type StoredObject, type Target } from '../../platform/object-storage/target.ts';
+import {
+  type ObjectRange,
+  checkKey,
+  type StoredObject,
+  type StorageTarget,
+} from '../../platform/object-storage/target.ts';
 
 const UNFINISHED = /\.[0-9a-f]{12}\.tmp$/;
 const CHUNK_BYTES = 256 * 1024;
@@ -14,7 +19,7 @@ const NO_LINKS: ReadonlySet<unknown> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS']);
 /**
  * A target in a folder, where each object is a file that only its owner can read. The first write creates the folder.
  */
-export class FolderTarget implements Target {
+export class FolderTarget implements StorageTarget {
   readonly name: string;
   readonly #signal: AbortSignal | undefined;
 
@@ -23,7 +28,7 @@ export class FolderTarget implements Target {
     this.#signal = signal;
   }
 
-  until(signal: AbortSignal): Target {
+  until(signal: AbortSignal): StorageTarget {
     return new FolderTarget(this.name, this.#signal === undefined ? signal : AbortSignal.any([this.#signal, signal]));
   }
 
@@ -37,7 +42,7 @@ export class FolderTarget implements Target {
 
   async get(
     key: string,
-    range: ByteRange = { offset: 0, length: Infinity },
+    range: ObjectRange = { offset: 0, length: Infinity },
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const path = this.#pathOf(key);
     const file = await this.#do('read', path, () => open(path, 'r').catch(nullIfAbsent));
@@ -92,7 +97,7 @@ export class FolderTarget implements Target {
     }
   }
 
-  async *#read(file: FileHandle, path: string, { offset, length }: ByteRange): AsyncGenerator<Uint8Array, void> {
+  async *#read(file: FileHandle, path: string, { offset, length }: ObjectRange): AsyncGenerator<Uint8Array, void> {
     try {
       for (let done = 0; done < length;) {
         const chunk = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, length - done));

@@ -3,7 +3,7 @@ import { FolderTarget } from './folder-target.ts';
 import { S3_RETRIES, S3Api } from '../../platform/object-storage/s3-api.ts';
 import { readS3Settings } from '../../platform/object-storage/s3-settings.ts';
 import { PART_BYTES, S3Target } from '../../platform/object-storage/s3-target.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
 /**
  * Returns the target that a text names, without accessing it yet.
@@ -11,7 +11,7 @@ import type { Target } from '../../platform/object-storage/target.ts';
  * @param env the environment with the variables `AWS_*`
  * @throws Rejection `invalidRequest`
  */
-export async function openTarget(text: string, env: NodeJS.ProcessEnv): Promise<Target> {
+export async function openTarget(text: string, env: NodeJS.ProcessEnv): Promise<StorageTarget> {
   const address = parseS3Address(text);
   if (address === null) return new FolderTarget(text);
   const api = new S3Api(await readS3Settings(env), { ...address, retries: S3_RETRIES });

@@ -1,5 +1,5 @@
 import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/digest.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 
 /** A blob in memory. Its bytes have been checked against its name. */
 export interface HeldBlob {
@@ -7,7 +7,7 @@ export interface HeldBlob {
   readonly bytes: Uint8Array;
 }
 
-export interface PutOptions {
+export interface BlobPutOptions {
   /** The announced size in bytes; null when it is not known. */
   readonly size: number | null;
   /**
@@ -30,7 +30,7 @@ export interface PutOptions {
  */
 export const NO_RETENTION = 0;
 
-export type BatchOptions = Pick<PutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
+export type BatchPutOptions = Pick<BlobPutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
 
 export interface WrittenFile {
   readonly path: string;
@@ -98,7 +98,7 @@ export interface BlobStore {
    * read completely is verified: the stream ends normally only if the hash matches.
    * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
    */
-  open(name: BlobName, range?: ByteRange): Promise<Blob>;
+  open(name: BlobName, range?: BlobRange): Promise<Blob>;
   /** Returns the size of a blob, or null if no member has it. */
   stat(name: BlobName): Promise<{ readonly size: number } | null>;
   /**

@@ -1,5 +1,5 @@
 import type { BlobName, Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
-import type { Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
 import type { Acknowledge } from './blob-store.ts';
 
 /** A tree and the folder in which it is placed; an empty path is the root. */
@@ -44,7 +44,7 @@ export interface OverlayFolders {
 }
 
 /** The locations of a job's outputs. */
-export interface OutputPlaces {
+export interface OutputLocations {
   /** The work folder of the job; `patterns` select the files to keep. */
   readonly work: string;
   /** The lower layer, if the job saw its work folder as an overlay. */
@@ -73,7 +73,7 @@ export interface OutputPlaces {
 }
 
 /** Copies the files of jobs between the blob store and the folders of the jobs, in the blob thread. */
-export interface JobTrees {
+export interface JobTreeStore {
   /**
    * Creates a folder that contains these trees; it must not exist yet. Nothing is left after a failure or an abort.
    * @param sharing `shared` by default
@@ -105,7 +105,7 @@ export interface JobTrees {
    * @throws Rejection `invalidTree`, `tooLarge`; Fault `diskFull`, `diskFailed`, with `causedBy` if this machine cannot
    *   store files, and without if the blobs of this node have reached their limit
    */
-  keep(places: OutputPlaces): Promise<Outputs | null>;
+  keep(places: OutputLocations): Promise<AttemptOutputTree | null>;
   /**
    * Checks that this machine can write inputs and store outputs.
    * @param removable folders whose space counts as free
@@ -115,7 +115,7 @@ export interface JobTrees {
   checkDisk(removable?: readonly string[]): Promise<number>;
 }
 
-export type KeepOptions = Pick<OutputPlaces, 'keepUntil' | 'project' | 'acknowledge' | 'owner'>;
+export type KeepOptions = Pick<OutputLocations, 'keepUntil' | 'project' | 'acknowledge' | 'owner'>;
 
 /** A file or folder in memory, whose bytes match its name. */
 export interface TreeBlob {
@@ -124,7 +124,7 @@ export interface TreeBlob {
   readonly kind: 'file' | 'folder';
 }
 
-/** The blobs of the cluster as `JobTrees` uses them, in the blob thread. */
+/** The blobs of the cluster as `JobTreeStore` uses them, in the blob thread. */
 export interface TreeBlobs {
   /** @throws Rejection `notFound` when no member has the blob; Fault while reading */
   open(digest: Digest): Promise<{ readonly size: number; readonly stream: AsyncIterable<Uint8Array> }>;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
 import { isLoopback } from '../../platform/net/address.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 
 /** A registry whose content this cluster may fetch and keep. */
 export interface MirroredRegistry {
@@ -46,7 +46,7 @@ export interface RegistryMirror {
    */
   beginFetch(content: MirroredContent, project?: string): Promise<Arrival | null>;
   /** Streams the bytes while they arrive. The last byte of the content is sent only if the hash is right. */
-  openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
+  openArrival(arrival: Arrival, range?: BlobRange): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** Docker Hub does not answer under the name that its images have. */

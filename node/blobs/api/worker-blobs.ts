@@ -6,15 +6,15 @@ import type { KeepOptions } from './job-trees.ts';
  * An entry of a folder, given by the folder's position and the entry's hash. Position 0 is the root, and the steps are
  * numbered from 1.
  */
-export type Step = readonly [folder: number, hash: string];
+export type ProofStep = readonly [folder: number, hash: string];
 
 /** A request for blobs under a root that the caller may read. The path from the root to each blob is the proof. */
 export interface ProvenRead {
   readonly root: BlobName;
   /** Only a tree has entries: the bytes of a file must not grant access to what they name. */
   readonly content: 'tree' | 'blob';
-  readonly steps: readonly Step[];
-  /** The positions of the wanted blobs, numbered as in `Step`. */
+  readonly steps: readonly ProofStep[];
+  /** The positions of the wanted blobs, numbered as in `ProofStep`. */
   readonly wanted: readonly number[];
   /** The byte offset at which the read of a single blob begins. */
   readonly offset: number;
@@ -55,7 +55,7 @@ export interface LocatedFiles {
 export type Transferred = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** What a worker needs to compute `wantedHolders`, according to the member `self`. */
-export interface Placement {
+export interface BlobPlacement {
   readonly self: NodeId;
   readonly holders: readonly NodeId[];
   readonly copies: number;
@@ -96,7 +96,7 @@ export interface CheckedTree {
 
 /** What a member does with blobs for workers, in the blob thread. See docs/internals/formats.md#files-of-workers. */
 export interface WorkerBlobs {
-  placement(): Promise<Placement>;
+  placement(): Promise<BlobPlacement>;
   /**
    * Reads blobs for a worker. In the result, each wanted blob is preceded by its size, and each further blob by its
    * digest. Only a `direct` read may get an address instead.

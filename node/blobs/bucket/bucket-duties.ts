@@ -6,21 +6,21 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { BucketFailure, BucketLog } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { type BucketObjects, continuedFailure } from './bucket-objects.ts';
-import type { Catalog } from './catalog.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
 import type { Housekeeping } from './housekeeping.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
-import type { Retention } from './retention.ts';
+import type { BucketRetention } from './bucket-retention.ts';
 import type { Uploader } from './uploader.ts';
 
 export interface BucketDutiesDependencies {
   readonly log: Pick<BucketLog, 'leads' | 'beginRound'>;
   readonly objects: BucketObjects;
-  readonly catalog: Pick<Catalog, 'head' | 'verify'>;
+  readonly catalog: Pick<BucketCatalog, 'head' | 'verify'>;
   readonly journal: Journal;
   readonly observations: Pick<Observations, 'isUrgent'>;
   readonly uploader: Uploader;
-  readonly retention: Retention;
+  readonly retention: BucketRetention;
   readonly housekeeping: Housekeeping;
   /** Returns the number of bytes that were added to the disk since the start. */
   readonly addedBytes: () => number;

@@ -3,13 +3,13 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { CatalogObject, Checkpoint } from '../../../src/space/bucket.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BlobBatch } from '../bytes/blob-batch.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../bytes/limits.ts';
 import { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, type Location } from './catalog-format.ts';
-import { claimPrefix, type Owner, readOwner } from './owner.ts';
+import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
+import { claimPrefix, type PrefixOwner, readOwner } from './prefix-owner.ts';
 import { writeChanges, writeLarge, writePack } from './write-objects.ts';
 
 export interface ImportOptions {
@@ -49,8 +49,8 @@ const RANDOM_BYTES = 10;
  * collector of that cluster finds the objects that were left, and deletes them.
  */
 export class BucketImport {
-  readonly #target: Target;
-  readonly #unfinished: Owner;
+  readonly #target: StorageTarget;
+  readonly #unfinished: PrefixOwner;
   readonly #options: ImportOptions;
   readonly #limits: BlobLimits;
   readonly #objects: BucketObjects;
@@ -59,7 +59,7 @@ export class BucketImport {
   #entries: CatalogChange[] = [];
 
   /** @throws Rejection `conflict` if the prefix belongs to a cluster; the errors of the target */
-  static async begin(target: Target, options: ImportOptions): Promise<BucketImport> {
+  static async begin(target: StorageTarget, options: ImportOptions): Promise<BucketImport> {
     const found = await readOwner(target);
     const origin = found?.clusterId.startsWith(UNFINISHED) === true ? found.origin : options.clusterId;
     const unfinished = { origin, clusterId: UNFINISHED + options.clusterId };
@@ -67,7 +67,7 @@ export class BucketImport {
     return new BucketImport(target, unfinished, options);
   }
 
-  private constructor(target: Target, unfinished: Owner, options: ImportOptions) {
+  private constructor(target: StorageTarget, unfinished: PrefixOwner, options: ImportOptions) {
     const limits = { ...BLOB_LIMITS, ...options.limits };
     this.#target = target;
     this.#unfinished = unfinished;
@@ -128,7 +128,7 @@ export class BucketImport {
       await this.#addEntry(blob.digest, location);
   }
 
-  async #addEntry({ size, ...name }: Digest, location: Location): Promise<void> {
+  async #addEntry({ size, ...name }: Digest, location: ObjectLocation): Promise<void> {
     const retention = { lastUse: this.#options.keepUntil, account: null };
     this.#entries.push({ kind: 'add', name, size, ...retention, ...location, condemnedAt: null, isDamaged: false });
     if (this.#entries.length >= this.#limits.bucketCheckpointPartBlobs) await this.#writePart();

@@ -2,10 +2,10 @@ import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
-import type { ByteRange, Target } from '../../platform/object-storage/target.ts';
+import type { ObjectRange, StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { type Owner, readOwner } from './owner.ts';
+import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 /** `content` has packs and large blobs, and `catalog` has the segments of the journal and the parts of checkpoints. */
 export type ObjectFolder = 'content' | 'catalog';
@@ -19,8 +19,8 @@ export interface ListedObject {
 
 export interface BucketObjectsDependencies {
   /** Returns a client for the prefix, with the current credentials. */
-  readonly target: () => Promise<Target>;
-  readonly owner: () => Owner;
+  readonly target: () => Promise<StorageTarget>;
+  readonly owner: () => PrefixOwner;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
   /** The signal that aborts all requests. */
@@ -95,14 +95,14 @@ export class BucketObjects {
    * Opens an object, or returns null if it does not exist. The bytes are not verified, and the caller must iterate over
    * them.
    */
-  async get(folder: ObjectFolder, id: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null> {
+  async get(folder: ObjectFolder, id: string, range?: ObjectRange): Promise<AsyncIterable<Uint8Array> | null> {
     const request = new AbortController();
     const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), request);
     return stream === null ? null : this.#withMinimumPace(stream, request);
   }
 
   /** Returns a URL at which the object can be read for a short time, or null if none can be signed promptly. */
-  async addressOf(folder: ObjectFolder, id: string, range?: ByteRange): Promise<string | null> {
+  async addressOf(folder: ObjectFolder, id: string, range?: ObjectRange): Promise<string | null> {
     const { bucketAddressMs, bucketSignMs } = this.#limits;
     const signing = this.#call(async (target) =>
       target.signedAddress?.(this.#folderOf(folder) + id, bucketAddressMs, range),
@@ -112,7 +112,7 @@ export class BucketObjects {
   }
 
   /**
-   * Returns whether the service enforces the range of a signed URL (`Target.enforcesRanges`). The result is also false
+   * Returns whether the service enforces the range of a signed URL (`StorageTarget.enforcesRanges`). The result is also false
    * if the service does not answer in time, and for a while after a failure.
    */
   async enforcesRanges(folder: ObjectFolder, id: string): Promise<boolean> {
@@ -192,7 +192,10 @@ export class BucketObjects {
    * Runs a read and records whether it failed. A caller is waiting for it, so the answer must begin within
    * `bucketAnswerMs`.
    */
-  async #read<Result>(read: (target: Target) => Promise<Result>, request = new AbortController()): Promise<Result> {
+  async #read<Result>(
+    read: (target: StorageTarget) => Promise<Result>,
+    request = new AbortController(),
+  ): Promise<Result> {
     const { bucketAnswerMs } = this.#limits;
     this.requests.get += 1;
     try {
@@ -216,7 +219,7 @@ export class BucketObjects {
     return asBucketFault(error);
   }
 
-  async #call<Result>(call: (target: Target) => Promise<Result>): Promise<Result> {
+  async #call<Result>(call: (target: StorageTarget) => Promise<Result>): Promise<Result> {
     const { target, signal } = this.#dependencies;
     try {
       return await call((await target()).until(signal));

@@ -7,7 +7,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
-import { type ByteRange, concat } from '../bytes/blob-bytes.ts';
+import { type BlobRange, concat } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
@@ -75,7 +75,7 @@ export class BucketReader {
         const intact = await areIntact(blobs);
         if (intact.includes(false)) this.#packs.delete(object);
         for (const blob of blobs.filter((_, at) => intact[at])) {
-          this.#dependencies.observations.checked(blob, false);
+          this.#dependencies.observations.recordCheck(blob, false);
           read.push(blob);
         }
       },
@@ -88,7 +88,7 @@ export class BucketReader {
    * block, so that a failure of the bucket is known before the caller begins its own answer.
    * @throws as `#entryForRetry`, also while reading
    */
-  async openLarge(entry: CatalogEntry, range: ByteRange): Promise<AsyncIterable<Bytes>> {
+  async openLarge(entry: CatalogEntry, range: BlobRange): Promise<AsyncIterable<Bytes>> {
     const read = (): AsyncGenerator<Bytes, void> => this.#readLarge(entry, range);
     const blocks = read();
     let first: IteratorResult<Bytes, void> | null = await blocks.next();
@@ -113,7 +113,7 @@ export class BucketReader {
     })();
   }
 
-  async *#readLarge(first: CatalogEntry, { start, end }: ByteRange): AsyncGenerator<Bytes, void> {
+  async *#readLarge(first: CatalogEntry, { start, end }: BlobRange): AsyncGenerator<Bytes, void> {
     let entry = first;
     let offset = start - (start % BLOCK_BYTES);
     for (let isRetry = false; ; isRetry = true) {
@@ -126,7 +126,7 @@ export class BucketReader {
       if (offset >= end) break;
       entry = await this.#entryForRetry(entry, isRetry);
     }
-    if (start === 0 && end === entry.size) this.#dependencies.observations.checked(entry, false);
+    if (start === 0 && end === entry.size) this.#dependencies.observations.recordCheck(entry, false);
   }
 
   /**
@@ -197,7 +197,7 @@ export class BucketReader {
     const message = `the object content/${entry.object} in the bucket, which has the blob ${blob}, is missing or damaged`;
     if (entry.isDamaged) throw new Rejection('notFound', message);
     logger.error({ blob, object: entry.object }, 'an object in the bucket is missing or damaged');
-    observations.checked(entry, true);
+    observations.recordCheck(entry, true);
     throw new Fault('corrupt', message);
   }
 }

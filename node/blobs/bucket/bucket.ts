@@ -5,12 +5,12 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { BucketLog, BucketSettings, BucketStatus } from '../api/bucket.ts';
 import type { AddressedBlob, LocatedFiles } from '../api/worker-blobs.ts';
-import { type ByteRange, clampRange } from '../bytes/blob-bytes.ts';
+import { type BlobRange, clampRange } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
@@ -21,14 +21,14 @@ import { BucketObjects } from './bucket-objects.ts';
 import { BucketReader } from './bucket-reader.ts';
 import type { CatalogEntry } from './catalog-format.ts';
 import type { CatalogTable } from './catalog-table.ts';
-import { Catalog, type EntryChange } from './catalog.ts';
+import { BucketCatalog, type EntryChange } from './bucket-catalog.ts';
 import { isCovered } from './coverage.ts';
 import { DiskCache } from './disk-cache.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { Journal } from './journal.ts';
 import { locateFiles } from './locate-files.ts';
 import { Observations } from './observations.ts';
-import { Retention, type RetentionDependencies } from './retention.ts';
+import { BucketRetention, type RetentionDependencies } from './bucket-retention.ts';
 import { Uploader } from './uploader.ts';
 
 export interface BucketDependencies extends Pick<RetentionDependencies, 'needed' | 'quotas' | 'releaseNames'> {
@@ -41,7 +41,7 @@ export interface BucketDependencies extends Pick<RetentionDependencies, 'needed'
   readonly log: BucketLog;
   readonly table: CatalogTable;
   /** Creates a client for the bucket, without sending a request. */
-  readonly connect: (settings: Pick<BucketSettings, 'address' | 'env'>) => Promise<Target>;
+  readonly connect: (settings: Pick<BucketSettings, 'address' | 'env'>) => Promise<StorageTarget>;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
   readonly logger: Logger;
@@ -70,14 +70,14 @@ export class Bucket {
   readonly #limits: BlobLimits;
   readonly #stopping = new AbortController();
   readonly #objects: BucketObjects;
-  readonly #catalog: Catalog;
+  readonly #catalog: BucketCatalog;
   readonly #journal: Journal;
   readonly #observations: Observations;
   readonly #reader: BucketReader;
-  readonly #retention: Retention;
+  readonly #retention: BucketRetention;
   readonly #duties: BucketDuties;
   #settings: BucketSettings;
-  #target: Promise<Target> | null = null;
+  #target: Promise<StorageTarget> | null = null;
   #running: Promise<void> = Promise.resolve();
 
   constructor(dependencies: BucketDependencies, settings: BucketSettings, limits: BlobLimits) {
@@ -97,7 +97,7 @@ export class Bucket {
       limits,
     );
     const log = logUntil(dependencies.log, signal);
-    const catalog = new Catalog(table);
+    const catalog = new BucketCatalog(table);
     const observations = new Observations(limits);
     const journal = new Journal(
       {
@@ -115,7 +115,7 @@ export class Bucket {
     );
     const parts = { ...dependencies, log, signal, objects, catalog, journal, observations };
     const reader = new BucketReader(parts, limits);
-    const retention = new Retention({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
+    const retention = new BucketRetention({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
     // A member that leaves accepts no copies, but its blobs must reach the bucket too.
     const ranksFirst = (name: BlobName): boolean => (rankHolders(name, holders.accepting())[0] ?? self) === self;
     this.#duties = new BucketDuties(
@@ -182,7 +182,7 @@ export class Bucket {
     return { blobs, bytes, spaceBytes: this.spaceBytes, damagedBlobs, uploadedUntil, failure, ...traffic };
   }
 
-  /** Returns what the blobs in the bucket are used for: see `Retention.usage`. */
+  /** Returns what the blobs in the bucket are used for: see `BucketRetention.usage`. */
   async usage(): Promise<SpaceUsage | null> {
     return await this.#retention.usage();
   }
@@ -218,7 +218,7 @@ export class Bucket {
     return names.map((name, at) => {
       const entry = entries[at] ?? null;
       if (entry === null || entry.isDamaged || !isWanted(name, entry.size)) return 'absent';
-      this.#observations.used(entry, this.#dependencies.now());
+      this.#observations.recordUse(entry, this.#dependencies.now());
       return entry.condemnedAt === null ? 'kept' : 'condemned';
     });
   }
@@ -241,13 +241,13 @@ export class Bucket {
    * if that is cheap.
    * @throws Rejection `invalidRequest`; as `BucketReader`, also while reading
    */
-  async open(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+  async open(name: BlobName, range: BlobRange): Promise<OpenBlob | null> {
     const entry = await this.#find(name);
     if (entry === null) return null;
     const { size } = entry;
     const { start, end } = clampRange(range, size);
     if (start === end) return { size, stream: singleChunk(new Uint8Array()) };
-    this.#observations.used(entry, this.#dependencies.now());
+    this.#observations.recordUse(entry, this.#dependencies.now());
     if (entry.checksums === null) {
       const bytes = await this.#reader.readPacked(entry);
       this.cache.keep([{ ...entry, bytes }]);
@@ -302,7 +302,7 @@ export class Bucket {
       entry !== null && entry.checksums === null && entry.size === digests[at]?.size ? [entry] : [],
     );
     const blobs = await this.#reader.readFromPacks(packed);
-    for (const blob of blobs) this.#observations.used(blob, this.#dependencies.now());
+    for (const blob of blobs) this.#observations.recordUse(blob, this.#dependencies.now());
     this.cache.keep(blobs);
     const byName = new Map(blobs.map(({ name, bytes }) => [formatName(name), bytes]));
     return digests.map((digest) => {
@@ -331,12 +331,12 @@ export class Bucket {
 
   async #recordUses(entries: readonly CatalogEntry[]): Promise<void> {
     const { local, now } = this.#dependencies;
-    for (const entry of entries) this.#observations.used(entry, now());
+    for (const entry of entries) this.#observations.recordUse(entry, now());
     // A copy on the disk should stay there, for the time when the bucket fails.
     await local.useRows(entries.map(({ name }) => name));
   }
 
-  #connect(): Promise<Target> {
+  #connect(): Promise<StorageTarget> {
     const connecting = (this.#target ??= this.#dependencies.connect(this.#settings));
     connecting.catch(() => {
       // The caller gets the error, and the next caller tries again.

@@ -8,7 +8,7 @@ import type { BlobName } from '../../../src/content/cas/digest.ts';
 export const BLOCK_BYTES = 1024 * 1024;
 
 /** Where the bytes of a blob are in the bucket. */
-export interface Location {
+export interface ObjectLocation {
   readonly object: string;
   readonly offset: number;
   /** The concatenated checksums of the blocks, or null for a blob in a pack. */
@@ -21,7 +21,7 @@ export interface BlobKeeping {
   readonly account: string | null;
 }
 
-export interface CatalogedBlob extends Location, BlobKeeping {
+export interface CatalogedBlob extends ObjectLocation, BlobKeeping {
   readonly name: BlobName;
   readonly size: number;
   /** When the collector decided to delete the blob. Until it does so, the blob can be read, and a use saves it. */
@@ -44,7 +44,7 @@ export type CatalogChange =
   | ({ readonly kind: 'use'; readonly name: BlobName } & BlobKeeping)
   | { readonly kind: 'condemn'; readonly name: BlobName; readonly lastUse: number }
   | { readonly kind: 'drop'; readonly name: BlobName; readonly condemnedAt: number }
-  | { readonly kind: 'move'; readonly name: BlobName; readonly from: string; readonly to: Location }
+  | { readonly kind: 'move'; readonly name: BlobName; readonly from: string; readonly to: ObjectLocation }
   | { readonly kind: 'check'; readonly name: BlobName; readonly object: string; readonly isDamaged: boolean };
 
 const FORMAT = 1;

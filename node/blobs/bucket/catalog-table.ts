@@ -3,19 +3,21 @@ import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
-export type Row = readonly [key: Uint8Array, value: Uint8Array];
+export type CatalogRow = readonly [key: Uint8Array, value: Uint8Array];
 
 export type TableWrite =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
-export type KeyRange = ({ readonly gte: Uint8Array } | { readonly gt: Uint8Array }) & { readonly lt: Uint8Array };
+export type CatalogKeyRange = ({ readonly gte: Uint8Array } | { readonly gt: Uint8Array }) & {
+  readonly lt: Uint8Array;
+};
 
 /** The sorted rows that hold a member's catalog. All methods throw Fault `diskFull`, `diskFailed`, `corrupt`. */
 export interface CatalogTable {
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /** Yields the rows of a range in pages, as they were when the first page was requested. */
-  pages(range: KeyRange, pageRows: number): AsyncIterable<readonly Row[]>;
+  pages(range: CatalogKeyRange, pageRows: number): AsyncIterable<readonly CatalogRow[]>;
   /** Makes all changes durable, or none. */
   write(writes: readonly TableWrite[]): Promise<void>;
   /** Removes all rows, even if they cannot be read. */
@@ -52,7 +54,7 @@ export class LevelCatalogTable implements CatalogTable {
     }
   }
 
-  async *pages(range: KeyRange, pageRows: number): AsyncGenerator<readonly Row[], void> {
+  async *pages(range: CatalogKeyRange, pageRows: number): AsyncGenerator<readonly CatalogRow[], void> {
     const database = await this.#open();
     try {
       await using rows = database.iterator({ ...range, fillCache: false, highWaterMarkBytes: 64 * MIB });

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { S3Api, type S3Retries } from '../../platform/object-storage/s3-api.ts';
 import { readS3Settings } from '../../platform/object-storage/s3-settings.ts';
 import { S3Target } from '../../platform/object-storage/s3-target.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketSettings } from '../api/bucket.ts';
 
 /**
@@ -17,7 +17,7 @@ const PART_BYTES = 8 * 1024 * 1024;
  * Creates a client for the bucket, without sending a request.
  * @throws Rejection `invalidRequest`
  */
-export async function connectBucket({ address, env }: Pick<BucketSettings, 'address' | 'env'>): Promise<Target> {
+export async function connectBucket({ address, env }: Pick<BucketSettings, 'address' | 'env'>): Promise<StorageTarget> {
   const parsed = address.startsWith('s3://') ? parseS3Address(address) : null;
   if (parsed === null) throw new Rejection('invalidRequest', 'a bucket is named as s3://BUCKET/PREFIX');
   const api = new S3Api(await readS3Settings(env), { ...parsed, retries: RETRIES });

@@ -12,7 +12,7 @@ import type { BlobIndex, BlobUse } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogEntry } from './catalog-format.ts';
-import type { EntryChange } from './catalog.ts';
+import type { EntryChange } from './bucket-catalog.ts';
 import { isCovered, wasUsedSince } from './coverage.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
@@ -212,7 +212,7 @@ export class DiskCache {
         if (entry === null || entry.position > journal.settledPosition) continue;
         if (!isCovered(blob, entry, now(), this.#limits) || !(await local.removeUnused(blob.name, blob.lastUse)))
           continue;
-        observations.used(entry, blob.lastUse);
+        observations.recordUse(entry, blob.lastUse);
         freed += blob.size;
         this.#evicted += 1;
       }

@@ -10,14 +10,14 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects, ListedObject, ObjectFolder } from './bucket-objects.ts';
 import type { BucketReader } from './bucket-reader.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
-import type { Catalog, CatalogHead, CatalogPage } from './catalog.ts';
+import type { BucketCatalog, CatalogHead, CatalogPage } from './bucket-catalog.ts';
 import type { Journal } from './journal.ts';
 import { writeChanges, writePack } from './write-objects.ts';
 
 export interface HousekeepingDependencies {
   readonly log: Pick<BucketLog, 'read' | 'append' | 'checkpoint'>;
   readonly objects: BucketObjects;
-  readonly catalog: Catalog;
+  readonly catalog: BucketCatalog;
   readonly journal: Journal;
   readonly reader: Pick<BucketReader, 'readFromPacks'>;
   readonly logger: Logger;

@@ -12,13 +12,13 @@ import { concat } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, type CatalogEntry, decodeChanges } from './catalog-format.ts';
-import type { Catalog, CatalogHead, EntryChange } from './catalog.ts';
+import type { BucketCatalog, CatalogHead, EntryChange } from './bucket-catalog.ts';
 import { writeChanges } from './write-objects.ts';
 
 export interface JournalDependencies {
   readonly log: Pick<BucketLog, 'read' | 'append'>;
   readonly objects: BucketObjects;
-  readonly catalog: Catalog;
+  readonly catalog: BucketCatalog;
   /** Asks each reachable member for a segment. The answers are not verified. */
   readonly askMembers: (id: string) => readonly Promise<Uint8Array | null>[];
   /** Called after each segment. */

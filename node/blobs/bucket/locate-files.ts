@@ -3,10 +3,10 @@ import type { AddressedFile, AddressedRun, LocatedFiles } from '../api/worker-bl
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogEntry } from './catalog-format.ts';
-import type { Catalog } from './catalog.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
 
 export interface LocateDependencies {
-  readonly catalog: Pick<Catalog, 'find'>;
+  readonly catalog: Pick<BucketCatalog, 'find'>;
   readonly objects: Pick<BucketObjects, 'addressOf' | 'enforcesRanges'>;
   readonly recordUses: (entries: readonly CatalogEntry[]) => Promise<void>;
 }

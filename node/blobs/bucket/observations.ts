@@ -26,21 +26,21 @@ export class Observations {
   }
 
   /** Records a use of a blob at `lastUse`, in milliseconds since the epoch. */
-  used(entry: CatalogEntry, lastUse: number): void {
+  recordUse(entry: CatalogEntry, lastUse: number): void {
     if (!isNewUse({ lastUse }, entry, this.#limits)) return;
     const account = entry.account === null ? null : buildCacheAccount(entry.account);
     this.#add({ kind: 'use', name: entry.name, lastUse, account });
   }
 
   /** Records whether a read has found a blob damaged, if that differs from the catalog. */
-  checked({ name, object, isDamaged: wasDamaged }: CatalogEntry, isDamaged: boolean): void {
+  recordCheck({ name, object, isDamaged: wasDamaged }: CatalogEntry, isDamaged: boolean): void {
     if (isDamaged === wasDamaged) return;
     this.#add({ kind: 'check', name, object, isDamaged });
     this.#hasChecks = true;
   }
 
   /** Removes and returns all waiting changes. */
-  take(): readonly CatalogChange[] {
+  drain(): readonly CatalogChange[] {
     const changes = [...this.#changes.values()];
     this.#changes.clear();
     this.#hasChecks = false;

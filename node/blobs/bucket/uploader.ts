@@ -9,7 +9,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { BlobIndex, BlobUse, UsedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, type Location } from './catalog-format.ts';
+import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
 import { isCovered, isNewUse } from './coverage.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
@@ -137,10 +137,10 @@ export class Uploader {
   async #commit({ uploads, uses }: Batch, giveWay: SweepOptions['giveWay']): Promise<void> {
     const { journal, observations } = this.#dependencies;
     const { bucketPackBytes, bucketSegmentChanges, bucketUploadsAtOnce } = this.#limits;
-    const changes = [...uses, ...observations.take()];
+    const changes = [...uses, ...observations.drain()];
     if (changes.length + uploads.length === 0) return;
     const { round } = await journal.catchUp();
-    const add = ({ name, size, lastUse, account }: UsedBlob, location: Location): void => {
+    const add = ({ name, size, lastUse, account }: UsedBlob, location: ObjectLocation): void => {
       changes.push({ kind: 'add', name, size, lastUse, account, ...location, condemnedAt: null, isDamaged: false });
     };
     const { small = [], large = [] } = Object.groupBy(uploads, ({ size }) => (size > BLOCK_BYTES ? 'large' : 'small'));
@@ -172,7 +172,11 @@ export class Uploader {
     return read;
   }
 
-  async #uploadLarge(blob: UsedBlob, round: Timestamp, giveWay: SweepOptions['giveWay']): Promise<Location | null> {
+  async #uploadLarge(
+    blob: UsedBlob,
+    round: Timestamp,
+    giveWay: SweepOptions['giveWay'],
+  ): Promise<ObjectLocation | null> {
     const { objects } = this.#dependencies;
     async function* paced(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
       for await (const chunk of content) {

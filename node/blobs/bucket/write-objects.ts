@@ -4,7 +4,7 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { CatalogObject } from '../../../src/space/bucket.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, encodeChanges, type Location } from './catalog-format.ts';
+import { BLOCK_BYTES, type CatalogChange, encodeChanges, type ObjectLocation } from './catalog-format.ts';
 
 export const CHECKSUM_BYTES = 16;
 
@@ -20,7 +20,7 @@ export async function writePack<Blob extends { readonly bytes: Uint8Array }>(
   objects: Pick<BucketObjects, 'put'>,
   round: Timestamp,
   blobs: readonly Blob[],
-): Promise<readonly { readonly blob: Blob; readonly location: Location }[]> {
+): Promise<readonly { readonly blob: Blob; readonly location: ObjectLocation }[]> {
   if (blobs.length === 0) return [];
   const object = await objects.put('content', round, Buffer.concat(blobs.map(({ bytes }) => bytes)));
   let end = 0;
@@ -39,7 +39,7 @@ export async function writeLarge(
   objects: Pick<BucketObjects, 'put'>,
   round: Timestamp,
   { size, content }: { readonly size: number; readonly content: AsyncIterable<Uint8Array> },
-): Promise<Location> {
+): Promise<ObjectLocation> {
   const checksums: Buffer[] = [];
   async function* blocks(): AsyncGenerator<Uint8Array, void> {
     const reader = new ByteReader(content);

@@ -3,24 +3,24 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { blobHash, digester } from './blob-hash.ts';
 import { type Disk, SyncedFile } from './disk.ts';
 import type { BlobLimits } from './limits.ts';
-import type { Reservation } from './space.ts';
+import type { SpaceReservation } from './space.ts';
 import { WriteBehind } from './write-behind.ts';
 
-export interface ByteRange {
+export interface BlobRange {
   readonly start: number;
   /** The offset after the last byte. */
   readonly end: number;
 }
 
 /** The range that selects a whole blob, because ranges are clamped to the size of their blob. */
-export const WHOLE: ByteRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+export const WHOLE: BlobRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 /**
  * Reads the whole source, passes each chunk to `onChunk` with the size so far, and checks the hash.
  * @returns the size in bytes
  * @throws Rejection `hashMismatch`, `tooLarge`
  */
-export async function consume(
+export async function verifySource(
   name: BlobName,
   source: AsyncIterable<Uint8Array>,
   limits: BlobLimits,
@@ -52,7 +52,7 @@ export async function concat<Bytes extends Uint8Array>(
  * @param size the announced size in bytes
  * @throws Rejection `hashMismatch`
  */
-export async function gather<Bytes extends Uint8Array>(
+export async function readSmallBlob<Bytes extends Uint8Array>(
   name: BlobName,
   source: AsyncIterable<Bytes>,
   size: number,
@@ -89,20 +89,20 @@ export function tooLarge({ blobBytes }: BlobLimits): Rejection {
   return new Rejection('tooLarge', `a blob may have at most ${limit.value} bytes`, { limit });
 }
 
-export interface NewFile {
+export interface IncomingFile {
   readonly disk: Disk;
   readonly path: string;
-  readonly reservation: Reservation;
+  readonly reservation: SpaceReservation;
   /** Called with the size of the file after each write. */
   readonly onWritten?: (size: number) => void;
 }
 
 /**
  * Writes the source into a new file and syncs it. The directory entry is not durable yet.
- * @throws as `consume`; Fault `diskFull`, `diskFailed`
+ * @throws as `verifySource`; Fault `diskFull`, `diskFailed`
  */
 export async function receive(
-  { disk, path, reservation, onWritten }: NewFile,
+  { disk, path, reservation, onWritten }: IncomingFile,
   name: BlobName,
   source: AsyncIterable<Uint8Array>,
   limits: BlobLimits,
@@ -116,7 +116,7 @@ export async function receive(
     onWritten?.(written);
   }, limits.writeBytes);
   try {
-    const size = await consume(name, source, limits, async (bytes, until) => {
+    const size = await verifySource(name, source, limits, async (bytes, until) => {
       await reservation.growTo(until);
       await writes.add(bytes);
     });
@@ -134,7 +134,7 @@ export async function receive(
  * Returns the part of a range that lies within a blob of this size.
  * @throws Rejection `invalidRequest` when the range is malformed or starts at or after the end of the blob
  */
-export function clampRange({ start, end }: ByteRange, size: number): ByteRange {
+export function clampRange({ start, end }: BlobRange, size: number): BlobRange {
   const isValid = Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0 && end >= start;
   if (!isValid || (start > 0 && start >= size)) {
     throw new Rejection('invalidRequest', `the range is not within the ${size} bytes of the blob`);
@@ -149,7 +149,7 @@ export function clampRange({ start, end }: ByteRange, size: number): ByteRange {
  */
 export async function* readFile(
   { disk, path }: { readonly disk: Disk; readonly path: string },
-  { start, end }: ByteRange,
+  { start, end }: BlobRange,
   limits: BlobLimits,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
   const file = await disk.open(path);

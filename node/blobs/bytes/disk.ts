@@ -2,7 +2,7 @@ import { closeSync, constants, type Dirent, openSync, readSync, renameSync, rmSy
 import { type FileHandle, link, lstat, mkdir, open, readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises';
 import type { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode } from '../../../src/base/errors.ts';
-import { type Room, roomNow, toRoom } from '../../platform/fs/disk-room.ts';
+import { type DiskRoom, roomNow, toRoom } from '../../platform/fs/disk-room.ts';
 import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 
@@ -43,11 +43,11 @@ export interface Disk {
   /** Returns the entries of a folder, or none if it does not exist. */
   list(path: string): Promise<readonly Dirent[]>;
   /** Returns the space on the file system that holds the folder. */
-  room(path: string): Promise<Room>;
+  room(path: string): Promise<DiskRoom>;
   /**
    * Returns the same as `room` synchronously, which takes microseconds instead of many times that on another thread.
    */
-  roomNow(path: string): Room;
+  roomNow(path: string): DiskRoom;
 }
 
 export interface OpenFile {

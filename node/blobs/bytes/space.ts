@@ -49,7 +49,7 @@ export interface SpaceOptions {
 }
 
 /** Space that is reserved for a blob while it is written. */
-export interface Reservation {
+export interface SpaceReservation {
   /**
    * Grows the reservation to this size. Call it before each write, because others may fill the disk meanwhile.
    * @throws Fault `diskFull`
@@ -112,7 +112,7 @@ export class Space {
    * @param bytes the expected size, or 0 when it is not known
    * @throws Fault `diskFull`; Rejection `storageFull`
    */
-  async reserve(bytes: number, options: ReserveOptions = {}): Promise<Reservation> {
+  async reserve(bytes: number, options: ReserveOptions = {}): Promise<SpaceReservation> {
     const { newOnDisk = bytes, project = null, keepUntil = null } = options;
     const uploader = keepUntil !== null || project === null || project === NO_PROJECT ? null : topLevelOf(project);
     let held = 0;

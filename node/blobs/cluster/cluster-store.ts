@@ -2,28 +2,28 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { Acknowledge, BatchOptions, HeldBlob, OpenBlob, PutOptions, Stored } from '../api/blob-store.ts';
+import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
-import { type ByteRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { bytesIn } from '../local/pack-files.ts';
 import type { Holders } from '../peers/holders.ts';
-import type { Held, Peers } from '../peers/peers.ts';
-import type { Durability } from './durability.ts';
+import type { HoldingsSummary, Peers } from '../peers/peers.ts';
+import type { BlobDurability } from './blob-durability.ts';
 import { RemoteBlobs, type RemoteBlobsDependencies, type RemoteBlobsOptions } from './remote-blobs.ts';
 
 export interface ClusterStoreDependencies extends RemoteBlobsDependencies {
   readonly local: LocalStore;
   readonly peers: Peers;
   readonly holders: Holders;
-  readonly durability: Durability;
+  readonly durability: BlobDurability;
   /** Returns the cluster's bucket, or null if it has none. */
   readonly bucket: () => Bucket | null;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
 
-type CopyOptions = Omit<PutOptions, 'size'>;
+type CopyOptions = Omit<BlobPutOptions, 'size'>;
 
 interface CountedBlob {
   readonly name: WantedBlob;
@@ -71,9 +71,9 @@ export class ClusterStore {
 
   /**
    * Stores a blob on this node, and replicates it.
-   * @throws as `LocalStore.put` and `Durability.copy`
+   * @throws as `LocalStore.put` and `BlobDurability.copy`
    */
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<PutCopies> {
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: BlobPutOptions): Promise<PutCopies> {
     return await this.replicate(name, () => this.#dependencies.local.put(name, source, options), options);
   }
 
@@ -81,7 +81,7 @@ export class ClusterStore {
    * Stores and replicates several blobs. The small ones share one write, and one request to each member.
    * @throws as `LocalStore.putMany`
    */
-  async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const large = new Map<HeldBlob, Stored>();
     for (const blob of blobs) {
       const { length: size } = blob.bytes;
@@ -93,13 +93,13 @@ export class ClusterStore {
     return blobs.flatMap((blob) => large.get(blob) ?? small.next().value ?? []);
   }
 
-  async #putSmall(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+  async #putSmall(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const { local, peers, durability } = this.#dependencies;
     if (blobs.length === 0) return [];
     return await this.#write(async () => {
       const stored = await local.putMany(blobs, options);
       const spread = this.#isWorthSpare(blobs, options) ? 'withSpare' : 'configured';
-      await durability.copy(blobs, (to, some) => peers.giveMany(to, some, options), spread);
+      await durability.copy(blobs, (to, some) => peers.pushCopies(to, some, options), spread);
       return stored;
     });
   }
@@ -109,14 +109,14 @@ export class ClusterStore {
    * worker's member reads its inputs, and the client's member its outputs. With three members, a spare copy puts them
    * on all, which makes these reads local.
    */
-  #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchOptions): boolean {
+  #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchPutOptions): boolean {
     const { copies, limits } = this.#options;
     return acknowledge === 'written' && copies > 1 && bytesIn(blobs) <= limits.spareCopyBytes;
   }
 
   /**
    * Stores a file of this node as a blob, and replicates it.
-   * @throws as `LocalStore.adopt` and `Durability.copy`
+   * @throws as `LocalStore.adopt` and `BlobDurability.copy`
    */
   async putFile(name: BlobName, path: string, options: CopyOptions): Promise<PutCopies> {
     return await this.replicate(name, () => this.#dependencies.local.adopt(name, path, options), options);
@@ -128,8 +128,8 @@ export class ClusterStore {
     return await this.#write(async () => {
       const stored = await store();
       const copying = durability.copy([{ name }], async (to) => {
-        if (stored.size > this.#options.limits.shortBytes) await peers.take(to, name, stored.size, options);
-        else await peers.give(to, name, await concat((await local.open(name, WHOLE)).stream), options);
+        if (stored.size > this.#options.limits.shortBytes) await peers.requestPull(to, name, stored.size, options);
+        else await peers.pushCopy(to, name, await concat((await local.open(name, WHOLE)).stream), options);
       });
       const copies = await copying.catch(async (error: unknown) => {
         // A blob that the bucket already keeps may leave this disk before another member has fetched it.
@@ -147,7 +147,7 @@ export class ClusterStore {
    * @throws Rejection `notFound`, `invalidRequest`; Fault `blobUnavailable` while members that may have it are
    *   unreachable, `peerUnreachable` when one of the reachable members could not be asked, `bucketUnavailable`
    */
-  async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async read(name: BlobName, range: BlobRange): Promise<OpenBlob> {
     if (isEmptyBlob(name)) return { size: 0, stream: nothing() };
     const { size, stream } =
       (await this.#dependencies.local.openIfHere(name, range)) ?? (await this.#readRemote(name, range));
@@ -155,7 +155,7 @@ export class ClusterStore {
     return { size, stream: this.#countAsActive(hasBucket ? this.#orFromBucket(name, range, stream) : stream) };
   }
 
-  async #readRemote(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async #readRemote(name: BlobName, range: BlobRange): Promise<OpenBlob> {
     try {
       const blob = await this.#remote.read(name, range);
       this.#readElsewhere += 1;
@@ -169,7 +169,7 @@ export class ClusterStore {
    * Forwards a stream, and falls back to the bucket if it fails before its first byte. A file is opened only when its
    * first bytes are wanted, and by then it may have left its disk for the bucket.
    */
-  async *#orFromBucket(name: BlobName, range: ByteRange, stream: OpenBlob['stream']): OpenBlob['stream'] {
+  async *#orFromBucket(name: BlobName, range: BlobRange, stream: OpenBlob['stream']): OpenBlob['stream'] {
     let hasBegun = false;
     try {
       for await (const chunk of stream) {
@@ -186,7 +186,7 @@ export class ClusterStore {
    * Opens a blob in the bucket.
    * @param error the reason why no disk has supplied the blob. It is thrown unless the bucket has the blob
    */
-  async #openInBucket(name: BlobName, range: ByteRange, error: unknown): Promise<OpenBlob> {
+  async #openInBucket(name: BlobName, range: BlobRange, error: unknown): Promise<OpenBlob> {
     const blob = mayBeInBucket(error) ? await this.#findInBucket(name, range) : null;
     if (blob === null) throw error;
     return blob;
@@ -196,7 +196,7 @@ export class ClusterStore {
    * Opens a blob in the bucket, or returns null. A blob that the bucket has lost also yields null, because only the
    * search on the disks shows whether a copy may be left.
    */
-  async #findInBucket(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+  async #findInBucket(name: BlobName, range: BlobRange): Promise<OpenBlob | null> {
     try {
       return (await this.#dependencies.bucket()?.open(name, range)) ?? null;
     } catch (error) {
@@ -281,7 +281,7 @@ export class ClusterStore {
     if (!durability.isWritable) await durability.expectWritable();
     const enough = Promise.withResolvers<void>();
     let answers = 0;
-    const count = ({ found, leaving }: Held): void => {
+    const count = ({ found, leaving }: HoldingsSummary): void => {
       answers += 1;
       for (const blob of open.filter((_, at) => found[at] === 'here')) {
         blob.isFound = true;

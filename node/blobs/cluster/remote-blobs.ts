@@ -5,7 +5,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
-import { type ByteRange, clampRange, verified, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, clampRange, verified, WHOLE } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { isDamage } from '../local/stored-blobs.ts';
@@ -51,7 +51,7 @@ export class RemoteBlobs {
    * Opens a blob at another member.
    * @throws as `ClusterStore.read`
    */
-  async read(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async read(name: BlobName, range: BlobRange): Promise<OpenBlob> {
     const found = await this.#search(name, range);
     if (found === null) throw new Rejection('notFound', `no member has the blob ${formatName(name)}`);
     const { size } = found.blob;
@@ -107,7 +107,7 @@ export class RemoteBlobs {
    * Searches all members for a blob. Returns null only if it is certainly absent.
    * @throws Fault as `ClusterStore.read`
    */
-  async #search(name: BlobName, range: ByteRange): Promise<Found | null> {
+  async #search(name: BlobName, range: BlobRange): Promise<Found | null> {
     return (await this.#find(name, range, this.#candidates(name))) ?? (await this.#searchAgain(name, range));
   }
 
@@ -116,7 +116,7 @@ export class RemoteBlobs {
    * was already asked. A blob that has moved is pinned, so it cannot escape again. The blob may also be on a member
    * that only the others know yet.
    */
-  async #searchAgain(name: BlobName, range: ByteRange): Promise<Found | null> {
+  async #searchAgain(name: BlobName, range: BlobRange): Promise<Found | null> {
     const { local, peers, holders, bucket, onLeaving } = this.#dependencies;
     const view = holders.view();
     const asked = holders.reachable();
@@ -143,7 +143,7 @@ export class RemoteBlobs {
    * Opens the blob at the first candidate that has it, or returns null if none has.
    * @param candidates the members that have not been asked yet; this call removes those that it asks
    */
-  async #find(name: BlobName, range: ByteRange, candidates: NodeId[]): Promise<Found | null> {
+  async #find(name: BlobName, range: BlobRange, candidates: NodeId[]): Promise<Found | null> {
     const { peers } = this.#dependencies;
     let trouble: Fault | null = null;
     for (let from = candidates.shift(); from !== undefined; from = candidates.shift()) {
@@ -166,7 +166,7 @@ export class RemoteBlobs {
    */
   async *#streamWithFailover(
     name: BlobName,
-    { start, end }: ByteRange,
+    { start, end }: BlobRange,
     first: Found,
   ): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     let { blob, candidates }: Found = first;
@@ -204,7 +204,7 @@ export class RemoteBlobs {
  */
 async function* continuedFrom(
   bucket: Pick<Bucket, 'open'>,
-  { name, start, end }: ByteRange & { readonly name: BlobName },
+  { name, start, end }: BlobRange & { readonly name: BlobName },
   sent: OpenBlob['stream'],
 ): OpenBlob['stream'] {
   let at = start;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction, isHash } from '../../../src/content/cas/digest.ts';
-import { type ByteRange, type NewFile, readFile, receive } from '../bytes/blob-bytes.ts';
+import { type BlobRange, type IncomingFile, readFile, receive } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 
@@ -98,7 +98,7 @@ export class BlobFiles {
    * Streams a range of a blob without verifying it. The file is opened when the first bytes are requested.
    * @throws as `readFile`
    */
-  read(name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  read(name: BlobName, range: BlobRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     return readFile({ disk: this.#disk, path: this.#layout.pathOf(name) }, range, this.#limits);
   }
 
@@ -118,7 +118,11 @@ export class BlobFiles {
    * @returns the size in bytes
    * @throws as `receive`
    */
-  async receive(name: BlobName, source: AsyncIterable<Uint8Array>, target: Omit<NewFile, 'disk'>): Promise<number> {
+  async receive(
+    name: BlobName,
+    source: AsyncIterable<Uint8Array>,
+    target: Omit<IncomingFile, 'disk'>,
+  ): Promise<number> {
     return await receive({ ...target, disk: this.#disk }, name, source, this.#limits);
   }
 

@@ -20,12 +20,12 @@ import {
   readRow,
   readUseKey,
   rowBytes,
-  type Totals,
+  type IndexTotals,
   useKey,
   usesAt,
 } from './index-format.ts';
 import { INDEX_OPTIONS, openIndexDatabase } from './open-index-database.ts';
-import { type Operation, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
+import { type IndexOperation, type PackChange, type PackRecord, PackRecords } from './pack-records.ts';
 
 export interface IndexedBlob extends BlobRow {
   readonly name: BlobName;
@@ -78,14 +78,14 @@ interface SetOptions {
 }
 
 interface Change {
-  readonly operations: readonly Operation[];
-  readonly added: Totals;
+  readonly operations: readonly IndexOperation[];
+  readonly added: IndexTotals;
   readonly sync: boolean;
   readonly packs: readonly PackChange[];
 }
 
 const NOTHING = new Uint8Array(0);
-const NO_BLOBS: Totals = { blobs: 0, bytes: 0 };
+const NO_BLOBS: IndexTotals = { blobs: 0, bytes: 0 };
 /** Up to this many rows are read synchronously, which takes some microseconds each; more are read on other threads. */
 const SYNC_READS_MAX = 64;
 
@@ -105,7 +105,7 @@ export class BlobIndex {
   readonly #location: string;
   readonly #now: () => number;
   #database: Database<Uint8Array>;
-  #totals: Totals;
+  #totals: IndexTotals;
   #packs: PackRecords;
   /** Runs one write at a time, because each write stores the totals. The changes in one write share a sync. */
   readonly #writes = new Batcher<Change>((changes) => this.#write(changes), { gather: nextTurn });
@@ -135,7 +135,7 @@ export class BlobIndex {
     readonly database: Database<Uint8Array>;
     readonly damage: Fault | null;
     readonly storeId: string;
-    readonly totals: Totals;
+    readonly totals: IndexTotals;
     readonly packs: PackRecords;
   }) {
     this.#location = opened.location;
@@ -206,7 +206,7 @@ export class BlobIndex {
 
   /** Sets several rows in a single write. The caller must serialise changes of the same blob. */
   async setAll(changes: readonly RowChange[], { project, sync, created }: SetOptions): Promise<void> {
-    const operations: Operation[] = [];
+    const operations: IndexOperation[] = [];
     const packs: PackChange[] = created === undefined ? [] : [[created.pack, created]];
     const added = { blobs: 0, bytes: 0 };
     const now = this.#now();
@@ -326,7 +326,7 @@ export class BlobIndex {
   }
 
   async setNote(name: string, text: string, { sync = false } = {}): Promise<void> {
-    const put: Operation = { type: 'put', key: noteKey(name), value: Buffer.from(text) };
+    const put: IndexOperation = { type: 'put', key: noteKey(name), value: Buffer.from(text) };
     await this.#change([put], NO_BLOBS, sync);
   }
 
@@ -361,7 +361,7 @@ export class BlobIndex {
     }
   }
 
-  async #change(operations: readonly Operation[], added: Totals, sync = false): Promise<void> {
+  async #change(operations: readonly IndexOperation[], added: IndexTotals, sync = false): Promise<void> {
     await this.#writes.add({ operations, added, sync, packs: [] });
   }
 
@@ -372,7 +372,7 @@ export class BlobIndex {
         (sum, { added }) => ({ blobs: sum.blobs + added.blobs, bytes: sum.bytes + added.bytes }),
         this.#totals,
       );
-      const counted: Operation = { type: 'put', key: noteKey('totals'), value: encodeTotals(totals) };
+      const counted: IndexOperation = { type: 'put', key: noteKey('totals'), value: encodeTotals(totals) };
       const packs = this.#packs.prepare(changes.flatMap((change) => change.packs));
       const operations = [...changes.flatMap((change) => change.operations), ...packs.operations, counted];
       await this.#database.batch(operations, { sync: changes.some((change) => change.sync) });
@@ -405,11 +405,11 @@ function isNewUse({ row, before }: RowChange): boolean {
   return before !== null && before.lastUse !== row.lastUse;
 }
 
-function putRow(name: BlobName, row: BlobRow, account: string | undefined): Operation[] {
+function putRow(name: BlobName, row: BlobRow, account: string | undefined): IndexOperation[] {
   return [{ type: 'put', key: blobKey(name), value: rowBytes(row) }, putUse(name, row, account)];
 }
 
-function putUse(name: BlobName, { lastUse }: BlobRow, account: string | undefined): Operation {
+function putUse(name: BlobName, { lastUse }: BlobRow, account: string | undefined): IndexOperation {
   return { type: 'put', key: useKey(name, lastUse), value: account === undefined ? NOTHING : Buffer.from(account) };
 }
 

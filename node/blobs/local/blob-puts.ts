@@ -3,11 +3,11 @@ import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { PutOptions, Stored } from '../api/blob-store.ts';
-import { consume, gather, readFile, tooLarge } from '../bytes/blob-bytes.ts';
+import type { BlobPutOptions, Stored } from '../api/blob-store.ts';
+import { verifySource, readSmallBlob, readFile, tooLarge } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { Reservation, Space } from '../bytes/space.ts';
+import type { SpaceReservation, Space } from '../bytes/space.ts';
 import type { BlobFiles } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
 import { compareUpload } from './compare-upload.ts';
@@ -60,10 +60,10 @@ export class BlobPuts {
    * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`, `blobUnavailable`; the errors of
    *   `source`
    */
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: BlobPutOptions): Promise<Stored> {
     const { size } = options;
     if (size !== null && size > this.#limits.blobBytes) throw tooLarge(this.#limits);
-    if (this.#isHeld(options)) return await this.#putHeld(name, await gather(name, source, size ?? 0), options);
+    if (this.#isHeld(options)) return await this.#putHeld(name, await readSmallBlob(name, source, size ?? 0), options);
     // Concurrent puts of a blob wait a while for the first, instead of all writing the same file.
     const key = formatName(name);
     const first = this.#putting.running(key);
@@ -83,7 +83,7 @@ export class BlobPuts {
    * file system supports it.
    * @throws as `put`; Rejection `notFound`
    */
-  async adopt(name: BlobName, path: string, wanted: Omit<PutOptions, 'size'>): Promise<Stored> {
+  async adopt(name: BlobName, path: string, wanted: Omit<BlobPutOptions, 'size'>): Promise<Stored> {
     const size = await this.#disk.size(path);
     if (size === null) throw new Rejection('notFound', `there is no file ${path}`);
     const bytes = readFile({ disk: this.#disk, path }, { start: 0, end: size }, this.#limits);
@@ -93,7 +93,7 @@ export class BlobPuts {
     const stored = await this.#withReservation([size, { ...options, newOnDisk: 0 }], () =>
       this.#files.withTemporary(async (linked) => {
         if (!(await this.#disk.link(path, linked))) return null;
-        await consume(name, bytes, this.#limits, async () => {});
+        await verifySource(name, bytes, this.#limits, async () => {});
         await this.#files.syncFile(linked);
         return await this.#placeFile(name, size, options, () => this.#files.moveIn(name, linked));
       }),
@@ -105,7 +105,7 @@ export class BlobPuts {
   async addVerified(
     name: BlobName,
     { path, size }: { readonly path: string; readonly size: number },
-    options: Omit<PutOptions, 'size'>,
+    options: Omit<BlobPutOptions, 'size'>,
   ): Promise<Stored> {
     // An old blob could be evicted while its file is replaced.
     await this.#stored.use([name], 'stored', options);
@@ -139,12 +139,12 @@ export class BlobPuts {
    * Returns whether all bytes are held in memory before they are written, as for inline blobs and those that are
    * acknowledged early.
    */
-  #isHeld({ size, acknowledge }: PutOptions): boolean {
+  #isHeld({ size, acknowledge }: BlobPutOptions): boolean {
     const { inlineBytes, shortBytes } = this.#limits;
     return size !== null && size <= (acknowledge === 'written' ? shortBytes : inlineBytes);
   }
 
-  async #putHeld(name: BlobName, bytes: Uint8Array, options: PutOptions): Promise<Stored> {
+  async #putHeld(name: BlobName, bytes: Uint8Array, options: BlobPutOptions): Promise<Stored> {
     const existing = (await this.#stored.findIntact(name)) === null ? null : await this.#useExisting(name, options);
     if (existing !== null) return existing;
     const isEarly = options.acknowledge === 'written';
@@ -170,7 +170,7 @@ export class BlobPuts {
   async #stream(
     name: BlobName,
     source: AsyncIterable<Uint8Array>,
-    options: PutOptions,
+    options: BlobPutOptions,
     damaged: BlobRow | null,
   ): Promise<Stored> {
     return await this.#withReservation([options.size ?? 0, options], (reservation) =>
@@ -185,7 +185,7 @@ export class BlobPuts {
 
   async #withReservation<Result>(
     bytes: Parameters<Space['reserve']>,
-    work: (reservation: Reservation) => Promise<Result>,
+    work: (reservation: SpaceReservation) => Promise<Result>,
   ): Promise<Result> {
     const reservation = await this.#space.reserve(...bytes);
     try {
@@ -199,7 +199,7 @@ export class BlobPuts {
    * Adds a blob that has a file of its own, unless it exists already.
    * @param put moves the file to its place
    */
-  async #placeFile(name: BlobName, size: number, options: PutOptions, put: () => Promise<void>): Promise<Stored> {
+  async #placeFile(name: BlobName, size: number, options: BlobPutOptions, put: () => Promise<void>): Promise<Stored> {
     return await this.#place(name, size, options, async (lastUse) => {
       await put();
       await this.#index.set(name, { size, lastUse, inline: false }, null, options.project);
@@ -209,7 +209,7 @@ export class BlobPuts {
   async #place(
     name: BlobName,
     size: number,
-    options: PutOptions,
+    options: BlobPutOptions,
     add: (lastUse: number) => Promise<void>,
   ): Promise<Stored> {
     const isNew = await this.#locks.run(name, async () => {
@@ -223,7 +223,7 @@ export class BlobPuts {
   }
 
   /** Records a put of a blob that is already stored. Returns null if the blob was removed in the meantime. */
-  async #useExisting(name: BlobName, options: PutOptions): Promise<Stored | null> {
+  async #useExisting(name: BlobName, options: BlobPutOptions): Promise<Stored | null> {
     const [row = null] = await this.#stored.use([name], 'stored', options);
     if (row === null) return null;
     if (options.acknowledge !== 'written') await this.makeDurable([name]);

@@ -1,14 +1,14 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import { type ByteRange, wrongHash } from '../bytes/blob-bytes.ts';
+import { type BlobRange, wrongHash } from '../bytes/blob-bytes.ts';
 import { blobHash } from '../bytes/blob-hash.ts';
 
 /** The bytes of a blob as they are on the disk, which may be damaged. */
-export interface StoredBytes {
+export interface StoredBlobBytes {
   readonly size: number;
   /** @throws Fault `corrupt` when the file is missing or shorter than `size` */
-  read(range: ByteRange): AsyncIterable<Uint8Array>;
+  read(range: BlobRange): AsyncIterable<Uint8Array>;
 }
 
 /**
@@ -19,7 +19,7 @@ export interface StoredBytes {
 export async function compareUpload(
   name: BlobName,
   upload: AsyncIterable<Uint8Array>,
-  stored: StoredBytes,
+  stored: StoredBlobBytes,
 ): Promise<AsyncIterable<Uint8Array> | null> {
   const sent = new ByteReader(upload);
   const known = new ByteReader(stored.read({ start: 0, end: stored.size }));
@@ -42,7 +42,7 @@ export async function compareUpload(
  * Yields the whole upload again. Its first `equal` bytes are already consumed, so they are read from the stored blob.
  */
 async function* replayUpload(
-  stored: StoredBytes,
+  stored: StoredBlobBytes,
   equal: number,
   chunk: Uint8Array,
   sent: ByteReader,

@@ -1,11 +1,11 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { isNameKind, type NameKind, type SpaceUsage } from '../../../src/space/kinds.ts';
-import { chooseLosses, type Loss } from '../../../src/space/rule.ts';
+import { chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { BlobUse, UsedBlob } from './blob-index.ts';
-import { keyOf, type Survey, type SurveyDependencies, type SurveyedHolding, Surveyor } from './survey.ts';
+import { holdingKey, type Survey, type SurveyDependencies, type SurveyedHolding, Surveyor } from './survey.ts';
 
 /**
  * Deletes the least recently used names of a project and kind.
@@ -113,7 +113,7 @@ export class Eviction {
    * Carries out the losses in order, and returns the number of bytes freed. Stops once the wanted bytes are free, or
    * once names were deleted, because only a new survey finds their blobs.
    */
-  async #applyLosses(survey: Survey, losses: readonly Loss<SurveyedHolding>[], wanted: number): Promise<number> {
+  async #applyLosses(survey: Survey, losses: readonly SpaceLoss<SurveyedHolding>[], wanted: number): Promise<number> {
     let bytes = 0;
     for (const loss of losses) {
       if (bytes >= wanted) break;
@@ -130,7 +130,7 @@ export class Eviction {
     return bytes;
   }
 
-  async #release({ holding, bytes }: Loss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
+  async #release({ holding, bytes }: SpaceLoss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
     const part = Math.max(bytes / holding.bytes, this.#limits.releasedPart);
     // Deleting names frees nothing before the next survey, so a holding that was offered again would lose all of them.
     holding.bytes = 0;
@@ -141,10 +141,10 @@ export class Eviction {
    * Evicts the oldest blobs of a holding, and returns the number of bytes freed. A holding with too few blobs that may
    * be evicted counts as empty afterwards.
    */
-  async #evict({ holding, bytes }: Loss<SurveyedHolding>): Promise<number> {
+  async #evict({ holding, bytes }: SpaceLoss<SurveyedHolding>): Promise<number> {
     const { index, needed } = this.#dependencies;
-    const key = keyOf(holding);
-    const where = (use: BlobUse): boolean => keyOf(this.#surveyor.classify(use)) === key;
+    const key = holdingKey(holding);
+    const where = (use: BlobUse): boolean => holdingKey(this.#surveyor.classify(use)) === key;
     let freed = 0;
     let after: BlobUse | null = null;
     do {

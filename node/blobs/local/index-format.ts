@@ -168,16 +168,16 @@ export function readRow(value: Uint8Array): BlobRow {
 }
 
 /** The number and total size of the blobs in the index, which are stored in the note `totals`. */
-export interface Totals {
+export interface IndexTotals {
   readonly blobs: number;
   readonly bytes: number;
 }
 
-export function encodeTotals({ blobs, bytes }: Totals): Uint8Array {
+export function encodeTotals({ blobs, bytes }: IndexTotals): Uint8Array {
   return Buffer.from(`${blobs} ${bytes}`);
 }
 
-export function decodeTotals(value: Uint8Array | undefined): Totals {
+export function decodeTotals(value: Uint8Array | undefined): IndexTotals {
   const [blobs = 0, bytes = 0] = value === undefined ? [] : Buffer.from(value).toString().split(' ').map(Number);
   return { blobs, bytes };
 }

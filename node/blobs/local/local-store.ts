@@ -2,8 +2,8 @@ import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { Acknowledge, BatchOptions, HeldBlob, OpenBlob, PutOptions, Stored } from '../api/blob-store.ts';
-import { type ByteRange, clampRange, verified } from '../bytes/blob-bytes.ts';
+import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
+import { type BlobRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { type Shortage, Space, type SpaceDependencies } from '../bytes/space.ts';
@@ -263,7 +263,7 @@ export class LocalStore {
    * @throws Rejection `storageFull`; Fault `diskFull`, `diskFailed`. Some of the blobs may remain stored after a
    *   failure
    */
-  async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     for (const { name } of blobs) this.#noteIfKept(name, options.keepUntil);
     return await this.#batches.put(blobs, options);
   }
@@ -273,7 +273,7 @@ export class LocalStore {
    * bytes of a blob that is already present are verified, and written again only if those on the disk are damaged.
    * @throws Rejection `hashMismatch`, `tooLarge`; Fault `diskFull`, `diskFailed`; and the errors of `source`
    */
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: PutOptions): Promise<Stored> {
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: BlobPutOptions): Promise<Stored> {
     this.#noteIfKept(name, options.keepUntil);
     return await this.#puts.put(name, source, options);
   }
@@ -283,7 +283,7 @@ export class LocalStore {
    * file system supports it.
    * @throws as `put`; Rejection `notFound`
    */
-  async adopt(name: BlobName, path: string, options: Omit<PutOptions, 'size'>): Promise<Stored> {
+  async adopt(name: BlobName, path: string, options: Omit<BlobPutOptions, 'size'>): Promise<Stored> {
     this.#noteIfKept(name, options.keepUntil);
     return await this.#puts.adopt(name, path, options);
   }
@@ -298,14 +298,14 @@ export class LocalStore {
    * Opens a blob on this node for reading.
    * @throws Rejection `notFound`, `invalidRequest`; while reading Fault `corrupt`, `diskFailed`
    */
-  async open(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async open(name: BlobName, range: BlobRange): Promise<OpenBlob> {
     const opened = await this.openIfHere(name, range);
     if (opened !== null) return opened;
     throw new Rejection('notFound', `there is no blob ${formatName(name)}`);
   }
 
   /** Opens a blob as `open` does, but returns null instead of throwing `notFound`. */
-  async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+  async openIfHere(name: BlobName, range: BlobRange): Promise<OpenBlob | null> {
     const [row = null] = await this.#stored.use([name], 'read');
     if (row === null || !(await this.#stored.isInPlace(name, row))) return null;
     const { size } = row;

@@ -20,7 +20,7 @@ import {
   readName,
   readRow,
   rowBytes,
-  type Totals,
+  type IndexTotals,
   useKey,
 } from './index-format.ts';
 import { PACK_RECORDS } from './pack-records.ts';
@@ -128,7 +128,7 @@ async function restoreInlineRows(database: IndexDatabase, now: number): Promise<
 }
 
 /** Removes the rows that lead to no bytes, and gives each of the others its place in the order of use. */
-async function completeRows(database: IndexDatabase): Promise<Totals> {
+async function completeRows(database: IndexDatabase): Promise<IndexTotals> {
   const totals = { blobs: 0, bytes: 0 };
   for await (const [key, value] of database.iterator(rangeOf(LETTERS.blob))) {
     const name = readName(key.subarray(1));

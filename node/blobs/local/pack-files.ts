@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { type BlobName, DIGEST_FUNCTIONS } from '../../../src/content/cas/digest.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobFilesDependencies } from './blob-files.ts';
 import { PACK_ID_BYTES, readName, writeName } from './index-format.ts';
@@ -158,7 +158,7 @@ export class PackFiles {
       else runs.push({ start: part.at, end: part.at + part.size });
       runOf.set(part, runs.length - 1);
     }
-    const read = this.#disk.readSmall(this.#pathOf(pack), runs satisfies ByteRange[]);
+    const read = this.#disk.readSmall(this.#pathOf(pack), runs satisfies BlobRange[]);
     return parts.map((part) => {
       const run = runOf.get(part) ?? 0;
       const from = part.at - (runs[run]?.start ?? 0);

@@ -13,7 +13,7 @@ export interface PackRecord {
  */
 export type PackChange = readonly [pack: number, change: PackRecord | null | number];
 
-export type Operation =
+export type IndexOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
@@ -35,14 +35,14 @@ export class PackRecords {
   }
 
   /** Returns the database operations for these changes. The caller must call `written` once they have been written. */
-  prepare(changes: readonly PackChange[]): { readonly operations: Operation[]; readonly written: () => void } {
+  prepare(changes: readonly PackChange[]): { readonly operations: IndexOperation[]; readonly written: () => void } {
     const changed = new Map<number, PackRecord | null>();
     for (const [pack, change] of changes) {
       const before = changed.has(pack) ? changed.get(pack) : this.all.get(pack);
       if (typeof change !== 'number') changed.set(pack, change);
       else if (before) changed.set(pack, { bytes: before.bytes, live: before.live + change });
     }
-    const operations = [...changed].map(([pack, record]): Operation => {
+    const operations = [...changed].map(([pack, record]): IndexOperation => {
       const key = packKey(pack);
       return record === null
         ? { type: 'del', key }

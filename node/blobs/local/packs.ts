@@ -19,7 +19,7 @@ export interface PacksDependencies {
   readonly now: () => number;
 }
 
-export interface PackedBlob extends HeldBlob {
+export interface BlobToPack extends HeldBlob {
   readonly lastUse: number;
   /** The blob's current row, or null for a new blob. */
   readonly before: BlobRow | null;
@@ -51,7 +51,7 @@ export class Packs {
   }
 
   /** Stores the blobs durably in a new pack. The caller holds their locks. */
-  async add(blobs: readonly PackedBlob[], project?: string): Promise<void> {
+  async add(blobs: readonly BlobToPack[], project?: string): Promise<void> {
     const { index, files } = this.#dependencies;
     const pack = newPackId();
     const { start, entries } = encodePackTable(blobs);

@@ -2,13 +2,13 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { assert, errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { PutOptions } from '../api/blob-store.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobPutOptions } from '../api/blob-store.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BlobFiles } from './blob-files.ts';
 import type { BlobIndex } from './blob-index.ts';
-import type { StoredBytes } from './compare-upload.ts';
+import type { StoredBlobBytes } from './compare-upload.ts';
 import { type BlobRow, hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
 
@@ -23,7 +23,7 @@ export interface StoredBlobsDependencies {
   readonly onLost: (name: BlobName, size: number) => void;
 }
 
-type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
+type Keeping = Pick<BlobPutOptions, 'keepUntil' | 'project'>;
 
 /**
  * How a blob is used. An eviction in progress spares a blob that is `stored` again, or `reported` as present to a
@@ -197,7 +197,7 @@ export class StoredBlobs {
     return hasFile(row) ? this.#files.read(name, { start: 0, end: row.size }) : this.#smallBytes(name, row);
   }
 
-  async *#smallBytes(name: BlobName, row: BlobRow, range?: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  async *#smallBytes(name: BlobName, row: BlobRow, range?: BlobRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     const bytes = (await this.#readUnchecked(name, row)).subarray(range?.start, range?.end);
     if (bytes.length > 0) yield bytes;
   }
@@ -252,7 +252,7 @@ export class StoredBlobs {
     return (await this.readSmall(name, row)) === null ? null : row;
   }
 
-  storedBytes(name: BlobName, row: BlobRow): StoredBytes {
+  storedBytes(name: BlobName, row: BlobRow): StoredBlobBytes {
     if (!hasFile(row)) return { size: row.size, read: (range) => this.#smallBytes(name, row, range) };
     return { size: row.size, read: (range) => this.#files.read(name, range) };
   }

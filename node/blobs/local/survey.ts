@@ -1,6 +1,6 @@
 import { NO_PROJECT } from '../../../src/base/shares.ts';
 import { isNameKind, type SpaceUsage, type UsageKind } from '../../../src/space/kinds.ts';
-import type { Age, Holding } from '../../../src/space/rule.ts';
+import type { Age, SpaceHolding } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { NeededPart } from '../needed/needs.ts';
@@ -19,7 +19,7 @@ export interface SurveyDependencies {
 }
 
 /** A holding as a survey has counted it. Evictions update `bytes` and `from`. */
-export interface SurveyedHolding extends Holding {
+export interface SurveyedHolding extends SpaceHolding {
   bytes: number;
   /** No blob of the holding has an earlier last use, so a search for its oldest ones can begin here. */
   from: number;
@@ -76,7 +76,7 @@ export class Surveyor {
   }
 
   /** Returns the holding to which a blob belongs now, provided that it is not needed. */
-  classify({ name, lastUse, account }: BlobUse): Omit<Holding, 'bytes'> {
+  classify({ name, lastUse, account }: BlobUse): Omit<SpaceHolding, 'bytes'> {
     const { recent, now } = this.#dependencies;
     const idleMs = now() - lastUse;
     const { project, kind } =
@@ -131,7 +131,11 @@ export class Surveyor {
           continue;
         }
         const found = this.classify(blob);
-        const holding = holdings.getOrInsertComputed(keyOf(found), () => ({ ...found, bytes: 0, from: blob.lastUse }));
+        const holding = holdings.getOrInsertComputed(holdingKey(found), () => ({
+          ...found,
+          bytes: 0,
+          from: blob.lastUse,
+        }));
         holding.bytes += blob.size;
         counted += 1;
       }
@@ -146,7 +150,7 @@ export class Surveyor {
   }
 }
 
-export function keyOf({ project, kind, age }: Omit<Holding, 'bytes'>): string {
+export function holdingKey({ project, kind, age }: Omit<SpaceHolding, 'bytes'>): string {
   return `${kind} ${age} ${project}`;
 }
 
@@ -160,7 +164,7 @@ function partsOnThisNode(parts: readonly NeededPart[], neededBytes: number): rea
   return parts.map((part) => ({ ...part, bytes: Math.ceil(part.bytes * factor) }));
 }
 
-function usageOf(holdings: readonly Holding[], needed: readonly NeededPart[]): SpaceUsage['parts'] {
+function usageOf(holdings: readonly SpaceHolding[], needed: readonly NeededPart[]): SpaceUsage['parts'] {
   const parts = new Map<string, { readonly project: string; readonly kind: UsageKind; bytes: number }>();
   const add = (project: string, kind: UsageKind, bytes: number): void => {
     parts.getOrInsert(`${kind} ${project}`, { project, kind, bytes: 0 }).bytes += bytes;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
-import { Condition } from '../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
@@ -13,7 +13,7 @@ import { SharedLimit } from '../../platform/shared-limit.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { NO_RETENTION, type OpenBlob, type WrittenFile } from '../api/blob-store.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
-import { type ByteRange, readFile, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, readFile, WHOLE } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
@@ -43,7 +43,7 @@ interface Fetch {
   readonly done: Promise<void>;
 }
 
-const NOTHING: ByteRange = { start: 0, end: 0 };
+const NOTHING: BlobRange = { start: 0, end: 0 };
 /**
  * The holder of the one share of the fetches that all requests of other members use. If that share is used up, they
  * fetch the content themselves.
@@ -109,13 +109,13 @@ export class Mirror implements RegistryMirror {
    * Opens content that this node is fetching or has fetched. The size is 0 if the registry did not announce it.
    * @throws as `LocalStore.open`, also until the registry has answered
    */
-  async openHere(content: MirroredContent, range: ByteRange): Promise<OpenBlob> {
+  async openHere(content: MirroredContent, range: BlobRange): Promise<OpenBlob> {
     const fetch = this.#fetches.get(fetchKey(content));
     if (!fetch?.progress.announced) return await this.#dependencies.local.open(content.name, range);
     return { size: fetch.progress.announced.size ?? 0, stream: this.#follow(fetch, content.name, range) };
   }
 
-  async *#follow({ progress, done }: Fetch, name: BlobName, range: ByteRange): OpenBlob['stream'] {
+  async *#follow({ progress, done }: Fetch, name: BlobName, range: BlobRange): OpenBlob['stream'] {
     const { local } = this.#dependencies;
     let { start } = range;
     for await (const bytes of progress.read(local.disk, range, this.#limits)) {
@@ -181,7 +181,7 @@ export class Mirror implements RegistryMirror {
     const key = fetchKey(content);
     const underWay = this.#fetches.get(key);
     if (underWay !== undefined) return await underWay.done;
-    this.#count.take(holder);
+    this.#count.acquire(holder);
     const progress = new FetchProgress();
     const done = this.#fetch(content, project, progress).finally(() => {
       progress.end();
@@ -273,7 +273,7 @@ class FetchProgress {
   announced: { readonly size: number | null } | null = null;
   #file: WrittenFile = { path: '', size: 0 };
   #isOver = false;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
 
   wrote(file: WrittenFile): void {
     this.#file = file;
@@ -291,7 +291,7 @@ class FetchProgress {
    * the last byte of the blob. That byte must be read from the store, so that content with a wrong hash never arrives
    * complete.
    */
-  async *read(disk: Disk, range: ByteRange, limits: BlobLimits): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  async *read(disk: Disk, range: BlobRange, limits: BlobLimits): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     let start = range.start;
     try {
       while (start < range.end && !this.#isOver) {

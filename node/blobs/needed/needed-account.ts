@@ -2,7 +2,7 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 import { HOLDABLE_KINDS, isNameKind } from '../../../src/space/kinds.ts';
 import {
   type NamesOfKind,
-  type Need,
+  type ContentNeed,
   type NeededPart,
   type NeededSize,
   type Precision,
@@ -11,7 +11,7 @@ import {
   USES,
 } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { NeededSet, type NeededSetDependencies, type Totals } from './needed-set.ts';
+import { NeededSet, type NeededSetDependencies, type NeededTotals } from './needed-set.ts';
 
 export interface NeededAccountDependencies extends NeededSetDependencies {
   /** Returns the number of bytes that may be kept from eviction. Names are kept even beyond it. */
@@ -30,7 +30,7 @@ const SURPLUS_DROPPED = 1000;
  * all dropped needs, an idle set makes the totals too high until an exact count.
  */
 export class NeededAccount {
-  readonly totals: Totals = { bytes: 0, folders: 0, files: 0 };
+  readonly totals: NeededTotals = { bytes: 0, folders: 0, files: 0 };
   readonly #dependencies: NeededAccountDependencies;
   readonly #limits: BlobLimits;
   readonly #sets = new Map<string, NeededSet>();
@@ -51,7 +51,7 @@ export class NeededAccount {
     return this.#sets.size === 0;
   }
 
-  add(need: Need): void {
+  add(need: ContentNeed): void {
     const open = (): NeededSet => new NeededSet(this.#dependencies, need, this.totals);
     const set = this.#sets.getOrInsertComputed(keyOfSet(need), open);
     this.#idleSince.delete(set);
@@ -59,7 +59,7 @@ export class NeededAccount {
   }
 
   /** Drops a need, and returns whether its blobs may have been marked. */
-  drop(need: Need): boolean {
+  drop(need: ContentNeed): boolean {
     const set = this.#sets.get(keyOfSet(need));
     if (set === undefined) return false;
     const wasRead = set.drop(need);
@@ -95,7 +95,7 @@ export class NeededAccount {
    */
   async read(precision: Precision): Promise<void> {
     const { clock } = this.#dependencies;
-    const { uses, isExact }: { uses: readonly Need['use'][]; isExact: boolean } = PRECISIONS[precision];
+    const { uses, isExact }: { uses: readonly ContentNeed['use'][]; isExact: boolean } = PRECISIONS[precision];
     await this.#lock.run(async () => {
       if (!isExact) {
         await this.#readNew(uses);
@@ -160,7 +160,7 @@ export class NeededAccount {
     };
   }
 
-  async #readNew(uses: readonly Need['use'][]): Promise<void> {
+  async #readNew(uses: readonly ContentNeed['use'][]): Promise<void> {
     for (const use of uses) {
       for (const set of this.#sets.values()) {
         while (set.use === use && !set.isRead) {
@@ -186,7 +186,7 @@ export class NeededAccount {
     if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));
   }
 
-  #sumOf(amount: keyof Totals, isCounted: (use: Need['use']) => boolean): number {
+  #sumOf(amount: keyof NeededTotals, isCounted: (use: ContentNeed['use']) => boolean): number {
     return this.#sets.values().reduce((sum, set) => (isCounted(set.use) ? sum + set[amount] : sum), 0);
   }
 
@@ -199,6 +199,6 @@ export class NeededAccount {
   }
 }
 
-function keyOfSet({ use, project }: Pick<Need, 'use' | 'project'>): string {
+function keyOfSet({ use, project }: Pick<ContentNeed, 'use' | 'project'>): string {
   return `${use} ${project}`;
 }

@@ -13,7 +13,7 @@ import type { NeededSetDependencies } from './needed-set.ts';
 import {
   isExempt,
   type NamesOfKind,
-  type Need,
+  type ContentNeed,
   type NeededChange,
   type NeededPart,
   type NeededSize,
@@ -248,13 +248,13 @@ export class NeededBlobs {
     return true;
   }
 
-  #add(need: Need): void {
+  #add(need: ContentNeed): void {
     const account = this.#accounts.getOrInsertComputed(topLevelOf(need.project), (name) => this.#open(name));
     account.add(need);
     this.#changed.add(account);
   }
 
-  #drop(need: Need): void {
+  #drop(need: ContentNeed): void {
     const name = topLevelOf(need.project);
     const account = this.#accounts.get(name);
     if (account === undefined) return;

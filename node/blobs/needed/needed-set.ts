@@ -2,7 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../src/content/cas/directory.ts';
 import { isNameKind } from '../../../src/space/kinds.ts';
-import { keyOfNeed, type Need, USES_OF_JOBS } from './needs.ts';
+import { keyOfNeed, type ContentNeed, USES_OF_JOBS } from './needs.ts';
 
 export interface NeededSetDependencies {
   /**
@@ -18,7 +18,7 @@ export interface NeededSetDependencies {
   readonly markOverBudget: (hash: string, size: number) => void;
 }
 
-export interface Totals {
+export interface NeededTotals {
   /** The totals of an account leave out the bytes of names that give way. */
   bytes: number;
   folders: number;
@@ -26,9 +26,9 @@ export interface Totals {
 }
 
 /** What is known about the content so far. */
-interface Walk extends Totals {
+interface Walk extends NeededTotals {
   /** The needs that have not been examined yet. The needs of jobs that end before the next walk are never read. */
-  readonly added: Map<string, Need>;
+  readonly added: Map<string, ContentNeed>;
   /** Folders and single blobs that are being read or come next. */
   readonly unread: Set<Unread>;
   /** The folders and single blobs that no member had. A client may still upload them. */
@@ -44,7 +44,7 @@ interface Walk extends Totals {
 }
 
 interface Unread {
-  readonly content: Need['content'];
+  readonly content: ContentNeed['content'];
   readonly name: BlobName;
 }
 
@@ -63,14 +63,14 @@ const REMEMBERED_FILE_BYTES = 64 * 1024;
  */
 export class NeededSet {
   readonly project: string;
-  readonly use: Need['use'];
+  readonly use: ContentNeed['use'];
   readonly #dependencies: NeededSetDependencies;
-  readonly #totals: Totals;
-  readonly #needs = new Map<string, Need>();
+  readonly #totals: NeededTotals;
+  readonly #needs = new Map<string, ContentNeed>();
   #walk = newWalk([]);
 
   /** @param totals the totals that all sets of one top-level project share */
-  constructor(dependencies: NeededSetDependencies, { project, use }: Need, totals: Totals) {
+  constructor(dependencies: NeededSetDependencies, { project, use }: ContentNeed, totals: NeededTotals) {
     this.project = project;
     this.use = use;
     this.#dependencies = dependencies;
@@ -125,13 +125,13 @@ export class NeededSet {
     return [...this.#walk.missing].filter(({ content }) => content === 'tree').map(({ name }) => name);
   }
 
-  add(need: Need): void {
+  add(need: ContentNeed): void {
     this.#needs.set(keyOfNeed(need), need);
     this.#walk.added.set(keyOfNeed(need), need);
   }
 
   /** Drops a need, and returns whether its blobs may have been marked. */
-  drop(need: Need): boolean {
+  drop(need: ContentNeed): boolean {
     const key = keyOfNeed(need);
     if (!this.#needs.delete(key) || this.#walk.added.delete(key)) return false;
     this.#walk.dropped += 1;
@@ -219,7 +219,7 @@ export class NeededSet {
     return seen.size < seen.add(key).size;
   }
 
-  #count({ bytes, folders, files }: Totals): void {
+  #count({ bytes, folders, files }: NeededTotals): void {
     this.#walk.bytes += bytes;
     if (!isNameKind(this.use)) this.#totals.bytes += bytes;
     for (const totals of [this.#walk, this.#totals]) {
@@ -229,7 +229,7 @@ export class NeededSet {
   }
 }
 
-function newWalk(needs: Iterable<readonly [string, Need]>): Walk {
+function newWalk(needs: Iterable<readonly [string, ContentNeed]>): Walk {
   const sets = { added: new Map(needs), unread: new Set<Unread>(), missing: new Set<Unread>() };
   return {
     ...sets,

@@ -10,11 +10,11 @@ import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
  * of their project.
  */
 export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
-export const USES_OF_JOBS: readonly Need['use'][] = ['inputs', 'outputs'];
-const USES_OF_SHARE: readonly Need['use'][] = ['names', ...USES_OF_JOBS];
+export const USES_OF_JOBS: readonly ContentNeed['use'][] = ['inputs', 'outputs'];
+const USES_OF_SHARE: readonly ContentNeed['use'][] = ['names', ...USES_OF_JOBS];
 
 /** Content that a project keeps from eviction. */
-export interface Need {
+export interface ContentNeed {
   readonly project: string;
   readonly use: (typeof USES)[number];
   /** A `tree` is a folder with everything below it. */
@@ -24,7 +24,7 @@ export interface Need {
 }
 
 /** The size of all that a project needs for one use, with one copy of each blob. */
-export interface NeededPart extends Pick<Need, 'project' | 'use'> {
+export interface NeededPart extends Pick<ContentNeed, 'project' | 'use'> {
   readonly bytes: number;
 }
 
@@ -55,8 +55,8 @@ export function isExempt(topLevel: string, exempt: StorageLimits['exempt']): boo
 
 /** A change to the needed content. The kind `all` replaces the whole set. */
 export type NeededChange =
-  | { readonly kind: 'all'; readonly needed: readonly Need[] }
-  | { readonly kind: 'some'; readonly added: readonly Need[]; readonly dropped: readonly Need[] }
+  | { readonly kind: 'all'; readonly needed: readonly ContentNeed[] }
+  | { readonly kind: 'some'; readonly added: readonly ContentNeed[]; readonly dropped: readonly ContentNeed[] }
   | { readonly kind: 'limits'; readonly limits: StorageLimits };
 
 /**
@@ -91,7 +91,7 @@ export interface NeededSize {
   readonly holdableBytes: number;
 }
 
-export function keyOfNeed({ project, use, content, digest }: Need): string {
+export function keyOfNeed({ project, use, content, digest }: ContentNeed): string {
   return `${use} ${content} ${digest} ${project}`;
 }
 

@@ -1,5 +1,5 @@
 import { assert } from '../../../src/base/errors.ts';
-import type { Need, NeededChange } from './needs.ts';
+import type { ContentNeed, NeededChange } from './needs.ts';
 
 /**
  * A `NeededChange` as it is sent to the blob thread. `staged` replaces the whole set with the needs that were staged
@@ -13,13 +13,13 @@ export type SentChange = Exclude<NeededChange, { readonly kind: 'all' }> | { rea
  */
 export class StagedNeeds {
   /** The staged sets, oldest first. There are several if a set is replaced before it has taken effect. */
-  readonly #sets: Need[][] = [];
+  readonly #sets: ContentNeed[][] = [];
 
   /**
    * Stages a part of a set.
    * @param from the position of the first need in its set, so that 0 begins a set
    */
-  add(from: number, needs: readonly Need[]): void {
+  add(from: number, needs: readonly ContentNeed[]): void {
     if (from === 0) this.#sets.push([]);
     this.#sets.at(-1)?.push(...needs);
   }

@@ -1,7 +1,7 @@
 import type { Connection, PeerId } from '@libp2p/interface';
 import { abortable } from '../../../src/async/wait.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 
 interface Bulk {
@@ -20,12 +20,12 @@ export interface BulkLease {
  * are dialled on first use and kept for a while. If a peer cannot be dialled, the control connection is used instead.
  */
 export class BulkConnections {
-  readonly #host: Host;
+  readonly #host: ClusterHost;
   readonly #limits: NetworkLimits;
   readonly #bulks = new Map<string, Bulk>();
   readonly #known = new WeakSet<Connection>();
 
-  constructor(dependencies: { readonly host: Host }, limits: NetworkLimits) {
+  constructor(dependencies: { readonly host: ClusterHost }, limits: NetworkLimits) {
     this.#host = dependencies.host;
     this.#limits = limits;
   }

@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import type { Address } from '../../platform/net/address.ts';
 import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { parseAddress, withPeer } from '../../platform/libp2p/addresses.ts';
+import { parseAsMultiaddr, withPeer } from '../../platform/libp2p/addresses.ts';
 import { BytesResponder, type OpenHandler, readBytes } from '../../platform/libp2p/bytes-channel.ts';
 import { BulkRequests, type RequestHandler } from './bulk-requests.ts';
 import type { ClusterKeySource } from '../../platform/libp2p/cluster-key.ts';
@@ -119,7 +119,7 @@ export class BulkNetwork {
     const bound = this.#host.getMultiaddrs();
     const port = /\/tcp\/(\d+)/.exec(bound[0]?.toString() ?? '')?.[1] ?? '0';
     const advertised = this.#advertise.map((text) =>
-      parseAddress(text)
+      parseAsMultiaddr(text)
         .toString()
         .replace(/\/tcp\/\d+.*$/, `/tcp/${port}`),
     );

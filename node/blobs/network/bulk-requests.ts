@@ -76,7 +76,7 @@ export class BulkRequests {
       (frame) => caller.receive(frame),
       (error) => {
         onGone();
-        caller.broke(error ?? new Error('the member closed the stream'));
+        caller.failPending(error ?? new Error('the member closed the stream'));
       },
     );
     return caller;

@@ -31,7 +31,7 @@ const mirrored = {
  * this list is sent, so the order must not change.
  */
 export const HOLDINGS = ['none', 'here', 'full'] as const;
-export type Holding = (typeof HOLDINGS)[number];
+export type BlobHolding = (typeof HOLDINGS)[number];
 
 /** The store id of each member that a node knows, including itself, or null if the member has not reported one. */
 const view = z.record(text, text.nullable());
@@ -50,7 +50,7 @@ const holderReport = z.object({
 export type HolderReport = z.output<typeof holderReport>;
 
 /**
- * Asks which blobs the receiver has. The answer has a `Holding` for each name. Blobs that are present are pinned for
+ * Asks which blobs the receiver has. The answer has a `BlobHolding` for each name. Blobs that are present are pinned for
  * `keepMs`. If `sizes` lists a size for each name, the blobs of those sizes are marked as used instead.
  */
 const have = defineCall(

@@ -5,13 +5,13 @@ import { type BlobName, type Digest, formatName, type WantedBlob } from '../../.
 import { TEXT_MAX } from '../../platform/messages/declarations.ts';
 import {
   type Acknowledge,
-  type BatchOptions,
+  type BatchPutOptions,
   type HeldBlob,
   NO_RETENTION,
-  type PutOptions,
+  type BlobPutOptions,
 } from '../api/blob-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 import {
   type Append,
   type Appended,
@@ -19,7 +19,7 @@ import {
   BULK,
   COPY_PROGRESS,
   type HolderReport,
-  type Holding,
+  type BlobHolding,
   HOLDINGS,
   NAMES_MAX,
   SHORT,
@@ -40,9 +40,9 @@ export interface RemoteBlob {
   readonly close: () => void;
 }
 
-export interface Holdings extends HolderReport {
+export interface HoldingsAnswer extends HolderReport {
   /** What the member has of each blob, in the order of the names. */
-  readonly found: readonly Holding[];
+  readonly found: readonly BlobHolding[];
   /** This field and the following ones are those of the answer to `have` in `bulk-messages.ts`. */
   readonly disagrees?: boolean;
   readonly nearlyFull?: boolean;
@@ -50,7 +50,7 @@ export interface Holdings extends HolderReport {
   readonly hasBucket?: true | undefined;
 }
 
-export type Held = Pick<Holdings, 'found' | 'leaving' | 'nearlyFull'>;
+export type HoldingsSummary = Pick<HoldingsAnswer, 'found' | 'leaving' | 'nearlyFull'>;
 
 const NEVER = new AbortController().signal;
 /** The number of blobs of a batch that are sent concurrently when each needs its own request. */
@@ -74,7 +74,7 @@ export class Peers {
    * Opens a blob at a member. The caller must read the stream or close it. A large blob is sent only once the stream is
    * read.
    */
-  async read(from: NodeId, name: BlobName, range: ByteRange): Promise<RemoteBlob> {
+  async read(from: NodeId, name: BlobName, range: BlobRange): Promise<RemoteBlob> {
     const request = SHORT.encode({ kind: 'read', name: formatName(name), ...range });
     const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfSharedStreamFails);
     if (answer === null) return await this.#readLong(from, name, range);
@@ -92,11 +92,11 @@ export class Peers {
     return SHORT.decodeAnswer('readMany', await this.#network.request(from, request, this.#stallMs)).blobs;
   }
 
-  async *#readLazily(from: NodeId, name: BlobName, range: ByteRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
+  async *#readLazily(from: NodeId, name: BlobName, range: BlobRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
     yield* (await this.#readLong(from, name, range)).stream;
   }
 
-  async #readLong(from: NodeId, name: BlobName, { start, end }: ByteRange): Promise<RemoteBlob> {
+  async #readLong(from: NodeId, name: BlobName, { start, end }: BlobRange): Promise<RemoteBlob> {
     return await this.#openBytes(
       from,
       BULK.encode({ kind: 'read', name: formatName(name), start, end }),
@@ -111,7 +111,7 @@ export class Peers {
   async readArriving(
     from: NodeId,
     { repository, kind, name }: MirroredContent,
-    { start, end }: ByteRange,
+    { start, end }: BlobRange,
     stallMs = this.#stallMs,
   ): Promise<RemoteBlob> {
     const request = BULK.encode({
@@ -138,7 +138,7 @@ export class Peers {
    * Asks a member which of the blobs it has.
    * @param keepMs how long the member must pin the blobs that it has
    */
-  async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<Held> {
+  async have(at: NodeId, names: readonly BlobName[], keepMs: number): Promise<HoldingsSummary> {
     return await this.#ask(at, names, (some) => ({ kind: 'have', names: some.map(formatName), keepMs }));
   }
 
@@ -146,7 +146,7 @@ export class Peers {
    * Asks a member about itself, whether it agrees with this view, and whether it has a few blobs, even if it is
    * leaving.
    */
-  async report(at: NodeId, view: View, names: readonly BlobName[]): Promise<Holdings> {
+  async report(at: NodeId, view: View, names: readonly BlobName[]): Promise<HoldingsAnswer> {
     const sizes = names.map(() => null);
     return await this.#holdings(
       at,
@@ -155,7 +155,12 @@ export class Peers {
   }
 
   /** Asks a member which of the blobs it has, and has it record a use of them, for a client that will rely on them. */
-  async use(at: NodeId, names: readonly WantedBlob[], keepMs: number, acknowledge: Acknowledge): Promise<Held> {
+  async use(
+    at: NodeId,
+    names: readonly WantedBlob[],
+    keepMs: number,
+    acknowledge: Acknowledge,
+  ): Promise<HoldingsSummary> {
     return await this.#ask(at, names, (some) => {
       return {
         kind: 'have',
@@ -171,8 +176,8 @@ export class Peers {
     at: NodeId,
     names: readonly Name[],
     requestFor: (some: readonly Name[]) => Parameters<typeof BULK.encode>[0],
-  ): Promise<Held> {
-    const found: Holding[] = [];
+  ): Promise<HoldingsSummary> {
+    const found: BlobHolding[] = [];
     let leaving = false;
     let nearlyFull = false;
     for (let from = 0; from < names.length; from += NAMES_MAX) {
@@ -185,7 +190,7 @@ export class Peers {
     return { found, leaving, nearlyFull };
   }
 
-  async #holdings(at: NodeId, request: Uint8Array): Promise<Holdings> {
+  async #holdings(at: NodeId, request: Uint8Array): Promise<HoldingsAnswer> {
     const short = await this.#network.request(at, request, this.#stallMs).catch(nullIfNeedsStream);
     return short === null ? await this.#lastChunk(at, request, decodeHoldings) : decodeHoldings(short);
   }
@@ -194,11 +199,11 @@ export class Peers {
    * Sends a small blob to a member inside the request. If the shared stream fails, the member is asked to fetch the
    * blob instead.
    */
-  async give(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<PutOptions, 'size'>): Promise<void> {
+  async pushCopy(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<BlobPutOptions, 'size'>): Promise<void> {
     const { acknowledge = 'durable' } = options;
     const request = SHORT.encode({ kind: 'give', name: formatName(name), bytes, ...keepingOf(options), acknowledge });
     const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails);
-    if (answer === null) await this.take(at, name, bytes.length, options);
+    if (answer === null) await this.requestPull(at, name, bytes.length, options);
   }
 
   /** Enables batches. Call it only once all members know the request `giveMany`. */
@@ -207,7 +212,7 @@ export class Peers {
   }
 
   /** Sends small blobs to a member, in one request if possible and otherwise singly. */
-  async giveMany(at: NodeId, blobs: readonly HeldBlob[], options: BatchOptions): Promise<void> {
+  async pushCopies(at: NodeId, blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<void> {
     if (this.#mayBatch) {
       const { acknowledge = 'durable' } = options;
       const names = blobs.map(({ name }) => formatName(name));
@@ -215,11 +220,11 @@ export class Peers {
       const request = SHORT.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
       if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails)) !== null) return;
     }
-    await forEachAtOnce(blobs, SENT_AT_ONCE, ({ name, bytes }) => this.give(at, name, bytes, options));
+    await forEachAtOnce(blobs, SENT_AT_ONCE, ({ name, bytes }) => this.pushCopy(at, name, bytes, options));
   }
 
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
-  async take(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
+  async requestPull(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
     const request = BULK.encode({ kind: 'take', name: formatName(name), size, ...keepingOf(options), pins: [] });
     if ((await this.#lastChunk(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
@@ -256,7 +261,7 @@ export class Peers {
     return SHORT.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
-  async giveResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
+  async pushResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
     await this.#network.request(at, SHORT.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
   }
 
@@ -269,7 +274,7 @@ export class Peers {
 }
 
 /** Decodes the answer to `have`. An unknown holding counts as `none`. */
-function decodeHoldings(answer: Uint8Array): Holdings {
+function decodeHoldings(answer: Uint8Array): HoldingsAnswer {
   const { holdings, ...report } = BULK.decodeAnswer('have', answer);
   return { found: Array.from(holdings, (position) => HOLDINGS[position] ?? 'none'), ...report };
 }
@@ -317,7 +322,7 @@ async function* rest(
   }
 }
 
-type Keeping = Pick<PutOptions, 'keepUntil' | 'project'>;
+type Keeping = Pick<BlobPutOptions, 'keepUntil' | 'project'>;
 
 /**
  * Returns the retention and the project to send with a copy, which is charged to the project of its original. A copy

@@ -4,7 +4,7 @@ import { rankHolders, wantedHolders } from '../../../src/content/cas/placement.t
 import type { NodeId } from '../../../src/base/ids.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { Durability } from '../cluster/durability.ts';
+import type { BlobDurability } from '../cluster/blob-durability.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { ResultTable } from './result-table.ts';
@@ -12,9 +12,9 @@ import type { ResultTable } from './result-table.ts';
 export interface ResultsDependencies {
   readonly self: NodeId;
   readonly table: ResultTable;
-  readonly peers: Pick<Peers, 'readResult' | 'giveResult'>;
+  readonly peers: Pick<Peers, 'readResult' | 'pushResult'>;
   readonly holders: Holders;
-  readonly durability: Pick<Durability, 'expectCopies'>;
+  readonly durability: Pick<BlobDurability, 'expectCopies'>;
   readonly logger: Logger;
 }
 
@@ -22,7 +22,7 @@ export interface ResultsDependencies {
  * The kind of a look-up. With `again`, the client has probably just had a cache miss, so the other members are not
  * asked twice.
  */
-export type LookUp = 'first' | 'again';
+export type ResultLookUp = 'first' | 'again';
 
 /**
  * The action cache of the cluster. A result is on the members that rank highest for its key, usually on all, so that a
@@ -53,7 +53,7 @@ export class Results {
    * Returns the result of a key of 64 hexadecimal digits, or null. The promise never rejects: an unreadable result
    * counts as missing.
    */
-  async get(key: string, lookUp: LookUp = 'first'): Promise<Uint8Array | null> {
+  async get(key: string, lookUp: ResultLookUp = 'first'): Promise<Uint8Array | null> {
     const { self, peers } = this.#dependencies;
     const here = this.#readHere(key);
     if (here !== null) return here;
@@ -77,7 +77,7 @@ export class Results {
 
   /**
    * Stores a result on its holders.
-   * @throws as `Durability.expectCopies`
+   * @throws as `BlobDurability.expectCopies`
    */
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const { self, table, peers, holders, durability } = this.#dependencies;
@@ -89,7 +89,7 @@ export class Results {
     while (copies < holders.resultCopies && left.length > 0) {
       const given = left
         .splice(0, holders.resultCopies - copies)
-        .map(async (id) => await (id === self ? table.put(key, bytes) : peers.giveResult(id, key, bytes)));
+        .map(async (id) => await (id === self ? table.put(key, bytes) : peers.pushResult(id, key, bytes)));
       for (const result of await Promise.allSettled(given)) {
         if (result.status === 'rejected') failures.push(result.reason);
         else copies += 1;

@@ -1,6 +1,6 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { checkTarget, invalid } from '../../../src/content/cas/directory.ts';
+import { checkTarget, invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { buildTree, type BuiltTree, checkPath, expectWithin, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import type { SharedLimit } from '../../platform/shared-limit.ts';
 import type { TarEntry } from './read-tar.ts';
@@ -32,13 +32,13 @@ export class ArchiveEntries implements Disposable {
   admit(entry: TarEntry): string {
     const path = normalize(entry.name);
     try {
-      if (entry.name.startsWith('/')) throw invalid('its path is absolute');
-      if (path.split('/').includes('..')) throw invalid('its path contains "..", and so may leave the tree');
+      if (entry.name.startsWith('/')) throw invalidTreeError('its path is absolute');
+      if (path.split('/').includes('..')) throw invalidTreeError('its path contains "..", and so may leave the tree');
       if (path !== ROOT) checkPath(path);
       if (entry.kind === 'symlink') checkTarget(path, entry.target);
       const known = path === ROOT ? 'directory' : this.#entries.get(path)?.kind;
       if (known !== undefined && (known === 'directory') !== (entry.kind === 'directory')) {
-        throw invalid('it is both a folder and a file or link');
+        throw invalidTreeError('it is both a folder and a file or link');
       }
       this.#addFoldersAbove(path);
     } catch (error) {
@@ -56,7 +56,7 @@ export class ArchiveEntries implements Disposable {
     if (entry.path === ROOT) return;
     const characters = entry.path.length + (entry.kind === 'symlink' ? entry.target.length : 0);
     for (let counted = 0; counted < characters; counted += CHARACTERS_PER_ENTRY) {
-      this.#limit.take(this.#project);
+      this.#limit.acquire(this.#project);
       this.#taken += 1;
     }
     this.#entries.set(entry.path, entry);
@@ -70,7 +70,7 @@ export class ArchiveEntries implements Disposable {
   link(path: string, target: string): void {
     const original = target.startsWith('/') ? undefined : this.#entries.get(normalize(target));
     if (original === undefined || original.kind === 'directory') {
-      throw invalid(`the entry ${quote(path)} is a hard link to ${quote(target)}, which is no earlier file`);
+      throw invalidTreeError(`the entry ${quote(path)} is a hard link to ${quote(target)}, which is no earlier file`);
     }
     this.set({ ...original, path });
   }
@@ -87,7 +87,7 @@ export class ArchiveEntries implements Disposable {
     const parent = path.slice(0, Math.max(0, path.lastIndexOf('/')));
     const kind = parent === ROOT ? 'directory' : this.#entries.get(parent)?.kind;
     if (kind === 'directory') return;
-    if (kind !== undefined) throw invalid(`${quote(parent)} is a file or link, not a folder`);
+    if (kind !== undefined) throw invalidTreeError(`${quote(parent)} is a file or link, not a folder`);
     this.#addFoldersAbove(parent);
     this.set({ kind: 'directory', path: parent });
   }

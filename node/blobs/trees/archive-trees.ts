@@ -4,7 +4,7 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
@@ -13,7 +13,7 @@ import { digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { ArchiveEntries } from './archive-entries.ts';
 import { readTar, type TarEntry } from './read-tar.ts';
-import { fileMode } from './scan-folder.ts';
+import { fileModeInTree } from './scan-folder.ts';
 
 /** Both methods resolve once the bytes are durable, and charge them to the project. */
 export interface ArchiveBlobs {
@@ -63,7 +63,7 @@ export class ArchiveTrees {
           const bytes =
             entry.size > BLOB_LIMITS.shortBytes ? null : Buffer.concat(await Array.fromAsync(entry.content));
           const digest = bytes === null ? await this.#blobs.putLarge(entry.content, project) : digestOf(bytes);
-          entries.set({ kind: 'file', path, digest, ...fileMode(entry.mode) });
+          entries.set({ kind: 'file', path, digest, ...fileModeInTree(entry.mode) });
           const full = bytes === null ? null : batch.add({ name: digest, bytes }, bytes.length);
           if (full !== null) yield full;
           break;
@@ -78,7 +78,9 @@ export class ArchiveTrees {
           entries.link(path, entry.target);
           break;
         case 'other':
-          throw invalid(`the entry ${JSON.stringify(entry.name)} is ${entry.what}, which a tree cannot contain`);
+          throw invalidTreeError(
+            `the entry ${JSON.stringify(entry.name)} is ${entry.what}, which a tree cannot contain`,
+          );
         default:
           unreachable(entry);
       }
@@ -111,7 +113,9 @@ async function* gunzipped(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
     yield* gunzip as AsyncIterable<Uint8Array>;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw code?.startsWith('Z_') === true ? invalid(`the gzip data is truncated or damaged: ${message}`) : error;
+    throw code?.startsWith('Z_') === true
+      ? invalidTreeError(`the gzip data is truncated or damaged: ${message}`)
+      : error;
   }
 }
 

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { AMPLE, isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
+import { AMPLE, isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { type InputFile, fileMode, cacheFileName, cacheFileNames, modificationTime } from './file-kinds.ts';
@@ -20,7 +20,7 @@ export interface FileCacheOptions {
   /** Returns the number of bytes that kept input folders occupy, which count towards both limits. Default: 0. */
   readonly keptBytes?: () => number;
   /** Returns the space on the disk of the folder; tests replace it. */
-  readonly room?: () => Room;
+  readonly room?: () => DiskRoom;
 }
 
 export const UNFINISHED = '.part';
@@ -35,7 +35,7 @@ export const FILES_PER_TURN = 128;
  */
 export class FileCache {
   /** The space that is left for input files. */
-  readonly room: () => Room;
+  readonly room: () => DiskRoom;
   readonly #folder: string;
   readonly #maxBytes: () => number;
   /** The sizes by name, least recently used first. */

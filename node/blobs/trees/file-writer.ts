@@ -5,7 +5,7 @@ import type { InputSharing } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { createFile, type FileKind } from './file-kinds.ts';
 
-export interface NewFile {
+export interface FileToCreate {
   readonly path: string;
   readonly kind: FileKind;
   readonly bytes: Uint8Array;
@@ -52,7 +52,7 @@ export class FileWriter {
    * Creates the files. After an abort, files may still appear until `settled` resolves.
    * @throws as `createFile`
    */
-  async create(files: readonly NewFile[], sharing: InputSharing, signal: AbortSignal): Promise<void> {
+  async create(files: readonly FileToCreate[], sharing: InputSharing, signal: AbortSignal): Promise<void> {
     const isMany = files.length >= BATCH_FILES_MIN;
     if (isMany && this.#running === null && (this.#filesWithoutThread += files.length) >= FILES_BEFORE_START) {
       this.#filesWithoutThread = 0;
@@ -93,7 +93,7 @@ export class FileWriter {
     running.isReady = true;
   }
 
-  async #send(thread: Thread<WriterThread>, files: readonly NewFile[], sharing: InputSharing): Promise<void> {
+  async #send(thread: Thread<WriterThread>, files: readonly FileToCreate[], sharing: InputSharing): Promise<void> {
     const all = Buffer.allocUnsafeSlow(files.reduce((sum, { bytes }) => sum + bytes.length, 0));
     let at = 0;
     for (const { bytes } of files) {

@@ -1,15 +1,15 @@
 import { realpathSync } from 'node:fs';
 import { posix } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { type PathPattern, pathPattern } from '../../../src/jobs/path-pattern.ts';
 import { ISOLATED_PATHS } from '../../../src/jobs/isolation.ts';
-import type { OutputPlaces } from '../api/job-trees.ts';
+import type { OutputLocations } from '../api/job-trees.ts';
 import { ifExists, type Inspector, PLAIN_INSPECTOR } from './inspector.ts';
 import { JobFolder, OUTSIDE, relativeTo } from './job-folder.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
-type Places = Pick<OutputPlaces, 'work' | 'outputs' | 'patterns' | 'isIsolated'>;
+type Places = Pick<OutputLocations, 'work' | 'outputs' | 'patterns' | 'isIsolated'>;
 
 /** The number of paths after which the search yields to the event loop. An action may declare tens of thousands. */
 const PATHS_PER_TURN = 256;
@@ -30,7 +30,7 @@ export async function* findOutputs(
   }
 }
 
-export function foldersOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'outputs'>): readonly string[] {
+export function jobFolders({ work, outputs }: Pick<OutputLocations, 'work' | 'outputs'>): readonly string[] {
   return outputs === null ? [work] : [work, outputs];
 }
 
@@ -39,7 +39,7 @@ export function foldersOf({ work, outputs }: Pick<OutputPlaces, 'work' | 'output
  * a folder by its path without symbolic links.
  */
 function rootsOf(places: Places): readonly string[] {
-  const roots = foldersOf(places).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
+  const roots = jobFolders(places).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);
   return places.isIsolated ? [...roots, ...Object.values(ISOLATED_PATHS)] : roots;
 }
 
@@ -80,7 +80,7 @@ async function* entriesIn(places: Places, inspector: Inspector): AsyncGenerator<
   for await (const entry of outputs?.exists ? outputs.entriesFrom('') : []) {
     const before = known.get(entry.path);
     if (before === 'directory' && entry.kind === 'directory') continue;
-    if (before !== undefined) throw invalid(`${entry.path} is both in QUORATE_OUTPUTS and among the outputs`);
+    if (before !== undefined) throw invalidTreeError(`${entry.path} is both in QUORATE_OUTPUTS and among the outputs`);
     yield entry;
   }
 }
@@ -176,10 +176,10 @@ async function classifyPatterns(work: JobFolder, patterns: readonly string[]) {
     if (target === OUTSIDE) {
       // A pattern finds nothing there, as it does in folders that do not exist.
       if (base !== pattern) continue;
-      throw invalid(`${pattern} leads out of the work folder through a symbolic link`);
+      throw invalidTreeError(`${pattern} leads out of the work folder through a symbolic link`);
     }
     const matches = base === pattern ? (found: string) => found === pattern : pathPattern(pattern);
-    if (matches === null) throw invalid(`${pattern} expands to too many patterns`);
+    if (matches === null) throw invalidTreeError(`${pattern} expands to too many patterns`);
     if (isPlain) {
       globs.push(matches);
       roots.add(base);

@@ -7,14 +7,14 @@ import type { FolderSource } from './materialise.ts';
 import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
 
 export interface FolderUpdateDependencies {
-  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'has' | 'take' | 'add'>;
+  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'has' | 'moveOut' | 'add'>;
   readonly source: Pick<FolderSource, 'read'>;
 }
 
 export interface FolderUpdateOptions {
   /** The path of the folder, which does not exist yet. */
   readonly root: string;
-  /** The way in which the files are made: see `FolderContents.style`. */
+  /** The way in which the files are made: see `KeptFolderContents.style`. */
   readonly style: string;
   readonly signal: AbortSignal;
 }
@@ -79,7 +79,7 @@ export class FolderUpdate {
     if (base === 'present' && present !== undefined) return present;
     if (present !== undefined) this.#setAside(origin, present);
     if (typeof base === 'object') {
-      kept.take(base, path);
+      kept.moveOut(base, path);
       return base.outline;
     }
     mkdirSync(path);

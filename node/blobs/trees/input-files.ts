@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert, errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import type { Room } from '../../platform/fs/disk-room.ts';
+import type { DiskRoom } from '../../platform/fs/disk-room.ts';
 import type { InputSharing, TreeBlobs } from '../api/job-trees.ts';
 import { FileCache, type FileCacheOptions, FILES_PER_TURN, UNFINISHED } from './file-cache.ts';
 import { type FileKind, type InputFile, fileMode, cacheFileName, modificationTime } from './file-kinds.ts';
@@ -160,7 +160,7 @@ export class InputFiles {
   }
 
   /** Returns the space that is left for input files. */
-  room(): Room {
+  room(): DiskRoom {
     return this.#cache.room();
   }
 

@@ -7,7 +7,7 @@ import { FILES_PER_TURN } from './file-cache.ts';
 import { kindOf, needsOwner } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
-import type { FolderContents, KeptFolders } from './kept-folders.ts';
+import type { KeptFolderContents, KeptFolders } from './kept-folders.ts';
 import { createEntries, type TreeSource } from './materialise.ts';
 import { combineOutlines, type Outline, Outlines } from './outlines.ts';
 
@@ -28,7 +28,7 @@ const LOANS_MAX = 4096;
 export class InputLoans {
   readonly #dependencies: InputLoansDependencies;
   readonly #outlines = new Outlines();
-  readonly #lent = createLru<string, FolderContents>(LOANS_MAX);
+  readonly #lent = createLru<string, KeptFolderContents>(LOANS_MAX);
 
   constructor(dependencies: InputLoansDependencies) {
     this.#dependencies = dependencies;
@@ -37,7 +37,7 @@ export class InputLoans {
   /**
    * Assembles a folder with the inputs, and lends it.
    * @returns false if the inputs are too small, in which case nothing was created
-   * @throws as `JobTrees.materialise`
+   * @throws as `JobTreeStore.materialise`
    */
   async lend(
     parts: readonly TreePart[],
@@ -68,7 +68,7 @@ export class InputLoans {
   }
 
   /**
-   * Ends a loan, and keeps its folder for later jobs: see `JobTrees.takeBackInputs`.
+   * Ends a loan, and keeps its folder for later jobs: see `JobTreeStore.takeBackInputs`.
    * @throws a system error
    */
   async takeBack(loan: string, places: readonly string[]): Promise<void> {

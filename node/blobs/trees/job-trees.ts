@@ -2,24 +2,24 @@ import { lstatSync, mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Rejection } from '../../../src/base/errors.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
 import { namesOfPath } from '../../../src/jobs/caches.ts';
-import type { Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { AMPLE, diskUsage, isFreeBelow } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type {
   InputSharing,
-  JobTrees,
+  JobTreeStore,
   JobTreesOptions,
   LoanTerms,
-  OutputPlaces,
+  OutputLocations,
   OverlayFolders,
   TreeBlobs,
   TreePart,
 } from '../api/job-trees.ts';
 import { chooseSharing, type InputFile } from './file-kinds.ts';
-import { findOutputs, foldersOf } from './find-outputs.ts';
+import { findOutputs, jobFolders } from './find-outputs.ts';
 import { type InputBlobs, InputFiles } from './input-files.ts';
 import { InputLoans } from './input-loans.ts';
 import { PLAIN_INSPECTOR } from './inspector.ts';
@@ -38,8 +38,8 @@ const MEASURE_MS = 2_000;
 /** Kept folders may occupy this fraction of the limit of input files. The cached files give way to them. */
 const KEPT_PART = 0.5;
 
-/** Implements `JobTrees` with a cache of input files and kept input folders on this machine's disk. */
-export class DiskJobTrees implements JobTrees {
+/** Implements `JobTreeStore` with a cache of input files and kept input folders on this machine's disk. */
+export class DiskJobTrees implements JobTreeStore {
   readonly #blobs: TreeBlobs;
   readonly #files: InputFiles;
   readonly #kept: KeptFolders;
@@ -125,7 +125,7 @@ export class DiskJobTrees implements JobTrees {
     });
   }
 
-  async keep(places: OutputPlaces): Promise<Outputs | null> {
+  async keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
     return await withStorageErrors('storing the outputs of a job', () => this.#keep(places));
   }
 
@@ -150,7 +150,7 @@ export class DiskJobTrees implements JobTrees {
     const selected: TreePart[] = [];
     for (const { root, at, subtree } of parts) {
       const found = subtree === undefined ? root : await this.#openFolders().find(root, namesOfPath(subtree));
-      if (found === null) throw invalid(`the inputs have no folder ${subtree}`);
+      if (found === null) throw invalidTreeError(`the inputs have no folder ${subtree}`);
       selected.push({ root: found, at });
     }
     return selected;
@@ -200,7 +200,7 @@ export class DiskJobTrees implements JobTrees {
     };
   }
 
-  async #keep(places: OutputPlaces): Promise<Outputs | null> {
+  async #keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
     const { work, inputs } = places;
     const owner = otherOwnerOf(places);
     const ofUser = owner === null ? null : new UserOutputs(places);
@@ -242,8 +242,8 @@ export class DiskJobTrees implements JobTrees {
 }
 
 /** Returns the user of the job, who owns its folders, or null if that is the user of this process. */
-function otherOwnerOf(places: Pick<OutputPlaces, 'work' | 'outputs'>): number | null {
-  const stats = foldersOf(places).map((path) => lstatSync(path, { throwIfNoEntry: false }));
+function otherOwnerOf(places: Pick<OutputLocations, 'work' | 'outputs'>): number | null {
+  const stats = jobFolders(places).map((path) => lstatSync(path, { throwIfNoEntry: false }));
   const uid = stats.find((found) => found !== undefined)?.uid ?? null;
   return uid === process.getuid?.() ? null : uid;
 }

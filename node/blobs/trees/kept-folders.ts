@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode } from '../../../src/base/errors.ts';
-import { AMPLE, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
+import { AMPLE, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import type { Outline } from './outlines.ts';
 
@@ -10,11 +10,11 @@ export interface KeptFoldersOptions {
   /** The maximum number of bytes that the folders may occupy. */
   readonly maxBytes: number;
   /** Returns the space that is left for input files. */
-  readonly room: () => Room;
+  readonly room: () => DiskRoom;
 }
 
 /** What a folder on the disk contains. */
-export interface FolderContents {
+export interface KeptFolderContents {
   readonly outline: Outline;
   /** Names the way in which the files were made. Only folders of the same style can replace each other. */
   readonly style: string;
@@ -22,7 +22,7 @@ export interface FolderContents {
   readonly origin: string;
 }
 
-export interface KeptFolder extends FolderContents {
+export interface KeptFolder extends KeptFolderContents {
   readonly path: string;
   readonly keptAt: number;
 }
@@ -103,7 +103,7 @@ export class KeptFolders {
    * Moves a kept folder to a path.
    * @throws a system error
    */
-  take(folder: KeptFolder, path: string): void {
+  moveOut(folder: KeptFolder, path: string): void {
     this.#unlist(folder);
     try {
       renameSync(folder.path, path);
@@ -118,7 +118,7 @@ export class KeptFolders {
    * unknown.
    * @throws a system error
    */
-  add(path: string, contents: FolderContents | null): void {
+  add(path: string, contents: KeptFolderContents | null): void {
     const own = this.newPath();
     renameSync(path, own);
     const bytes = contents === null ? 0 : diskBytesOf(contents.outline);

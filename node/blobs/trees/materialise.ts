@@ -1,10 +1,10 @@
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Condition } from '../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../src/async/wait.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
 import type { TreePart } from '../api/job-trees.ts';
 import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
@@ -65,7 +65,7 @@ export async function materialise(
   } catch (error) {
     const { code, path = folder, dest = path } = error as NodeJS.ErrnoException & { readonly dest?: string };
     const isTaken = (code === 'EEXIST' || code === 'ENOTDIR') && dest.startsWith(join(folder, '/'));
-    throw isTaken ? invalid(`${relative(folder, dest)} exists twice among the inputs`) : error;
+    throw isTaken ? invalidTreeError(`${relative(folder, dest)} exists twice among the inputs`) : error;
   }
 }
 
@@ -189,7 +189,7 @@ export class TaskWindow<Kind extends string> {
   readonly #failed = new AbortController();
   readonly #outer: AbortSignal;
   #running = 0;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
 
   constructor(limits: Readonly<Record<Kind, number>>, outer: AbortSignal) {
     this.#free = { ...limits };

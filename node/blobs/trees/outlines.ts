@@ -2,7 +2,12 @@ import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { assert } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
-import { decodeDirectory, type FileNode, invalid, type SymlinkNode } from '../../../src/content/cas/directory.ts';
+import {
+  decodeDirectory,
+  type FileNode,
+  invalidTreeError,
+  type SymlinkNode,
+} from '../../../src/content/cas/directory.ts';
 import { expectWithin, TreeFolders, type TreeSize } from '../../../src/content/cas/tree.ts';
 import type { TreePart } from '../api/job-trees.ts';
 import { DECODED_FOLDERS, type FolderSource, readLevels } from './materialise.ts';
@@ -118,7 +123,7 @@ export function combineOutlines(parts: readonly PlacedOutline[], path = ''): Out
   const leaves = listings.flatMap(decodeLeaves);
   const taken = new Set(below.keys());
   for (const { name } of leaves) {
-    if (taken.has(name)) throw invalid(`${path}${name} exists twice among the inputs`);
+    if (taken.has(name)) throw invalidTreeError(`${path}${name} exists twice among the inputs`);
     taken.add(name);
   }
 
@@ -171,7 +176,9 @@ function expectDeclaredSize(declared: Digest, outline: Outline): void {
   assert(outline.listings.length === 1, 'a stored folder has one listing');
   const size = listedBytes(outline);
   if (size === declared.size) return;
-  throw invalid(`the folder ${formatName(declared)} has ${size} bytes, not ${declared.size} as its parent declares`);
+  throw invalidTreeError(
+    `the folder ${formatName(declared)} has ${size} bytes, not ${declared.size} as its parent declares`,
+  );
 }
 
 function listedBytes({ listings }: Outline): number {

@@ -3,13 +3,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
-import { decodeDirectory, invalid } from '../../../src/content/cas/directory.ts';
+import { decodeDirectory, invalidTreeError } from '../../../src/content/cas/directory.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../api/job-trees.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import { digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { type FolderFile, type FolderTree, READ_ONLY, readSmallFile } from './tree-of-folder.ts';
-import { pathOf } from './user-outputs.ts';
+import { descriptorPath } from './user-outputs.ts';
 
 /** The number of concurrent puts of batches and of large files. */
 const AT_ONCE = 4;
@@ -41,7 +41,7 @@ export async function putTree(
   const readAgain = ({ digest, source }: FolderFile): Uint8Array => {
     const bytes = readSmallFile(source, digest.size);
     // This also shows that another user has not put a different file in its place.
-    if (digestOf(bytes).hash !== digest.hash) throw invalid('a file changed while it was read');
+    if (digestOf(bytes).hash !== digest.hash) throw invalidTreeError('a file changed while it was read');
     return bytes;
   };
   const putBatch = async (batch: readonly (FolderFile | EncodedFolder)[]): Promise<void> => {
@@ -72,7 +72,7 @@ export async function putTree(
  */
 async function putOpen(blobs: TreeBlobs, digest: Digest, source: string, options: KeepOptions): Promise<void> {
   await using file = await open(source, READ_ONLY);
-  await blobs.putFile(digest, pathOf(file.fd), options);
+  await blobs.putFile(digest, descriptorPath(file.fd), options);
 }
 
 /** Returns the hashes of a tree's files and folders, or an empty set if the tree cannot be read. */

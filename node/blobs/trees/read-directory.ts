@@ -1,5 +1,5 @@
 import { type BlobName, type Digest, formatName } from '../../../src/content/cas/digest.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
@@ -16,7 +16,8 @@ export async function readDirectory(
   name: BlobName,
 ): Promise<Uint8Array> {
   const { size, stream } = await blobs.open(name).catch(rethrowMissing(name));
-  if (size > DIRECTORY_BYTES_MAX) throw invalid(`${formatName(name)} is too large for a folder: ${size} bytes`);
+  if (size > DIRECTORY_BYTES_MAX)
+    throw invalidTreeError(`${formatName(name)} is too large for a folder: ${size} bytes`);
   return concat(stream);
 }
 
@@ -44,7 +45,7 @@ export async function openListed(blobs: Pick<TreeBlobs, 'open'>, digest: Digest)
  */
 export function expectSize(declared: Digest, size: number): void {
   if (size === declared.size) return;
-  throw invalid(`${formatName(declared)} has ${size} bytes, not ${declared.size} as its folder declares`);
+  throw invalidTreeError(`${formatName(declared)} has ${size} bytes, not ${declared.size} as its folder declares`);
 }
 
 /** Returns an error handler that adds the name of the blob to a Rejection `notFound`, and rethrows all other errors. */

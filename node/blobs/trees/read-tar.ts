@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 
 export type TarEntry = { readonly name: string } & (
@@ -101,7 +101,7 @@ function toEntry(reader: ByteReader, header: Buffer, attributes: Attributes): Ta
 }
 
 async function* contentOf(reader: ByteReader, name: string, size: number): AsyncGenerator<Uint8Array, void> {
-  const truncated = (): Rejection => invalid(`the archive ends inside the entry ${JSON.stringify(name)}`);
+  const truncated = (): Rejection => invalidTreeError(`the archive ends inside the entry ${JSON.stringify(name)}`);
   for (let left = size; left > 0;) {
     const bytes = await reader.read(left);
     if (bytes === null) throw truncated();
@@ -117,7 +117,7 @@ async function readExtension(reader: ByteReader, size: number): Promise<Buffer> 
     throw new Rejection('tooLarge', `an extended header of the archive has more than ${limit.value} bytes`, { limit });
   }
   const padded = await reader.readExactly(size + paddingAfter(size));
-  if (padded === null) throw invalid('the archive ends inside an extended header');
+  if (padded === null) throw invalidTreeError('the archive ends inside an extended header');
   return padded.subarray(0, size);
 }
 
@@ -162,7 +162,7 @@ function addAttributes(attributes: Attributes, type: string, extension: Buffer):
 async function expectOnlyZeros(reader: ByteReader): Promise<void> {
   for (let bytes = await reader.read(BLOCK_BYTES); bytes !== null; bytes = await reader.read(BLOCK_BYTES)) {
     if (!bytes.equals(ZEROS.subarray(0, bytes.length))) {
-      throw invalid('data follows the end of the archive: send one archive, not several in a row');
+      throw invalidTreeError('data follows the end of the archive: send one archive, not several in a row');
     }
   }
 }
@@ -200,7 +200,8 @@ function digitsOf(bytes: Buffer, radix: 8 | 10): number {
 
 function decodeName(bytes: Buffer): string {
   const text = bytes.toString();
-  if (!isUtf8(bytes)) throw invalid(`the name ${JSON.stringify(text.slice(0, 200))} in the archive is not UTF-8`);
+  if (!isUtf8(bytes))
+    throw invalidTreeError(`the name ${JSON.stringify(text.slice(0, 200))} in the archive is not UTF-8`);
   return text;
 }
 
@@ -218,12 +219,13 @@ function paddingAfter(size: number): number {
 }
 
 function damagedHeader(): Rejection {
-  return invalid('a header of the archive is damaged');
+  return invalidTreeError('a header of the archive is damaged');
 }
 
 function unreadable(previous: string | null): Rejection {
-  if (previous !== null) return invalid(`the archive is truncated or damaged after ${JSON.stringify(previous)}`);
-  return invalid(
+  if (previous !== null)
+    return invalidTreeError(`the archive is truncated or damaged after ${JSON.stringify(previous)}`);
+  return invalidTreeError(
     'the body is not a tar archive, plain or with gzip; with curl, send one with -T or --data-binary, not with -d',
   );
 }

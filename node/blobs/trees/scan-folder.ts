@@ -102,12 +102,12 @@ export function describeAt(source: string, path: string, at = source): ScannedEn
   if (stats.isDirectory()) return { kind: 'directory', path };
   if (stats.isSymbolicLink()) return { kind: 'symlink', path, target: readlinkSync(at) };
   if (!stats.isFile()) return { kind: 'other', path, what: kindOf(stats) };
-  const { executable, mode } = fileMode(stats.mode);
+  const { executable, mode } = fileModeInTree(stats.mode);
   return { kind: 'file', path, source, size: stats.size, executable, mode, stamp: stampOf(stats) };
 }
 
 /** Returns what a tree keeps of the mode of a file. */
-export function fileMode(mode: number): { readonly executable: boolean; readonly mode: number | null } {
+export function fileModeInTree(mode: number): { readonly executable: boolean; readonly mode: number | null } {
   const permissions = mode & 0o777;
   return { executable: (permissions & 0o100) !== 0, mode: PLAIN_MODES.includes(permissions) ? null : permissions };
 }

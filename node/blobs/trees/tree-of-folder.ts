@@ -5,7 +5,7 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest, DigestFunction } from '../../../src/content/cas/digest.ts';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { type BuiltTree, buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
@@ -96,7 +96,7 @@ export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): 
     onHashed?.();
   };
   const addRead = (at: number, file: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
-    if (digest.size !== file.size) throw invalid(`${file.path} changed while it was read`);
+    if (digest.size !== file.size) throw invalidTreeError(`${file.path} changed while it was read`);
     known?.addFile(file, digest);
     add(at, file, digest, bytes);
   };
@@ -143,7 +143,9 @@ async function collectEntries(scanned: Scanned): Promise<readonly KeptEntry[]> {
   const all: KeptEntry[] = [];
   const collect = (entry: ScannedEntry): void => {
     if (entry.kind === 'other') {
-      throw invalid(`${entry.path} is ${entry.what}: a tree can contain only files, folders and symbolic links`);
+      throw invalidTreeError(
+        `${entry.path} is ${entry.what}: a tree can contain only files, folders and symbolic links`,
+      );
     }
     if (all.length === LIMITS.treeEntries) throw tooMany();
     all.push(entry);
@@ -167,7 +169,7 @@ export const READ_ONLY = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O
 function expectReadable(file: number, path: string, user: number): void {
   const { nlink, uid, mode } = fstatSync(file);
   if (nlink === 1 || uid === user || (mode & constants.S_IROTH) !== 0) return;
-  throw invalid(`${path} is a hard link to a file of another user that is not world-readable`);
+  throw invalidTreeError(`${path} is a hard link to a file of another user that is not world-readable`);
 }
 
 /**

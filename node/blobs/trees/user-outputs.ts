@@ -1,9 +1,9 @@
 import { closeSync, constants, openSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { invalid } from '../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { assert } from '../../../src/base/errors.ts';
-import { foldersOf } from './find-outputs.ts';
-import type { OutputPlaces } from '../api/job-trees.ts';
+import { jobFolders } from './find-outputs.ts';
+import type { OutputLocations } from '../api/job-trees.ts';
 import { type Inspector, listFolder } from './inspector.ts';
 import { describeAt, type ScannedEntry } from './scan-folder.ts';
 
@@ -19,9 +19,9 @@ export class UserOutputs implements Inspector {
   readonly #roots: readonly { readonly path: string; readonly real: string }[];
 
   /** @throws a system error */
-  constructor(places: Pick<OutputPlaces, 'work' | 'outputs'>) {
+  constructor(places: Pick<OutputLocations, 'work' | 'outputs'>) {
     // Only the user of this process can replace these folders themselves.
-    this.#roots = foldersOf(places).map((path) => ({ path, real: join(realpathSync(dirname(path)), basename(path)) }));
+    this.#roots = jobFolders(places).map((path) => ({ path, real: join(realpathSync(dirname(path)), basename(path)) }));
   }
 
   /** @throws Rejection `invalidTree` for a folder that was replaced; a system error */
@@ -45,8 +45,8 @@ export class UserOutputs implements Inspector {
     const root = this.#roots.find((folder) => path === folder.path || path.startsWith(`${folder.path}/`));
     assert(root !== undefined, 'only the outputs of the job are inspected');
     const inside = path.slice(root.path.length);
-    if (readlinkSync(pathOf(file)) === root.real + inside) return;
-    throw invalid(`${inside.slice(1)} was replaced while it was read`);
+    if (readlinkSync(descriptorPath(file)) === root.real + inside) return;
+    throw invalidTreeError(`${inside.slice(1)} was replaced while it was read`);
   }
 
   /**
@@ -57,7 +57,7 @@ export class UserOutputs implements Inspector {
     const file = openSync(path, OPEN_FOLDER);
     try {
       this.expectAt(file, path);
-      return look(pathOf(file));
+      return look(descriptorPath(file));
     } finally {
       closeSync(file);
     }
@@ -65,6 +65,6 @@ export class UserOutputs implements Inspector {
 }
 
 /** Returns a path that leads to an open file, wherever that file is. */
-export function pathOf(file: number): string {
+export function descriptorPath(file: number): string {
   return `/proc/self/fd/${file}`;
 }

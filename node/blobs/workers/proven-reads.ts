@@ -2,13 +2,13 @@ import { LRUCache } from 'lru-cache';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import { decodeDirectory, invalid } from '../../../src/content/cas/directory.ts';
+import { decodeDirectory, invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import type { AddressedBlob, ProvenRead, Transferred } from '../api/worker-blobs.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
-import type { ByteRange } from '../bytes/blob-bytes.ts';
+import type { BlobRange } from '../bytes/blob-bytes.ts';
 import { rethrowMissing } from '../trees/read-directory.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { BATCH, digestHeader, READ_AHEAD, sizeHeader, withSizes } from './transfer-format.ts';
@@ -22,7 +22,7 @@ interface Entry {
 type Found = BlobName & Entry;
 
 interface Blobs extends Pick<TreeBlobs, 'readFolder' | 'readMany' | 'prefetchFolders'> {
-  open(name: BlobName, range: ByteRange): Promise<OpenBlob>;
+  open(name: BlobName, range: BlobRange): Promise<OpenBlob>;
   /**
    * Returns the address of a blob in the bucket (`Bucket.addressOf`), or null if it has none or the cluster has no
    * bucket.
@@ -119,7 +119,8 @@ export class ProvenReads {
     const entries = new Map<string, Entry>();
     for (const { digest } of files) entries.set(digest.hash, { content: 'blob', size: digest.size });
     for (const { digest } of directories) entries.set(digest.hash, { content: 'tree', size: digest.size });
-    if (entries.size > LIMITS.treeEntries) throw invalid(`the folder ${formatName(folder)} has too many entries`);
+    if (entries.size > LIMITS.treeEntries)
+      throw invalidTreeError(`the folder ${formatName(folder)} has too many entries`);
     this.#entries.set(folder.hash, entries);
     return entries;
   }
@@ -139,7 +140,7 @@ export class ProvenReads {
     const { size, stream } = await this.#blobs.open(name, range).catch(rethrowMissing(name));
     if (declared === null || size === declared) return withHeader(size, stream);
     for await (const _ of stream) break;
-    throw invalid(`${formatName(name)} has ${size} bytes, not ${declared} as its folder declares`);
+    throw invalidTreeError(`${formatName(name)} has ${size} bytes, not ${declared} as its folder declares`);
   }
 }
 

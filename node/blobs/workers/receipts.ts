@@ -33,7 +33,7 @@ export async function putForWorker(
   let announced = 0;
   let count = 0;
   const confirm = (digest: Digest, stored: Stored | undefined): void => {
-    receipt = combineReceipts(receipt, macOf(key, formatDigest(digest)));
+    receipt = combineReceipts(receipt, receiptFor(key, formatDigest(digest)));
     if (stored?.existed !== true) addedBytes += digest.size + BLOB_COST_BYTES;
   };
   const reader = new ByteReader(source instanceof Uint8Array ? singleChunk(source) : source);
@@ -99,7 +99,7 @@ export async function checkTree(
   let expected = NO_RECEIPT;
   let count = 0;
   for (const digest of (await digestsIn(root)).difference(known)) {
-    expected = combineReceipts(expected, macOf(key, digest));
+    expected = combineReceipts(expected, receiptFor(key, digest));
     if ((count += 1) % MACS_PER_TURN === 0) await nextTurn();
   }
   if (!timingSafeEqual(Buffer.from(expected), Buffer.from(receipt))) {
@@ -117,7 +117,7 @@ export async function checkTree(
  * Returns the receipt for one blob.
  * @param digest in the form that `formatDigest` returns
  */
-export function macOf(key: Uint8Array, digest: string): string {
+export function receiptFor(key: Uint8Array, digest: string): string {
   return createHmac('sha256', key).update(digest).digest('hex');
 }
 

@@ -1,15 +1,15 @@
 import { Argument, type Command, Option } from 'commander';
 import type { CommandContext } from '../terminal/command-context.ts';
 import { actionContext, type ActionContext, EXIT, type Result } from '../terminal/result.ts';
-import type { LazyCommand, LeafDeclaration, LoadedAction, Values } from './define-command.ts';
-import { type Flag, type Flags, toFlag } from './define-flags.ts';
+import type { LazyCommand, LeafDeclaration, LoadedAction, ParsedValues } from './define-command.ts';
+import { type Flag, type FlagDeclarations, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';
 
 /** The smallest size without a unit that causes no warning. A script has probably computed so large a number. */
 const PLAUSIBLE_BYTES_MIN = 1024 * 1024;
 
 /** The parser to which commands are added, and the context in which they run. */
-export interface Host {
+export interface ParserHost {
   readonly program: Command;
   readonly context: CommandContext;
   /** Receives the exit code of the command. */
@@ -17,7 +17,7 @@ export interface Host {
 }
 
 /** Adds a command with its subcommands to the parser. Its action is loaded when it runs. */
-export function addCommand(host: Host, { declaration, load }: LazyCommand): void {
+export function addCommand(host: ParserHost, { declaration, load }: LazyCommand): void {
   if (!('subcommands' in declaration)) {
     addLeaf(host, host.program, declaration, load);
     return;
@@ -29,7 +29,7 @@ export function addCommand(host: Host, { declaration, load }: LazyCommand): void
   }
 }
 
-export function addFlags(command: Command, flags: Flags): Command {
+export function addFlags(command: Command, flags: FlagDeclarations): Command {
   for (const [syntax, flag] of Object.entries(flags)) command.addOption(toOption(syntax, toFlag(flag)));
   return command;
 }
@@ -42,7 +42,7 @@ function addChild(parent: Command, child: LeafDeclaration & { readonly name: str
 }
 
 function addLeaf(
-  { program, context, onEnd }: Host,
+  { program, context, onEnd }: ParserHost,
   parent: Command,
   leaf: LeafDeclaration & { readonly name: string },
   load: () => Promise<LoadedAction>,
@@ -109,7 +109,7 @@ function sizeWarnings(command: Command): readonly string[] {
   });
 }
 
-function operandsOf({ registeredArguments, processedArgs }: Command): Values {
+function operandsOf({ registeredArguments, processedArgs }: Command): ParsedValues {
   return Object.fromEntries(
     registeredArguments.map((operand, index) => [operand.name().toLowerCase(), processedArgs[index]]),
   );
@@ -119,7 +119,7 @@ function operandsOf({ registeredArguments, processedArgs }: Command): Values {
  * Returns the options of the command. It omits the `true` that commander implies for an absent `--no-` flag, because
  * that would override a configuration file.
  */
-function optionsOf(command: Command): Values {
+function optionsOf(command: Command): ParsedValues {
   const isImplied = (name: string, value: unknown) => value === true && command.getOptionValueSource(name) !== 'cli';
   return Object.fromEntries(Object.entries(command.opts()).filter(([name, value]) => !isImplied(name, value)));
 }

@@ -6,13 +6,13 @@ import { type Fetch, shownAddress } from '../../../src/client/http/transport.ts'
 import type { CommandContext } from '../terminal/command-context.ts';
 import { createLightFetch } from '../../client/light-fetch.ts';
 import { findLogin } from './logins.ts';
-import type { ConnectionOptions } from './options.ts';
+import type { ConnectionFlagValues } from './options.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
 /** Returns the addresses of the nodes to contact: those of `--url`, or else those from the environment. */
 export function nodeAddresses(
   { env }: Pick<CommandContext, 'env'>,
-  { url = [] }: ConnectionOptions,
+  { url = [] }: ConnectionFlagValues,
 ): readonly string[] {
   const given = splitAddresses(url.join(','));
   return given.length === 0 ? findCluster({ process: { env } }).urls : given;
@@ -24,7 +24,7 @@ export function nodeAddresses(
  */
 export function connect(
   { env, stderr }: CommandContext,
-  options: ConnectionOptions,
+  options: ConnectionFlagValues,
   waiting: Pick<ClientOptions, 'unreachableMs'> = {},
 ): QuorateClient {
   const urls = nodeAddresses({ env }, options);

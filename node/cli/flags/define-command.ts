@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { Advice } from '../terminal/next-steps.ts';
 import type { ActionContext, Result } from '../terminal/result.ts';
-import type { CamelCase, Exact, ExactFlags, Flag, Flags, FlagValues, SingleValue } from './define-flags.ts';
-import type { ConnectionOptions } from './options.ts';
+import type { CamelCase, Exact, ExactFlags, Flag, FlagDeclarations, FlagValues, SingleValue } from './define-flags.ts';
+import type { ConnectionFlagValues } from './options.ts';
 
 /** The syntax and the help of a command that has an action. */
 export interface LeafDeclaration {
@@ -13,7 +13,7 @@ export interface LeafDeclaration {
   readonly usage?: string;
   /** The operands in their order, keyed by their syntax: `<REQUIRED>`, `[OPTIONAL]` or `<REPEATED...>`. */
   readonly operands?: Readonly<Record<`<${string}>` | `[${string}]`, string | Pick<Flag, 'help' | 'choices'>>>;
-  readonly flags?: Flags;
+  readonly flags?: FlagDeclarations;
   /** If false, the command lacks --url, --token and --json, which every other command accepts. */
   readonly connectionFlags?: false;
   /** If set, flags after the first operand are operands too, because they belong to another program. */
@@ -69,7 +69,7 @@ export type OperandsOf<D> = D extends { readonly operands: infer O }
 
 /** The parsed flags of a command, including the connection flags unless it omits them. */
 export type OptionsOf<D> = (D extends { readonly flags: infer F } ? FlagValues<F> : unknown) &
-  (D extends { readonly connectionFlags: false } ? unknown : ConnectionOptions);
+  (D extends { readonly connectionFlags: false } ? unknown : ConnectionFlagValues);
 
 /** A declared command whose action is loaded on demand. */
 export interface LazyCommand {
@@ -82,7 +82,7 @@ export interface LazyCommand {
 }
 
 export interface LoadedAction {
-  readonly action: LeafAction<Values, Values>;
+  readonly action: LeafAction<ParsedValues, ParsedValues>;
   /**
    * The name in the command's declaration, even if an alias was typed. It selects the general advice after an error.
    */
@@ -91,7 +91,7 @@ export interface LoadedAction {
 }
 
 /** Parsed operands or options by name, without the types of a particular command. */
-export type Values = Readonly<Record<string, unknown>>;
+export type ParsedValues = Readonly<Record<string, unknown>>;
 
 /**
  * Combines a declaration with the module that implements it.
@@ -108,7 +108,7 @@ export function withAction<D extends Declaration>(
     declaration,
     async load(verb) {
       const exported: unknown = (await load())[name as CamelCase<D['name']>];
-      const action = verb === undefined ? exported : (exported as Values)[verb];
+      const action = verb === undefined ? exported : (exported as ParsedValues)[verb];
       return { action: action as LoadedAction['action'], name: declaration.name, advice };
     },
   };

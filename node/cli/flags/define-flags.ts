@@ -22,15 +22,15 @@ export interface Flag {
  * Flags in the order of the help, keyed by their syntax: `--all`, `--no-cache`, `-o, --output <FILE>` or `--kind
  * <KIND...>`.
  */
-export type Flags = Readonly<Record<`-${string}`, string | Flag>>;
+export type FlagDeclarations = Readonly<Record<`-${string}`, string | Flag>>;
 
 /** Declares flags that several commands share. */
-export function defineFlags<const F extends Flags>(flags: F & NoInfer<ExactFlags<F>>): F {
+export function defineFlags<const F extends FlagDeclarations>(flags: F & NoInfer<ExactFlags<F>>): F {
   return flags;
 }
 
 /** Lists the flags under their own heading in the help. */
-export function flagGroup<const F extends Flags>(group: string, flags: F & NoInfer<ExactFlags<F>>): F {
+export function flagGroup<const F extends FlagDeclarations>(group: string, flags: F & NoInfer<ExactFlags<F>>): F {
   const entries = Object.entries<string | Flag>(flags).map(([syntax, flag]) => [syntax, { ...toFlag(flag), group }]);
   return Object.fromEntries(entries) as F;
 }

@@ -9,7 +9,7 @@ export const CONNECTION_FLAGS = defineFlags({
   ...JSON_FLAG,
 });
 
-export type ConnectionOptions = FlagValues<typeof CONNECTION_FLAGS>;
+export type ConnectionFlagValues = FlagValues<typeof CONNECTION_FLAGS>;
 
 export const QUIET_FLAG = defineFlags({ '-q, --quiet': 'do not show progress' });
 

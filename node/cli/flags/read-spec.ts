@@ -3,7 +3,7 @@ import { isObject } from '../../../src/base/checks.ts';
 import type { LimitName } from '../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import type { CommandContext } from '../terminal/command-context.ts';
-import { nameOf, readText } from '../../client/read-input.ts';
+import { inputName, readText } from '../../client/read-input.ts';
 import { UsageError } from '../../client/usage-error.ts';
 
 /**
@@ -17,7 +17,7 @@ export async function readSpec(context: CommandContext, file: string): Promise<o
   if (values.length === 1 && isObject(value)) return value;
   const hasSeveral = values.length > 1 || Array.isArray(value);
   const next = hasSeveral ? `to submit several: quorate batch ${file}` : 'for example: {"command": ["make", "test"]}';
-  throw new UsageError(`${nameOf(file)} must contain one job spec`, next);
+  throw new UsageError(`${inputName(file)} must contain one job spec`, next);
 }
 
 /**
@@ -36,5 +36,5 @@ export async function readDocuments(
   const json = parseJsonOrNull(text);
   if (json !== null) return [json];
   const { parseDocuments, textIn } = await import('./parse-documents.ts');
-  return parseDocuments(text, nameOf(file), textIn(await loadSchema()));
+  return parseDocuments(text, inputName(file), textIn(await loadSchema()));
 }

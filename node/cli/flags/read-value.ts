@@ -4,7 +4,7 @@ import type { CommandContext } from '../terminal/command-context.ts';
 import { readText } from '../../client/read-input.ts';
 
 /** Reads a secret: one line without echo from a terminal, or else all of standard input. */
-export async function readValue({ stdin, stderr }: CommandContext, prompt: string): Promise<string> {
+export async function readSecretValue({ stdin, stderr }: CommandContext, prompt: string): Promise<string> {
   if (stdin.isTTY !== true) return withoutLastNewline(await readText('-', stdin, 'bodyBytes'));
   await stderr.write(prompt);
   const hidden = new Writable({ write: (_chunk, _encoding, done) => done() });

@@ -2,7 +2,7 @@ import { isGeneratedId, type ObjectKind } from '../../../src/base/object-names.t
 import { isGroupId, isJobId } from '../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import {
-  type Candidate,
+  type ObjectMatch,
   CANDIDATES_SHOWN,
   findNumbered,
   findObjects,
@@ -50,7 +50,7 @@ export async function resolvePipelineId(client: QuorateClient, text: string): Pr
   return atMostOne('pipeline', text, found)?.id ?? throwNoMatch('pipeline', text);
 }
 
-async function findPipelinesByNumber(client: QuorateClient, text: string): Promise<readonly Candidate[]> {
+async function findPipelinesByNumber(client: QuorateClient, text: string): Promise<readonly ObjectMatch[]> {
   return (await findNumbered(client, text)).map((one) => ({ id: one.id, state: one.status, name: pipelineName(one) }));
 }
 
@@ -105,7 +105,7 @@ export async function withIds<
   };
 }
 
-function atMostOne(noun: string, text: string, found: readonly Candidate[]): Candidate | undefined {
+function atMostOne(noun: string, text: string, found: readonly ObjectMatch[]): ObjectMatch | undefined {
   if (found.length <= 1) return found[0];
   const shown = found.slice(0, CANDIDATES_SHOWN).map(describe).join(', ');
   const more = found.length > CANDIDATES_SHOWN ? ', and more' : '';
@@ -119,6 +119,6 @@ function throwNoMatch(noun: string, text: string): never {
   throw new ApiError({ type: 'about:blank', title: 'Not Found', status: 404, code, detail }, '');
 }
 
-function describe({ id, state, name }: Candidate): string {
+function describe({ id, state, name }: ObjectMatch): string {
   return `${id} (${state}${name === null ? '' : `, ${plain(name)}`})`;
 }

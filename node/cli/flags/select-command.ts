@@ -13,7 +13,7 @@ export interface UnknownCommand {
 }
 
 /** The command that the arguments select, with the arguments for the parser, or the word that is not a command. */
-export type Selection =
+export type CommandSelection =
   | UnknownCommand
   | { readonly kind: 'known'; readonly name: string | undefined; readonly args: readonly string[] };
 
@@ -21,7 +21,7 @@ export type Selection =
  * Finds the command before the parser is built. The parser would pass an unknown word on to the default subcommand, and
  * report it as a wrong operand of that subcommand.
  */
-export function selectCommand(declarations: readonly Declaration[], args: readonly string[]): Selection {
+export function selectCommand(declarations: readonly Declaration[], args: readonly string[]): CommandSelection {
   const nameAt = skipConnectionFlags(args, 0);
   const name = wordAt(args, nameAt);
   const verbAt = skipConnectionFlags(args, nameAt + 1);
@@ -44,7 +44,10 @@ export function selectCommand(declarations: readonly Declaration[], args: readon
  * Treats `help NOUN VERB` as `NOUN VERB --help`. No other word is passed on, because `run WORD --help` would start a
  * job.
  */
-function selectHelp(declarations: readonly Declaration[], [name, verb]: readonly (string | undefined)[]): Selection {
+function selectHelp(
+  declarations: readonly Declaration[],
+  [name, verb]: readonly (string | undefined)[],
+): CommandSelection {
   if (name === undefined) return selectCommand(declarations, ['--help']);
   const isNoun = declarations.some((declaration) => declaration.name === name && 'subcommands' in declaration);
   return selectCommand(declarations, isNoun && verb !== undefined ? [name, verb, '--help'] : [name, '--help']);

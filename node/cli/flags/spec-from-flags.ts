@@ -42,7 +42,7 @@ export async function specFromFlags(
     retention,
     notBefore,
     labels: labelsOf(options.label),
-    env: options.env === undefined ? undefined : variablesOf(options.env, context.env, 'cluster'),
+    env: options.env === undefined ? undefined : parseEnvFlags(options.env, context.env, 'cluster'),
     secrets: options.secret === undefined ? undefined : [...options.secret],
     commandLine: options.commandLine,
     constraints: constraint === undefined ? undefined : [...constraint],
@@ -95,7 +95,7 @@ export function wantedLabelsOf(texts: readonly string[] | undefined): Record<str
  * @param site where the variables are used; only UTF-8 reaches a cluster unchanged
  * @throws UsageError
  */
-export function variablesOf(
+export function parseEnvFlags(
   texts: readonly string[],
   env: CommandContext['env'],
   site: 'local' | 'cluster',

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { MemberLayer } from '../../server/layer.ts';
-import { Output } from './output.ts';
+import { ProgramOutput } from './program-output.ts';
 
 /**
  * The layers of this program, and the entry files of the threads that load them too. Actions need only the parts that a
@@ -16,9 +16,9 @@ export interface Program<Layer = MemberLayer> {
 export interface CommandContext<Layer = MemberLayer> {
   readonly program: Program<Layer>;
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly stdin: Input;
-  readonly stdout: Output;
-  readonly stderr: Output;
+  readonly stdin: ProgramInput;
+  readonly stdout: ProgramOutput;
+  readonly stderr: ProgramOutput;
   /** Delivers the signals to the listener instead of ending the program. Returns a function that removes it. */
   onSignal(listener: (signal: StopSignal) => void): () => void;
   /** Calls a synchronous listener when the process exits, except on SIGKILL. Returns a function that removes it. */
@@ -26,7 +26,7 @@ export interface CommandContext<Layer = MemberLayer> {
 }
 
 /** Standard input. In raw mode, a terminal passes on each key without waiting for the end of the line. */
-export type Input = Readable & { readonly isTTY?: boolean; setRawMode?(mode: boolean): unknown };
+export type ProgramInput = Readable & { readonly isTTY?: boolean; setRawMode?(mode: boolean): unknown };
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 
@@ -40,8 +40,8 @@ export function processContext<Layer>(program: Program<Layer>): CommandContext<L
     get stdin() {
       return process.stdin;
     },
-    stdout: new Output(process.stdout, 'standard output'),
-    stderr: new Output(process.stderr, 'standard error'),
+    stdout: new ProgramOutput(process.stdout, 'standard output'),
+    stderr: new ProgramOutput(process.stderr, 'standard error'),
     onSignal(listener) {
       for (const signal of STOP_SIGNALS) process.on(signal, listener);
       return () => {

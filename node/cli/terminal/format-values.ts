@@ -1,4 +1,4 @@
-import { formatDuration } from '../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../src/api/wording/format.ts';
 import { RUNNER_LABEL } from '../../../src/resources/constraint.ts';
 import { JOB_STATES, type JobState } from '../../../src/jobs/job.ts';
 
@@ -17,7 +17,7 @@ export function formatCounts(counts: Readonly<Partial<Record<JobState, number>>>
 
 /** Formats an age as "now" or "5s ago". The age may be slightly negative, because the clocks of machines differ. */
 export function formatAge(ms: number): string {
-  return ms < 1000 ? 'now' : `${formatDuration(ms)} ago`;
+  return ms < 1000 ? 'now' : `${formatShortDuration(ms)} ago`;
 }
 
 /** Formats the labels of a runner without the one for its id, which has a column of its own. */

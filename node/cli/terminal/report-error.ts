@@ -9,7 +9,7 @@ import {
 import { UsageError } from '../../client/usage-error.ts';
 import { Interrupted } from './interrupt.ts';
 import { type Advice, nextAfterResponse, nextOnThisMachine } from './next-steps.ts';
-import type { Output } from './output.ts';
+import type { ProgramOutput } from './program-output.ts';
 import { plain } from './plain-text.ts';
 import { EXIT, type OutputFormat } from './result.ts';
 
@@ -37,7 +37,7 @@ interface ReportOptions {
  * one line of problem details (RFC 9457).
  */
 export function reportError(
-  stderr: Output,
+  stderr: ProgramOutput,
   error: unknown,
   { format, command = null, advice = {} }: ReportOptions,
 ): Promise<number> {
@@ -45,7 +45,7 @@ export function reportError(
 }
 
 /** Writes a report and returns its exit code. Commands also call this for outcomes such as the timeout of a wait. */
-export async function printReport(stderr: Output, report: ErrorReport, format: OutputFormat): Promise<number> {
+export async function printReport(stderr: ProgramOutput, report: ErrorReport, format: OutputFormat): Promise<number> {
   if (format === 'json') await stderr.line(JSON.stringify(problemOf(report)));
   else {
     await stderr.line(`quorate: ${plain(report.what)} (${plain(report.code)})`);

@@ -3,7 +3,7 @@ import { describeNotice, LOG_PATIENCE_MS, type WaitNotice } from '../../../src/a
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type FindAwaited, watchWaits } from '../../client/watch-waits.ts';
 import { plain } from './plain-text.ts';
-import type { Progress } from './progress.ts';
+import type { ProgressMeter } from './progress-meter.ts';
 import type { ActionContext } from './result.ts';
 
 /** Prints why the awaited jobs do not start, until the result is disposed. */
@@ -11,7 +11,7 @@ export function reportWaits(
   context: ActionContext,
   client: QuorateClient,
   find: FindAwaited,
-  progress?: Progress,
+  progress?: ProgressMeter,
 ): Disposable {
   if (context.format === 'json') return new DisposableStack();
   return watchWaits(client, find, {

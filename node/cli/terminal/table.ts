@@ -2,7 +2,7 @@ import type { Page } from '../../../src/api/views/views.ts';
 import { plain } from './plain-text.ts';
 import type { Result } from './result.ts';
 import { type Overflow, overflowOf, readableCell } from './table-columns.ts';
-import { cut, padEnd, widthOf, wrap } from './text-width.ts';
+import { truncateToWidth, padEnd, widthOf, wrap } from './text-width.ts';
 
 const GAP = '  ';
 /** Optional columns are omitted before another one becomes narrower than this. */
@@ -117,7 +117,7 @@ function rowLines(row: readonly string[], shown: readonly Column[], room: number
   let first = 0;
   for (const { at, width, overflow } of shown) {
     const cell = row[at] ?? '';
-    const parts = overflow === 'wrap' ? wrap(cell, width) : [overflow === 'cut' ? cut(cell, width) : cell];
+    const parts = overflow === 'wrap' ? wrap(cell, width) : [overflow === 'cut' ? truncateToWidth(cell, width) : cell];
     let next = first;
     for (const [index, part] of parts.filter(Boolean).entries()) {
       const indent = Math.min(start, Math.max(GAP.length, room - widthOf(part)));
@@ -136,7 +136,7 @@ function indentedLines(text: string, room: number): readonly string[] {
 }
 
 /** Formats names and values, one pair per line. Null values are omitted. */
-export function fields(pairs: readonly (readonly [name: string, value: string | null])[]): string {
+export function formatFields(pairs: readonly (readonly [name: string, value: string | null])[]): string {
   const shown = pairs.flatMap(([name, value]) => (value === null ? [] : [[name, plain(value)]]));
   const width = shown.reduce((widest, [name = '']) => Math.max(widest, name.length), 0);
   return shown.map(([name = '', value = '']) => `${name.padEnd(width)}${GAP}${value}`).join('\n');

@@ -10,7 +10,7 @@ export function widthOf(text: string): number {
 }
 
 /** Truncates the text to this width, with an ellipsis. */
-export function cut(text: string, columns: number): string {
+export function truncateToWidth(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   if (columns <= 0) return '';
   if (SIMPLE.test(text)) return `${text.slice(0, columns - 1)}…`;

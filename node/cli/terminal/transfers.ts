@@ -1,6 +1,6 @@
-import { makeWhole } from '../../client/write-whole.ts';
+import { makeFolderAtomically } from '../../client/write-whole.ts';
 import { undoneByInterrupt } from './interrupt.ts';
-import { Progress } from './progress.ts';
+import { ProgressMeter } from './progress-meter.ts';
 import type { ActionContext } from './result.ts';
 
 interface FolderSource {
@@ -12,8 +12,8 @@ interface FolderSource {
 /** Creates a new folder atomically, and shows the progress. An interrupt leaves nothing behind. */
 export function downloadFolder(context: ActionContext, path: string, { count, writeTo }: FolderSource): Promise<void> {
   return undoneByInterrupt(context, `${path} was not created`, async (signal) => {
-    using progress = new Progress(context, { what: 'files and folders written', total: await count(signal) });
-    await makeWhole(path, (folder) => writeTo(folder, signal, () => progress.increment()));
+    using progress = new ProgressMeter(context, { what: 'files and folders written', total: await count(signal) });
+    await makeFolderAtomically(path, (folder) => writeTo(folder, signal, () => progress.increment()));
   });
 }
 
@@ -26,7 +26,7 @@ export async function* withProgress(
   chunks: AsyncIterable<Uint8Array>,
   size: number,
 ): AsyncGenerator<Uint8Array, void> {
-  using progress = new Progress(context, { what: 'MiB', total: inMiB(size) });
+  using progress = new ProgressMeter(context, { what: 'MiB', total: inMiB(size) });
   let transferred = 0;
   for await (const chunk of chunks) {
     transferred += chunk.length;

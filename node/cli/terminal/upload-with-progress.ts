@@ -5,7 +5,7 @@ import { DigestCache } from '../../client/digest-cache.ts';
 import { uploadTree } from '../../client/upload-tree.ts';
 import { UsageError } from '../../client/usage-error.ts';
 import { undoneByInterrupt } from './interrupt.ts';
-import { Progress } from './progress.ts';
+import { ProgressMeter } from './progress-meter.ts';
 import type { ActionContext } from './result.ts';
 
 interface UploadOptions {
@@ -30,9 +30,9 @@ export async function uploadWithProgress(
   if (!isFolder) throw new UsageError(`${folder} is not a folder`);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {
     using bars = new DisposableStack();
-    let sending = null as Progress | null;
+    let sending = null as ProgressMeter | null;
     const onSent = (sent: number, total: number | null): void => {
-      sending ??= bars.use(new Progress(context, { what: 'blobs sent', total: null }));
+      sending ??= bars.use(new ProgressMeter(context, { what: 'blobs sent', total: null }));
       sending.set(sent, total === null ? {} : { total });
     };
     const known = await DigestCache.open({
@@ -53,7 +53,7 @@ async function* counted(
   folder: string,
   options: ScanOptions,
 ): AsyncGenerator<ScannedEntry, void> {
-  using progress = new Progress(context, { what: 'files and folders read', total: null });
+  using progress = new ProgressMeter(context, { what: 'files and folders read', total: null });
   for await (const entry of scanFolder(folder, options)) {
     options.signal?.throwIfAborted();
     progress.increment();

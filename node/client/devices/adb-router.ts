@@ -9,7 +9,7 @@ import { UsageError } from '../usage-error.ts';
 import type { HeldDevice } from './held-device.ts';
 import { copyInput, joinConnections } from './join-connections.ts';
 import { LocalForwards, LOOPBACK } from './local-forwards.ts';
-import { parseRoutedRequest, type RoutedRequest, type Selector } from './routed-request.ts';
+import { parseRoutedRequest, type RoutedRequest, type AdbRouteSelector } from './routed-request.ts';
 
 const TRANSPORT_ID_BYTES = 8;
 /** The width of the first column of `adb devices -l`. */
@@ -127,7 +127,7 @@ export class AdbRouter implements Disposable {
     await passOn(session, connection, `${this.#hostPrefix(selector)}:${command}`);
   }
 
-  async #switch(session: Session, kind: 'transport' | 'tport', selector: Selector): Promise<void> {
+  async #switch(session: Session, kind: 'transport' | 'tport', selector: AdbRouteSelector): Promise<void> {
     const { client, ended } = session;
     const device = this.#select(selector);
     const connection = await device.connect(ended);
@@ -202,7 +202,7 @@ export class AdbRouter implements Disposable {
    * Returns the device that the selector names.
    * @throws AdbFailure with the message of a real adb server, which tools recognise
    */
-  #select(selector: Selector): HeldDevice {
+  #select(selector: AdbRouteSelector): HeldDevice {
     const held = this.#devices.filter(({ isReleased }) => !isReleased);
     if (selector.by === 'serial') {
       const named = held.find(({ serial }) => serial === selector.serial);
@@ -230,7 +230,7 @@ export class AdbRouter implements Disposable {
   /**
    * Returns the prefix for a request to the adb port of a job. Each job has one device, so it needs no serial number.
    */
-  #hostPrefix(selector: Selector): string {
+  #hostPrefix(selector: AdbRouteSelector): string {
     if (selector.by === 'id') return `host-transport-id:${Math.floor(selector.id / this.#devices.length)}`;
     return selector.by === 'type' && selector.type !== 'any' ? `host-${selector.type}` : 'host';
   }

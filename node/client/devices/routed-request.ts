@@ -1,5 +1,5 @@
 /** How an adb client names the device of a request. */
-export type Selector =
+export type AdbRouteSelector =
   | { readonly by: 'serial'; readonly serial: string }
   | { readonly by: 'id'; readonly id: number }
   /** The type is `any`, `usb` or `local`. */
@@ -7,8 +7,8 @@ export type Selector =
 
 export type RoutedRequest =
   /** The next request is for the selected device. `tport` is also answered with the device's transport id. */
-  | { readonly kind: 'transport' | 'tport'; readonly selector: Selector }
-  | { readonly kind: 'host'; readonly selector: Selector; readonly command: string }
+  | { readonly kind: 'transport' | 'tport'; readonly selector: AdbRouteSelector }
+  | { readonly kind: 'host'; readonly selector: AdbRouteSelector; readonly command: string }
   /** A service of a device, such as `shell:ls`. */
   | { readonly kind: 'service' };
 
@@ -30,7 +30,7 @@ export function parseRoutedRequest(text: string): RoutedRequest {
   return { kind: 'host', selector: selectorOf(toHost), command: toHost['command'] ?? '' };
 }
 
-function selectorOf({ serial, id, type = 'any' }: Partial<Record<string, string>>): Selector {
+function selectorOf({ serial, id, type = 'any' }: Partial<Record<string, string>>): AdbRouteSelector {
   if (serial !== undefined) return { by: 'serial', serial };
   return id === undefined ? { by: 'type', type } : { by: 'id', id: Number(id) };
 }

@@ -1,6 +1,6 @@
 import type { BucketView } from '../../../src/api/views/bucket-view.ts';
 import type { ClusterView } from '../../../src/api/views/views.ts';
-import { type Finding, ok, problem, repair, warning, word } from '../report/finding.ts';
+import { type Finding, okFinding, problemFinding, repair, warningFinding, shellWord } from '../report/finding.ts';
 
 /**
  * Returns the findings about the cluster's bucket. There are none without a bucket, which a cluster does not need.
@@ -11,16 +11,18 @@ export function bucketFindings({ bucket, nodeWarnings = [] }: ClusterView): read
   const { address, state, isBackupTarget } = bucket;
   if (state === 'readOnly') {
     const detail = `${address} is only read, because the cluster was recovered, so new content fills the disks`;
-    return [problem('bucket', detail, repair('take it over, once the earlier cluster is gone', setCommand(bucket)))];
+    return [
+      problemFinding('bucket', detail, repair('take it over, once the earlier cluster is gone', setCommand(bucket))),
+    ];
   }
   if (isBackupTarget) {
     const remedy = repair('give the backups another bucket', 'quorate backup schedule set TARGET --cron @daily');
-    return [warning('bucket', `${address} also has the backups, so one mistake can destroy both`, remedy)];
+    return [warningFinding('bucket', `${address} also has the backups, so one mistake can destroy both`, remedy)];
   }
   const isFailing = nodeWarnings.some(({ code }) => code === 'bucketFailing' || code === 'bucketDamaged');
-  return isFailing ? [] : [ok('bucket', `the content is kept in ${address}`)];
+  return isFailing ? [] : [okFinding('bucket', `the content is kept in ${address}`)];
 }
 
 function setCommand({ address, hasCredentials }: BucketView): string {
-  return `quorate storage set ${word(address)}${hasCredentials ? '' : ' --member-credentials'}`;
+  return `quorate storage set ${shellWord(address)}${hasCredentials ? '' : ' --member-credentials'}`;
 }

@@ -1,10 +1,20 @@
 import { readiness } from '../../../src/api/views/cluster-view.ts';
-import { formatDuration } from '../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../src/api/wording/format.ts';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
 import { validityOf } from '../../platform/net/tls-config.ts';
 import { CLOCK_WRONG_FROM_MS, KEY_REFUSED } from '../../server/maintenance.ts';
 import { type AddressOptions, MemberAddress } from '../../worker/remote/index.ts';
-import { asRoot, type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
+import {
+  asRoot,
+  type Finding,
+  okFinding,
+  problemFinding,
+  type SuggestedRepair,
+  repair,
+  skippedFinding,
+  warningFinding,
+  shellWord,
+} from '../report/finding.ts';
 import { ANSWER_MS } from '../report/reach.ts';
 import { REJOIN } from '../report/warning-repairs.ts';
 
@@ -40,8 +50,8 @@ export async function checkUrl(url: string, options: UrlOptions): Promise<UrlRes
     : repair('check that node on its machine', 'quorate doctor --data FOLDER');
   const findings = [
     ready.ready
-      ? ok('address', `${url} is ready`)
-      : problem('address', `${url} is not ready: ${ready.missing.join('; ')}`, remedy),
+      ? okFinding('address', `${url} is ready`)
+      : problemFinding('address', `${url} is not ready: ${ready.missing.join('; ')}`, remedy),
     ...clockFindings(url, answer.date, sentAt),
     ...certificateFindings(url, answer.certificate),
   ];
@@ -65,11 +75,14 @@ export async function checkPoolToken(url: string, token: string, options: UrlOpt
   const { status, body } = await ask(url, '/v1/tokens/self', options, { authorization: `Bearer ${token}` });
   const detail = detailOf(body) ?? `status ${status}`;
   if (status === 403 && detail.includes('token of a pool')) {
-    return ok('token', 'the cluster knows the token of the pool; its expiry and uses count only when a worker starts');
+    return okFinding(
+      'token',
+      'the cluster knows the token of the pool; its expiry and uses count only when a worker starts',
+    );
   }
-  if (status !== 200 && status !== 401) return skipped('token', `${url} could not check it: ${detail}`);
+  if (status !== 200 && status !== 401) return skippedFinding('token', `${url} could not check it: ${detail}`);
   const remedy = repair('create one, with an admin token', 'quorate token create --worker --pool POOL');
-  return problem('token', status === 200 ? 'the token is for clients, not for a pool' : detail, remedy);
+  return problemFinding('token', status === 200 ? 'the token is for clients, not for a pool' : detail, remedy);
 }
 
 async function ask(url: string, path: string, options: UrlOptions, sent: Record<string, string> = {}): Promise<Answer> {
@@ -95,17 +108,17 @@ async function ask(url: string, path: string, options: UrlOptions, sent: Record<
 function failureFinding(url: string, error: unknown, { trust }: UrlOptions): Finding {
   const { reason } = failureOf(error);
   const { hostname, host } = new URL(url);
-  const repairs: readonly (readonly [RegExp, Repair])[] = [
+  const repairs: readonly (readonly [RegExp, SuggestedRepair])[] = [
     [/does not trust/, repair('trust the authority that signed it', trust)],
     [/not valid for this host/, repair('use a name that the certificate has', `openssl s_client -connect ${host}`)],
     [/certificate/, repair('renew it on the machine of that node', 'quorate doctor --data FOLDER')],
-    [/not serve HTTPS/, repair('use http://', `export QUORATE_URL=${word(url.replace('https:', 'http:'))}`)],
+    [/not serve HTTPS/, repair('use http://', `export QUORATE_URL=${shellWord(url.replace('https:', 'http:'))}`)],
     [/host not found|name resolution/, repair('correct the name, or add it to DNS', `getent hosts ${hostname}`)],
   ];
   const how = 'start that node on an address that this machine reaches, and open its port in the firewall';
   const remedy = repairs.find(([pattern]) => pattern.test(reason))?.[1];
   const check = reason.includes('certificate') ? 'certificate' : 'address';
-  return problem(check, `${url}: ${reason}`, remedy ?? repair(how, 'quorate up … --http ADDRESS:PORT'));
+  return problemFinding(check, `${url}: ${reason}`, remedy ?? repair(how, 'quorate up … --http ADDRESS:PORT'));
 }
 
 function detailOf(body: unknown): string | null {
@@ -117,18 +130,18 @@ function refusalFinding(url: string, { status, body }: Answer): Finding {
   const { hostname } = new URL(url);
   const refusal = `${url} refuses requests: ${detail}`;
   if (detail?.includes('the Host header') === true) {
-    return problem(
+    return problemFinding(
       'address',
       refusal,
       repair('let the node accept this name', `quorate up … --allow-host ${hostname}`),
     );
   }
   if (detail?.includes('https://') === true) {
-    const command = `export QUORATE_URL=${word(url.replace('http:', 'https:'))}`;
-    return problem('address', refusal, repair('use HTTPS', command));
+    const command = `export QUORATE_URL=${shellWord(url.replace('http:', 'https:'))}`;
+    return problemFinding('address', refusal, repair('use HTTPS', command));
   }
   const remedy = repair('use the HTTP address of a node', 'export QUORATE_URL=http://HOST:8750');
-  return problem('address', `${url} answers with ${status}, but not as a node of Quorate does`, remedy);
+  return problemFinding('address', `${url} answers with ${status}, but not as a node of Quorate does`, remedy);
 }
 
 /**
@@ -141,14 +154,14 @@ function clockFindings(url: string, date: number, sentAt: number): readonly Find
   const behind = sentAt - (date + DATE_STEP_MS);
   const difference = Math.max(ahead, behind);
   if (difference < CLOCK_WRONG_FROM_MS) return [];
-  const detail = `the clock of ${url} is ${formatDuration(difference)} ${ahead > 0 ? 'ahead of' : 'behind'} this machine's`;
-  return [problem('clock', detail, repair('turn on NTP on both machines', asRoot('timedatectl set-ntp true')))];
+  const detail = `the clock of ${url} is ${formatShortDuration(difference)} ${ahead > 0 ? 'ahead of' : 'behind'} this machine's`;
+  return [problemFinding('clock', detail, repair('turn on NTP on both machines', asRoot('timedatectl set-ntp true')))];
 }
 
 function certificateFindings(url: string, certificate: string | undefined): readonly Finding[] {
   if (certificate === undefined) return [];
   const validity = validityOf(certificate, Date.now());
-  if (validity.kind === 'valid') return [ok('certificate', `that of ${url} is valid and trusted`)];
+  if (validity.kind === 'valid') return [okFinding('certificate', `that of ${url} is valid and trusted`)];
   const remedy = repair('renew it on the machine of that node', 'quorate doctor --data FOLDER');
-  return [warning('certificate', `that of ${url} ${validity.reason}`, remedy)];
+  return [warningFinding('certificate', `that of ${url} ${validity.reason}`, remedy)];
 }

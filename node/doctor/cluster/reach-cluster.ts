@@ -6,7 +6,15 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { formatAddress, hostOf, isLoopback } from '../../platform/net/address.ts';
-import { either, type Finding, ok, orSkipped, repair, skipped, warning } from '../report/finding.ts';
+import {
+  withAlternatives,
+  type Finding,
+  okFinding,
+  orSkipped,
+  repair,
+  skippedFinding,
+  warningFinding,
+} from '../report/finding.ts';
 import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { START_MEMBER } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
@@ -77,7 +85,7 @@ async function checkMember(
   const checkHttp = async (): Promise<readonly Finding[]> => {
     if (http === null || access.urls.includes(http)) return [];
     if (!isClusterHere && isLoopback(hostOf(new URL(http)))) {
-      return [skipped('address', `${http} of ${id} can be tried only on its machine`)];
+      return [skippedFinding('address', `${http} of ${id} can be tried only on its machine`)];
     }
     const { state, findings } = await checkUrl(http, access);
     // A failure is only a warning, because clients may be meant to use a load balancer instead.
@@ -86,15 +94,17 @@ async function checkMember(
   };
   const [ofHttp, failures] = await Promise.all([checkHttp(), Promise.all(peers.map(tryConnect))]);
   const reached = peers.find((_, at) => failures[at] === null);
-  if (reached !== undefined) return [...ofHttp, ok('address', `p2p ${formatAddress(reached)} accepts connections`)];
-  if (peers.length === 0) return [...ofHttp, skipped('address', `p2p of ${id} can be tried only on its machine`)];
+  if (reached !== undefined)
+    return [...ofHttp, okFinding('address', `p2p ${formatAddress(reached)} accepts connections`)];
+  if (peers.length === 0)
+    return [...ofHttp, skippedFinding('address', `p2p of ${id} can be tried only on its machine`)];
   const tried = peers.map((address, at) => `${formatAddress(address)} (${failures[at]})`).join(', ');
   const detail = `p2p of ${id} cannot be reached from here: ${tried}`;
   const how = 'if it runs, open the port in the firewall, or let it advertise an address that the others reach';
   const advertise = repair(how, 'quorate up … --advertise HOST:PORT');
   // The member is most likely down, so the findings about its HTTP address would mislead and are omitted.
-  if (health === 'unreachable') return [warning('address', detail, either(START_MEMBER, advertise))];
-  return [...ofHttp, warning('address', detail, advertise)];
+  if (health === 'unreachable') return [warningFinding('address', detail, withAlternatives(START_MEMBER, advertise))];
+  return [...ofHttp, warningFinding('address', detail, advertise)];
 }
 
 /**

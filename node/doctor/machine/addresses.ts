@@ -5,7 +5,17 @@ import { type Address, formatAddress, parseAddress } from '../../platform/net/ad
 import { listenError } from '../../platform/net/listen-error.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
 import { readNodeFile } from '../../server/storage/index.ts';
-import { either, type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
+import {
+  withAlternatives,
+  type Finding,
+  okFinding,
+  problemFinding,
+  type SuggestedRepair,
+  repair,
+  skippedFinding,
+  warningFinding,
+  shellWord,
+} from '../report/finding.ts';
 import { fromHere, peerAddressOf, tryConnect } from '../report/reach.ts';
 
 const SERVICES = { http: 'HTTP', p2p: 'p2p', grpc: 'gRPC', bulk: 'bulk' } as const;
@@ -35,7 +45,7 @@ async function tryListen(
   const shown = formatAddress(address);
   try {
     await once(server.listen({ host: address.host, port, exclusive: true }), 'listening');
-    return ok(
+    return okFinding(
       'address',
       `--${service} ${shown} ${port === address.port ? 'is free' : 'is an address of this machine'}`,
     );
@@ -43,16 +53,16 @@ async function tryListen(
     const { message } = listenError(SERVICES[service], shown, error);
     const code = errorCode(error);
     // The node would choose another port for blobs, so an occupied bulk port is only a warning.
-    const report = service === 'bulk' && code === 'EADDRINUSE' ? warning : problem;
+    const report = service === 'bulk' && code === 'EADDRINUSE' ? warningFinding : problemFinding;
     return report('address', message, listenRepair(service, address, code));
   }
 }
 
-function listenRepair(service: Service, { host, port }: Address, code: string | undefined): Repair {
+function listenRepair(service: Service, { host, port }: Address, code: string | undefined): SuggestedRepair {
   const restart = (address: string): string => `quorate up … --${service} ${address}`;
-  const otherPort = restart(word(formatAddress({ host, port: 0 }).replace(/0$/, 'PORT')));
+  const otherPort = restart(shellWord(formatAddress({ host, port: 0 }).replace(/0$/, 'PORT')));
   if (code === 'EADDRINUSE') {
-    return either(
+    return withAlternatives(
       repair('find the program that listens there, and stop it', `ss -ltnp 'sport = :${port}'`),
       repair('use another port', otherPort),
     );
@@ -64,7 +74,7 @@ function listenRepair(service: Service, { host, port }: Address, code: string | 
 /** Connects to the addresses that the running node has recorded, and listens on those that its next start would add. */
 export async function checkUsedAddresses(config: Addresses): Promise<readonly Finding[]> {
   const file = await readNodeFile(config.dataDir);
-  if (file === null) return [skipped('address', 'the node is still starting')];
+  if (file === null) return [skippedFinding('address', 'the node is still starting')];
   using listeners = new DisposableStack();
   const tries = (['http', 'p2p', 'grpc'] as const).flatMap((service) => {
     const used = parseAddress(file[service] ?? '');
@@ -82,9 +92,9 @@ export async function checkUsedAddresses(config: Addresses): Promise<readonly Fi
 async function checkListener(service: Service, address: Address, dataDir: string): Promise<Finding> {
   const subject = `--${service} ${formatAddress(address)}`;
   const failure = await tryConnect(fromHere(address));
-  if (failure === null) return ok('address', `${subject} accepts connections`);
-  const remedy = repair('stop the node and start it again', `quorate up --data ${word(dataDir)}`);
-  return problem('address', `${subject} of the running node: ${failure}`, remedy);
+  if (failure === null) return okFinding('address', `${subject} accepts connections`);
+  const remedy = repair('stop the node and start it again', `quorate up --data ${shellWord(dataDir)}`);
+  return problemFinding('address', `${subject} of the running node: ${failure}`, remedy);
 }
 
 /**
@@ -96,8 +106,8 @@ function checkAdvertised({ advertise }: Addresses): Promise<Finding[]> {
   return Promise.all(
     advertise.map(async (text) => {
       const failure = await tryConnect(peerAddressOf(text));
-      if (failure === null) return ok('address', `--advertise ${text} accepts connections`);
-      return warning('address', `--advertise ${text} cannot be reached from here: ${failure}`, remedy);
+      if (failure === null) return okFinding('address', `--advertise ${text} accepts connections`);
+      return warningFinding('address', `--advertise ${text} cannot be reached from here: ${failure}`, remedy);
     }),
   );
 }

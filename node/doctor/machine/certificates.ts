@@ -3,7 +3,16 @@ import { isIP } from 'node:net';
 import { hostOf, isLoopback } from '../../platform/net/address.ts';
 import { type TlsConfig, validityOf } from '../../platform/net/tls-config.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
-import { type Finding, ok, problem, type Repair, repair, skipped, warning, word } from '../report/finding.ts';
+import {
+  type Finding,
+  okFinding,
+  problemFinding,
+  type SuggestedRepair,
+  repair,
+  skippedFinding,
+  warningFinding,
+  shellWord,
+} from '../report/finding.ts';
 
 export function checkCertificates(
   { http, httpUrl, httpTls, grpcTls }: Pick<NodeConfig, 'http' | 'httpUrl' | 'httpTls' | 'grpcTls'>,
@@ -18,10 +27,10 @@ export function checkCertificates(
   if (httpTls === null && host === null && !isLoopback(http.host)) {
     const remedy = repair('serve HTTPS', 'quorate up … --http-tls-cert CERTIFICATE --http-tls-key KEY');
     found.push(
-      warning('certificate', 'the HTTP API is not encrypted, so others on the network can read tokens', remedy),
+      warningFinding('certificate', 'the HTTP API is not encrypted, so others on the network can read tokens', remedy),
     );
   }
-  return found.length > 0 ? found : [skipped('certificate', 'this node has none')];
+  return found.length > 0 ? found : [skippedFinding('certificate', 'this node has none')];
 }
 
 /**
@@ -31,20 +40,21 @@ export function checkCertificates(
 function certificateFinding(service: string, tls: TlsConfig, host: string | null, now: number): Finding {
   const subject = `the certificate of ${service}, ${tls.certificateFile},`;
   const validity = validityOf(tls.certificate, now);
-  if (validity.kind === 'refused') return problem('certificate', `${subject} ${validity.reason}`, replace(tls));
+  if (validity.kind === 'refused') return problemFinding('certificate', `${subject} ${validity.reason}`, replace(tls));
   const own = new X509Certificate(tls.certificate);
   if (host !== null && (isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) === undefined) {
     const detail = `${subject} is for ${own.subjectAltName ?? own.subject}, not for ${host} of --advertise-url`;
-    return problem('certificate', detail, replace(tls));
+    return problemFinding('certificate', detail, replace(tls));
   }
-  if (validity.kind === 'expiresSoon') return warning('certificate', `${subject} ${validity.reason}`, replace(tls));
-  return ok('certificate', `${subject} is valid until ${own.validToDate.toISOString()}`);
+  if (validity.kind === 'expiresSoon')
+    return warningFinding('certificate', `${subject} ${validity.reason}`, replace(tls));
+  return okFinding('certificate', `${subject} is valid until ${own.validToDate.toISOString()}`);
 }
 
-function replace({ certificateFile, keyFile }: TlsConfig): Repair {
+function replace({ certificateFile, keyFile }: TlsConfig): SuggestedRepair {
   return repair(
     'get a new certificate from your authority; a running node uses it within ten seconds',
-    `cp NEW_KEY ${word(keyFile)}`,
-    `cp NEW_CERTIFICATE ${word(certificateFile)}`,
+    `cp NEW_KEY ${shellWord(keyFile)}`,
+    `cp NEW_CERTIFICATE ${shellWord(certificateFile)}`,
   );
 }

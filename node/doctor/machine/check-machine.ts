@@ -6,7 +6,7 @@ import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
-import { isFreeBelow, NEARLY_FULL, type Room, roomNow } from '../../platform/fs/disk-room.ts';
+import { isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
 import type { OfferedIsolations } from '../../runner/index.ts';
 import {
   createRunnerSupervisor,
@@ -18,16 +18,16 @@ import {
 import { removeFolder } from '../../worker/images/own-user-namespace.ts';
 import {
   type CheckName,
-  either,
+  withAlternatives,
   type Finding,
   moveData,
-  ok,
+  okFinding,
   orSkipped,
-  problem,
+  problemFinding,
   repair,
-  skipped,
-  warning,
-  word,
+  skippedFinding,
+  warningFinding,
+  shellWord,
 } from '../report/finding.ts';
 import { type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { checkClock } from './clock.ts';
@@ -42,7 +42,7 @@ import {
 import { checkJobSettings, isolationFinding, limitsFinding, type RunningRunner } from './jobs.ts';
 
 /** The settings that the checks of a machine need, which nodes and workers have in common. */
-export interface Machine {
+export interface CheckedMachine {
   readonly start: RepairContext['start'];
   readonly dataDir: string;
   /** The configuration of the runner, or the reason why jobs are not tried. */
@@ -70,7 +70,7 @@ const SLOW_SYNC_MS = 25;
  * Checks the clock, the disk, the data folder and the running of jobs. The trials use a temporary folder on the disk of
  * the data folder, and leave nothing behind.
  */
-export async function checkMachine(machine: Machine, signal: AbortSignal): Promise<readonly Finding[]> {
+export async function checkMachine(machine: CheckedMachine, signal: AbortSignal): Promise<readonly Finding[]> {
   const folder = nearestExisting(machine.dataDir);
   return [
     ...(await orSkipped(['clock'], async () => [await checkClock()])),
@@ -79,12 +79,12 @@ export async function checkMachine(machine: Machine, signal: AbortSignal): Promi
   ];
 }
 
-async function checkInFolder(machine: Machine, signal: AbortSignal): Promise<readonly Finding[]> {
+async function checkInFolder(machine: CheckedMachine, signal: AbortSignal): Promise<readonly Finding[]> {
   const { dataDir, start, electionMs } = machine;
   const only = (finding: Finding): readonly Finding[] => [
     finding,
     ...[...(electionMs === null ? [] : ['sync' as const]), ...JOB_CHECKS].map((check) =>
-      skipped(check, 'it needs the data folder'),
+      skippedFinding(check, 'it needs the data folder'),
     ),
   ];
   const other = otherUserOf(dataDir);
@@ -108,9 +108,9 @@ async function checkInFolder(machine: Machine, signal: AbortSignal): Promise<rea
   }
 }
 
-async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): Promise<readonly Finding[]> {
+async function checkJobs(machine: CheckedMachine, trial: string, signal: AbortSignal): Promise<readonly Finding[]> {
   const { runner, start, running } = machine;
-  if (typeof runner === 'string') return JOB_CHECKS.map((check) => skipped(check, runner));
+  if (typeof runner === 'string') return JOB_CHECKS.map((check) => skippedFinding(check, runner));
   signal.throwIfAborted();
   const failedAtStart = processUsing(machine.dataDir) === null ? [] : await failedTrials(machine.dataDir);
   const trials = await tryRunner(trial, runner.isolations, signal).then(
@@ -119,8 +119,8 @@ async function checkJobs(machine: Machine, trial: string, signal: AbortSignal): 
       return [isolationFinding('sandbox', facts), isolationFinding('image', facts), limitsFinding(facts)];
     },
     (error: unknown) => {
-      const others = JOB_CHECKS.slice(0, -1).map((check) => skipped(check, 'it needs the runner process'));
-      return [problem('jobs', `the runner process does not work: ${String(error)}`, REPORT), ...others];
+      const others = JOB_CHECKS.slice(0, -1).map((check) => skippedFinding(check, 'it needs the runner process'));
+      return [problemFinding('jobs', `the runner process does not work: ${String(error)}`, REPORT), ...others];
     },
   );
   return [...trials, ...(await orSkipped(['jobs'], () => checkJobSettings(runner, machine, trial)))];
@@ -186,15 +186,15 @@ async function offersOfRunner(
   }
 }
 
-export function spaceFinding(folder: string, room: Room): Finding {
+export function spaceFinding(folder: string, room: DiskRoom): Finding {
   const free = `${formatSize(room.free)} of ${formatSize(room.total)} are free`;
   const remedy = repair(
     'find what fills the disk, and remove it; --blob-space limits the blobs',
-    `du -xh --max-depth=2 "$(stat --format=%m ${word(folder)})" | sort -h | tail`,
+    `du -xh --max-depth=2 "$(stat --format=%m ${shellWord(folder)})" | sort -h | tail`,
   );
-  if (isFreeBelow(room, NEARLY_FULL)) return problem('space', `${free}: jobs are ended, and none start`, remedy);
-  if (isFreeBelow(room, IMAGES_MIN_FREE)) return warning('space', `${free}: the disk is nearly full`, remedy);
-  return ok('space', free);
+  if (isFreeBelow(room, NEARLY_FULL)) return problemFinding('space', `${free}: jobs are ended, and none start`, remedy);
+  if (isFreeBelow(room, IMAGES_MIN_FREE)) return warningFinding('space', `${free}: the disk is nearly full`, remedy);
+  return okFinding('space', free);
 }
 
 /** Appends to a file and syncs it repeatedly, as the Raft log does. Returns the median time in milliseconds. */
@@ -218,17 +218,17 @@ async function measureSync(folder: string): Promise<number> {
 export function syncFinding(ms: number, electionMs: number): Finding {
   const took = `a sync takes ${ms.toFixed(1)} ms`;
   if (ms > electionMs / 2) {
-    return problem(
+    return problemFinding(
       'sync',
       `${took}, and a leader steps down when one takes ${electionMs} ms`,
-      either(
+      withAlternatives(
         moveData('a faster disk', 'quorate up'),
         repair('use a longer election timeout on all nodes', `quorate up … --election ${Math.ceil(ms / 100)}s`),
       ),
     );
   }
-  if (ms <= SLOW_SYNC_MS) return ok('sync', took);
-  return warning(
+  if (ms <= SLOW_SYNC_MS) return okFinding('sync', took);
+  return warningFinding(
     'sync',
     `${took}, and every submission waits for one`,
     moveData('an SSD that is not busy', 'quorate up'),

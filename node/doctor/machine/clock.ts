@@ -1,5 +1,5 @@
 import { createAllocator, loadLibrary } from '../../runner/index.ts';
-import { asRoot, type Finding, ok, repair, warning } from '../report/finding.ts';
+import { asRoot, type Finding, okFinding, repair, warningFinding } from '../report/finding.ts';
 
 /** A size larger than that of `struct timex`. Its field `modes` stays 0, so the call changes nothing. */
 const TIMEX_BYTES = 512;
@@ -18,7 +18,7 @@ export async function checkClock(): Promise<Finding> {
   const timex = (await createAllocator())(TIMEX_BYTES);
   const state = adjtimex(timex.address);
   if (state < 0) throw new Error('this process may not ask for the state of the clock');
-  if (state !== TIME_ERROR) return ok('clock', 'the clock is synchronised');
+  if (state !== TIME_ERROR) return okFinding('clock', 'the clock is synchronised');
   const remedy = repair('turn on NTP', asRoot('timedatectl set-ntp true'));
-  return warning('clock', 'no program keeps the clock of this machine synchronised', remedy);
+  return warningFinding('clock', 'no program keeps the clock of this machine synchronised', remedy);
 }

@@ -1,7 +1,17 @@
 import { existsSync, readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
-import { asRoot, either, type Finding, moveData, ok, problem, repair, warning, word } from '../report/finding.ts';
+import {
+  asRoot,
+  withAlternatives,
+  type Finding,
+  moveData,
+  okFinding,
+  problemFinding,
+  repair,
+  warningFinding,
+  shellWord,
+} from '../report/finding.ts';
 import { checkStoredData } from './stored-data.ts';
 
 /** Matches the files of a data folder that contain keys or tokens. */
@@ -50,15 +60,15 @@ export function otherUserOf(dataDir: string): number | null {
 }
 
 export function otherUserFinding(dataDir: string, uid: number, start: string): Finding {
-  return problem(
+  return problemFinding(
     'data',
     `${dataDir} belongs to user ${uid}, not to the current user ${process.getuid?.()}, whose trials say nothing about it`,
     // The repairs do not change the owner, because that would break a node that works.
-    either(
+    withAlternatives(
       repair('if it is the folder of an installed service, check that', asRoot('quorate doctor')),
       repair(
         'run the doctor as that user',
-        `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${word(dataDir)}`,
+        `sudo -u '#${uid}' ${start.replace(' ', ' doctor ')} … --data ${shellWord(dataDir)}`,
       ),
     ),
   );
@@ -71,9 +81,9 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
 export function unwritableFinding(dataDir: string, error: unknown, start: string): Finding {
   const code = errorCode(error) ?? String(error);
   const detail = `cannot write in ${nearestExisting(dataDir)} (${code})`;
-  if (code !== 'EACCES') return problem('data', detail, moveData('a writable disk', start));
-  const create = `install -d -m 700 -o ${process.getuid?.()} -g ${process.getgid?.()} ${word(dataDir)}`;
-  return problem('data', detail, repair('create the data folder for this user', asRoot(create)));
+  if (code !== 'EACCES') return problemFinding('data', detail, moveData('a writable disk', start));
+  const create = `install -d -m 700 -o ${process.getuid?.()} -g ${process.getgid?.()} ${shellWord(dataDir)}`;
+  return problemFinding('data', detail, repair('create the data folder for this user', asRoot(create)));
 }
 
 /** Checks the contents, permissions and file system of a data folder in which this user can write. */
@@ -83,11 +93,11 @@ export async function checkDataFolder(dataDir: string, start: string): Promise<r
   // A worker keeps nothing that it cannot fetch again.
   if (unsuitable !== undefined && start === 'quorate up') {
     const remedy = moveData('a local disk or volume', start);
-    found.push(warning('data', `${dataDir} is ${unsuitable}`, remedy));
+    found.push(warningFinding('data', `${dataDir} is ${unsuitable}`, remedy));
   }
   return found.length > 0
     ? found
-    : [ok('data', `${dataDir} ${existsSync(dataDir) ? 'is writable' : 'can be created'}`)];
+    : [okFinding('data', `${dataDir} ${existsSync(dataDir) ? 'is writable' : 'can be created'}`)];
 }
 
 function exposedSecrets(dataDir: string): Finding[] {
@@ -97,6 +107,6 @@ function exposedSecrets(dataDir: string): Finding[] {
     .map((name) => join(dataDir, name))
     .filter((path) => (statSync(path).mode & 0o004) !== 0);
   if (files.length === 0) return [];
-  const remedy = repair('keep them private', `chmod 600 ${files.map(word).join(' ')}`);
-  return [problem('data', `every user of this machine can read ${files.join(', ')}`, remedy)];
+  const remedy = repair('keep them private', `chmod 600 ${files.map(shellWord).join(' ')}`);
+  return [problemFinding('data', `every user of this machine can read ${files.join(', ')}`, remedy)];
 }

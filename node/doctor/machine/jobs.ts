@@ -3,19 +3,19 @@ import { dirname } from 'node:path';
 import { type Isolation, isolationLabel, OFFERED } from '../../../src/jobs/isolation.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
 import type { OfferedIsolations } from '../../runner/index.ts';
-import { checkSettings, defaultOf, hasRootJobs, type RunnerConfig } from '../../worker/index.ts';
+import { checkSettings, defaultIsolationOf, hasRootJobs, type RunnerConfig } from '../../worker/index.ts';
 import {
   asRoot,
-  either,
+  withAlternatives,
   type Finding,
   moveData,
-  ok,
-  problem,
-  type Repair,
+  okFinding,
+  problemFinding,
+  type SuggestedRepair,
   repair,
-  skipped,
-  warning,
-  word,
+  skippedFinding,
+  warningFinding,
+  shellWord,
 } from '../report/finding.ts';
 import { isolationRepair, limitsRepair, type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { nearestExisting } from './data-folder.ts';
@@ -39,17 +39,20 @@ const JOB = { sandbox: 'a job in a sandbox', image: 'a job in a container' } as 
 
 export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts): Finding {
   const { runner, tried, running } = facts;
-  if (!runner.isolations.includes(isolation)) return skipped(isolation, '--isolation does not allow it');
+  if (!runner.isolations.includes(isolation)) return skippedFinding(isolation, '--isolation does not allow it');
   if (running?.labels[isolationLabel(isolation)] === OFFERED && !tried.isolations.includes(isolation)) {
-    return skipped(isolation, `the running node offers it, but it fails in this terminal: ${tried.missing[isolation]}`);
+    return skippedFinding(
+      isolation,
+      `the running node offers it, but it fails in this terminal: ${tried.missing[isolation]}`,
+    );
   }
-  const report = runner.namedIsolations.includes(isolation) ? problem : warning;
+  const report = runner.namedIsolations.includes(isolation) ? problemFinding : warningFinding;
   const reason = tried.missing[isolation];
   if (reason !== undefined) {
     const remedy = isolationRepair(reason, facts) ?? disallow(isolation, facts);
     return report(isolation, `${JOB[isolation]} cannot run: ${reason}`, remedy);
   }
-  if (!tried.isolations.includes(isolation)) return skipped(isolation, 'its trial did not end in time');
+  if (!tried.isolations.includes(isolation)) return skippedFinding(isolation, 'its trial did not end in time');
   const worksInRunningNode =
     running === null ? !facts.failedAtStart.includes(isolation) : running.labels[isolationLabel(isolation)] === OFFERED;
   if (worksInRunningNode) return workingFinding(isolation, facts);
@@ -65,8 +68,8 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
 
 function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFacts): Finding {
   const overlay = tried.overlays?.[isolation];
-  if (typeof overlay !== 'string') return ok(isolation, `${JOB[isolation]} ran, with its inputs on an overlay`);
-  return warning(
+  if (typeof overlay !== 'string') return okFinding(isolation, `${JOB[isolation]} ran, with its inputs on an overlay`);
+  return warningFinding(
     isolation,
     `${JOB[isolation]} ran, but large inputs are written again for each job, because they cannot be mounted as an overlay: ${overlay}`,
     moveData('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
@@ -74,9 +77,9 @@ function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFac
 }
 
 /** Returns a repair that turns off one isolation. It keeps the others, and never makes the default weaker. */
-function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): Repair {
+function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): SuggestedRepair {
   const others = runner.isolations.filter((other) => other !== isolation);
-  if (others.length === 0 || defaultOf(others) !== defaultOf(runner.isolations)) return REPORT;
+  if (others.length === 0 || defaultIsolationOf(others) !== defaultIsolationOf(runner.isolations)) return REPORT;
   const flags = others.map((other) => `--isolation ${other}`).join(' ');
   return repair(`if you need no ${isolation} jobs here, do not allow them`, `${start} … ${flags}`);
 }
@@ -84,8 +87,8 @@ function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): 
 export function limitsFinding(facts: JobFacts): Finding {
   const { tried, running } = facts;
   const reason = running === null ? (tried.unenforced ?? null) : running.unenforced;
-  if (reason !== null) return warning('limits', reason, limitsRepair(reason, facts));
-  return ok('limits', 'limits of memory, CPU and processes can be set');
+  if (reason !== null) return warningFinding('limits', reason, limitsRepair(reason, facts));
+  return okFinding('limits', 'limits of memory, CPU and processes can be set');
 }
 
 /**
@@ -98,20 +101,20 @@ export async function checkJobSettings(
   trial: string,
 ): Promise<readonly Finding[]> {
   const found: Finding[] = [];
-  const repairOf = (code: NodeWarningCode): Repair => {
+  const repairOf = (code: NodeWarningCode): SuggestedRepair => {
     if (code === 'jobUserBlocked') {
       const [first, ...rest] = openingCommands(dataDir);
       const elsewhere = moveData('another data folder, such as one in /var/lib', start);
       if (first === undefined) return elsewhere;
-      return either(repair('let other users pass through', first, ...rest), elsewhere);
+      return withAlternatives(repair('let other users pass through', first, ...rest), elsewhere);
     }
     if (code === 'keyInSandbox') return repair('move the key, and change its setting', asRoot('mv KEY /etc/quorate/'));
     const paths = runner.sandboxPaths.filter((path) => statSync(path, { throwIfNoEntry: false }) === undefined);
-    return repair('if the path is correct, create the folder', asRoot(`mkdir -p ${paths.map(word).join(' ')}`));
+    return repair('if the path is correct, create the folder', asRoot(`mkdir -p ${paths.map(shellWord).join(' ')}`));
   };
   const set = (code: NodeWarningCode, detail: string | null): void => {
     const reason = detail ?? (code === 'jobUserBlocked' ? whyParentCloses(dataDir, runner) : null);
-    if (reason !== null) found.push(problem('jobs', reason, repairOf(code)));
+    if (reason !== null) found.push(problemFinding('jobs', reason, repairOf(code)));
   };
   await checkSettings({ set }, { ...runner, dataDir: existsSync(dataDir) ? dataDir : trial, keyFiles });
   if (hasRootJobs({ mode: 'up', runner })) {
@@ -119,9 +122,9 @@ export async function checkJobSettings(
     const [first, ...rest] = [...opening, `${start} … --job-user nobody`];
     const passage = opening.length === 0 ? '' : '; let other users pass through, or keep the data in /var/lib';
     const remedy = repair(`choose another user, or root if that is intended${passage}`, first, ...rest);
-    found.push(warning('jobs', 'jobs run as root, and can read the keys in the data folder', remedy));
+    found.push(warningFinding('jobs', 'jobs run as root, and can read the keys in the data folder', remedy));
   }
-  return found.length > 0 ? found : [ok('jobs', 'the user and the folders of jobs are usable')];
+  return found.length > 0 ? found : [okFinding('jobs', 'the user and the folders of jobs are usable')];
 }
 
 /**
@@ -141,8 +144,8 @@ function openingCommands(dataDir: string): readonly string[] {
   const above = [...foldersAbove(existing), ...(existsSync(dataDir) ? [] : [existing])];
   const closed = above.filter((folder) => (statSync(folder).mode & 0o001) === 0);
   return [
-    ...(closed.length === 0 ? [] : [`chmod o+x ${closed.map(word).join(' ')}`]),
-    ...(existsSync(parent) ? [] : [`install -d -m 755 ${word(parent)}`]),
+    ...(closed.length === 0 ? [] : [`chmod o+x ${closed.map(shellWord).join(' ')}`]),
+    ...(existsSync(parent) ? [] : [`install -d -m 755 ${shellWord(parent)}`]),
   ];
 }
 

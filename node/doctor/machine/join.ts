@@ -18,7 +18,16 @@ import {
 } from '../../server/maintenance.ts';
 import type { NodeConfig } from '../../server/config/config.ts';
 import { readStoredFormat } from '../../server/storage/index.ts';
-import { either, type Finding, ok, problem, type Repair, repair, skipped, word } from '../report/finding.ts';
+import {
+  withAlternatives,
+  type Finding,
+  okFinding,
+  problemFinding,
+  type SuggestedRepair,
+  repair,
+  skippedFinding,
+  shellWord,
+} from '../report/finding.ts';
 import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
 import { secretFilesOf, storedNodeId } from './stored-data.ts';
 
@@ -41,27 +50,27 @@ export async function checkJoin(config: Settings, now: number): Promise<readonly
   const text = join.find((item) => item.startsWith(JOIN_TOKEN_PREFIX));
   if (text === undefined) {
     if (clusterId !== null || bootstrap) return [];
-    if (join.length > 0) return [problem('join', '--join names no join token', INVITE)];
-    const remedy = either(
+    if (join.length > 0) return [problemFinding('join', '--join names no join token', INVITE)];
+    const remedy = withAlternatives(
       repair('create a cluster, and give the doctor the same flag', 'quorate up … --bootstrap'),
       repair('join a cluster, and give the doctor the same flag', 'quorate up … --join TOKEN'),
       repair('check only a running cluster', 'quorate doctor cluster'),
     );
-    return [problem('join', `${dataDir} has no cluster yet, so a start needs --bootstrap or --join`, remedy)];
+    return [problemFinding('join', `${dataDir} has no cluster yet, so a start needs --bootstrap or --join`, remedy)];
   }
   let token: JoinToken;
   try {
     token = decodeJoinToken(text);
   } catch (error) {
-    return [problem('join', errorMessage(error), INVITE)];
+    return [problemFinding('join', errorMessage(error), INVITE)];
   }
   if (clusterId === null) return await tryToken(token, config, now, INVITE);
   if (clusterId === token.clusterId) return await tryStoredKey(token, config);
-  const remedy = either(
-    repair('stay in the cluster of the folder, and omit --join', `quorate up … --data ${word(dataDir)}`),
+  const remedy = withAlternatives(
+    repair('stay in the cluster of the folder, and omit --join', `quorate up … --data ${shellWord(dataDir)}`),
     repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'),
   );
-  return [problem('join', 'the data folder and the join token belong to different clusters', remedy)];
+  return [problemFinding('join', 'the data folder and the join token belong to different clusters', remedy)];
 }
 
 /**
@@ -72,21 +81,21 @@ export async function checkMembership(dataDir: string, view: ClusterView): Promi
   const { clusterId = null, nodeId = null } = (await readStoredFormat(dataDir)) ?? {};
   if (clusterId !== view.clusterId || nodeId === null || view.leader === null) return [];
   if (view.members.some(({ id }) => id === nodeId) || (await readRejoining(secretFilesOf(dataDir))) !== null) return [];
-  return [problem('join', `the cluster no longer has the member ${nodeId}`, rejoinRepair(dataDir))];
+  return [problemFinding('join', `the cluster no longer has the member ${nodeId}`, rejoinRepair(dataDir))];
 }
 
-function rejoinRepair(dataDir: string): Repair {
-  return repair('let it rejoin with a new join token', `quorate rejoin --data ${word(dataDir)} --join TOKEN`);
+function rejoinRepair(dataDir: string): SuggestedRepair {
+  return repair('let it rejoin with a new join token', `quorate rejoin --data ${shellWord(dataDir)} --join TOKEN`);
 }
 
 async function tryToken(
   token: JoinToken,
   { dataDir, join, p2p, advertise }: Settings,
   now: number,
-  renewal: Repair,
+  renewal: SuggestedRepair,
 ): Promise<readonly Finding[]> {
   const expiry = new Date(token.expiresAt).toISOString();
-  if (token.expiresAt <= now) return [problem('join', `the join token expired at ${expiry}`, renewal)];
+  if (token.expiresAt <= now) return [problemFinding('join', `the join token expired at ${expiry}`, renewal)];
   const addresses = joinAddresses(token, join);
   const members = addresses.map(peerAddressOf);
   const failures = await Promise.all(members.map(tryConnect));
@@ -96,38 +105,38 @@ async function tryToken(
     const how =
       'open that port in the firewall, or name a member that listens on an address which this machine reaches';
     const remedy = repair(how, 'quorate up … --join TOKEN --join HOST:PORT');
-    return [problem('join', `no member of the join token is reachable: ${tried}`, remedy)];
+    return [problemFinding('join', `no member of the join token is reachable: ${tried}`, remedy)];
   }
   if (isLoopback(p2p.host) && advertise.length === 0 && !reached.some(({ host }) => isLoopback(host))) {
     const detail = `the members cannot reach this node, because it listens only on ${formatAddress(p2p)}`;
-    return [problem('join', detail, repair('listen on the network', `quorate up … --p2p ADDRESS:${p2p.port}`))];
+    return [problemFinding('join', detail, repair('listen on the network', `quorate up … --p2p ADDRESS:${p2p.port}`))];
   }
   const open = addresses.filter((_, at) => failures[at] === null);
   const request = { id: token.id, secret: token.secret, version: VERSION, node: await storedNodeId(dataDir) };
   try {
     const result = await askMembers(token, (network) => tryJoin(network, open, request));
-    if (result === 'answered') return [ok('join', `the cluster accepts the token, which expires at ${expiry}`)];
+    if (result === 'answered') return [okFinding('join', `the cluster accepts the token, which expires at ${expiry}`)];
     const detail = `the key of the token is refused at ${reached.map(formatAddress).join(', ')}: the cluster has rotated its key, or another program listens there`;
-    return [problem('join', detail, renewal)];
+    return [problemFinding('join', detail, renewal)];
   } catch (error) {
     return [trialFailure(error, renewal)];
   }
 }
 
-function trialFailure(error: unknown, renewal: Repair): Finding {
+function trialFailure(error: unknown, renewal: SuggestedRepair): Finding {
   if (error instanceof Fault) {
     const remedy = repair('check the cluster', 'quorate doctor cluster --url URL');
-    return problem('join', `no member could check the token: ${error.message}`, remedy);
+    return problemFinding('join', `no member could check the token: ${error.message}`, remedy);
   }
   if (!(error instanceof Rejection)) throw error;
   if (error.code === 'invalidRequest') {
-    return skipped(
+    return skippedFinding(
       'join',
       'a member accepts the key of the token, but its version cannot check the rest without a join',
     );
   }
   const install = repair('install the version of the members', 'apt-get install ./PACKAGE');
-  return problem('join', error.message, error.code === 'wrongVersion' ? install : renewal);
+  return problemFinding('join', error.message, error.code === 'wrongVersion' ? install : renewal);
 }
 
 /**
@@ -144,7 +153,7 @@ async function tryStoredKey(token: JoinToken, { dataDir, join }: Settings): Prom
   };
   if ((await tryKey(key)) !== 'keyRefused' || (await tryKey(token.key)) !== 'answered') return [];
   const detail = 'the members refuse the cluster key of the data folder, and a start does not take that of the token';
-  return [problem('join', detail, rejoinRepair(dataDir))];
+  return [problemFinding('join', detail, rejoinRepair(dataDir))];
 }
 
 function joinAddresses(token: JoinToken, join: Settings['join']): readonly string[] {

@@ -1,4 +1,4 @@
-import { type Finding, problem, repair, skipped, word } from '../report/finding.ts';
+import { type Finding, problemFinding, repair, skippedFinding, shellWord } from '../report/finding.ts';
 import type { RepairContext } from '../report/job-repairs.ts';
 import { JOB_CHECKS } from './check-machine.ts';
 import { otherUserFinding, otherUserOf } from './data-folder.ts';
@@ -11,7 +11,10 @@ export function settingsFailure(
   dataDir: string | null,
   start: RepairContext['start'],
 ): readonly Finding[] {
-  return [causeOf(error, dataDir, start), ...NEED_SETTINGS.map((check) => skipped(check, 'it needs valid settings'))];
+  return [
+    causeOf(error, dataDir, start),
+    ...NEED_SETTINGS.map((check) => skippedFinding(check, 'it needs valid settings')),
+  ];
 }
 
 function causeOf({ message }: Error, dataDir: string | null, start: RepairContext['start']): Finding {
@@ -21,15 +24,15 @@ function causeOf({ message }: Error, dataDir: string | null, start: RepairContex
   if (message.includes('are not a certificate and its key')) {
     const how = 'use the key that belongs to the certificate, so that these print the same';
     const remedy = repair(how, 'openssl x509 -noout -pubkey -in CERTIFICATE', 'openssl pkey -pubout -in KEY');
-    return problem('certificate', message, remedy);
+    return problemFinding('certificate', message, remedy);
   }
   if (dataDir !== null && /^reading .*\b(?:ENOTDIR|EACCES|EIO)\b/.test(message)) {
-    return problem('data', message, repair('use a folder that this user can read', `${start} … --data FOLDER`));
+    return problemFinding('data', message, repair('use a folder that this user can read', `${start} … --data FOLDER`));
   }
   const damaged = /^(.*\/node\.json) cannot be read\./.exec(message)?.[1];
   if (damaged !== undefined) {
     const how = 'remove it, and give the addresses of the node at its next start';
-    return problem('data', `${damaged} cannot be read`, repair(how, `rm ${word(damaged)}`));
+    return problemFinding('data', `${damaged} cannot be read`, repair(how, `rm ${shellWord(damaged)}`));
   }
-  return problem('settings', message, repair('correct the setting; this lists them', `${start} --help`));
+  return problemFinding('settings', message, repair('correct the setting; this lists them', `${start} --help`));
 }

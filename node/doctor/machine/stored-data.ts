@@ -6,7 +6,7 @@ import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { readKeys, readRejoining } from '../../server/maintenance.ts';
 import { type DataFolder, type FolderFormat, readSecret, readStoredFormat } from '../../server/storage/index.ts';
 import { readStoredWorker } from '../../worker/remote/index.ts';
-import { asRoot, either, type Finding, problem, repair, word } from '../report/finding.ts';
+import { asRoot, withAlternatives, type Finding, problemFinding, repair, shellWord } from '../report/finding.ts';
 
 const DATABASES = ['lock', 'log', 'state'];
 const FILES = ['format.json', 'node.key', 'cluster.key', 'other-keys.json', 'worker.json'];
@@ -20,9 +20,9 @@ export function secretFilesOf(dataDir: string): Pick<DataFolder, 'readSecret'> {
 export async function checkStoredData(dataDir: string, start: string): Promise<readonly Finding[]> {
   const closed = [...FILES, ...DATABASES].map((name) => join(dataDir, name)).filter(isClosed);
   if (closed.length > 0) {
-    const command = `chown -R ${process.getuid?.()}:${process.getgid?.()} ${closed.map(word).join(' ')}`;
+    const command = `chown -R ${process.getuid?.()}:${process.getgid?.()} ${closed.map(shellWord).join(' ')}`;
     const detail = `this user may not open all of ${closed.join(', ')}, as after a start by root`;
-    return [problem('data', detail, repair('return them to this user', asRoot(command)))];
+    return [problemFinding('data', detail, repair('return them to this user', asRoot(command)))];
   }
   return await (start === 'quorate worker' ? checkWorkerData(dataDir) : checkNodeData(dataDir));
 }
@@ -44,12 +44,12 @@ function isClosed(path: string): boolean {
 async function checkWorkerData(dataDir: string): Promise<readonly Finding[]> {
   if (existsSync(join(dataDir, 'node.key'))) {
     const remedy = repair('give the worker a folder of its own', 'quorate worker … --data FOLDER');
-    return [problem('data', `${dataDir} is the data folder of a node`, remedy)];
+    return [problemFinding('data', `${dataDir} is the data folder of a node`, remedy)];
   }
-  const remedy = repair('start as a new worker', `rm ${word(join(dataDir, 'worker.json'))}`);
+  const remedy = repair('start as a new worker', `rm ${shellWord(join(dataDir, 'worker.json'))}`);
   return await readStoredWorker(dataDir).then(
     () => [],
-    (error: unknown) => [problem('data', errorMessage(error), remedy)],
+    (error: unknown) => [problemFinding('data', errorMessage(error), remedy)],
   );
 }
 
@@ -63,13 +63,13 @@ async function checkNodeData(dataDir: string): Promise<readonly Finding[]> {
     const remedy =
       error instanceof Rejection
         ? repair('install the newer version that wrote it', 'apt-get install ./PACKAGE')
-        : either(repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'), RESTORE);
-    return [problem('data', errorMessage(error), remedy)];
+        : withAlternatives(repair('join with a new folder', 'quorate up … --data FOLDER --join TOKEN'), RESTORE);
+    return [problemFinding('data', errorMessage(error), remedy)];
   }
   const reason = await whyRejoin(dataDir, format).catch(errorMessage);
   if (reason === null) return [];
-  const rejoin = `quorate rejoin --data ${word(dataDir)} --join TOKEN`;
-  return [problem('data', reason, either(repair('let it join again', rejoin), RESTORE))];
+  const rejoin = `quorate rejoin --data ${shellWord(dataDir)} --join TOKEN`;
+  return [problemFinding('data', reason, withAlternatives(repair('let it join again', rejoin), RESTORE))];
 }
 
 /**

@@ -25,12 +25,12 @@ export type CheckName =
   | 'backup';
 
 /** What an operator can do about a finding. */
-export interface Repair {
+export interface SuggestedRepair {
   readonly how: string;
   /** The steps in a shell. The operator fills in words in capitals, and `…` for the other settings of a node. */
   readonly commands: readonly [string, ...string[]];
   /** Repairs to use instead of the commands, never after them: one may remove the member that the commands start. */
-  readonly alternatives?: readonly Repair[];
+  readonly alternatives?: readonly SuggestedRepair[];
 }
 
 /**
@@ -42,27 +42,27 @@ export type Severity = 'problem' | 'warning';
 /** The result of a check. A problem or a warning always comes with a repair. */
 export type Finding = { readonly check: CheckName; readonly detail: string } & (
   | { readonly status: 'ok' | 'skipped' }
-  | { readonly status: Severity; readonly repair: Repair }
+  | { readonly status: Severity; readonly repair: SuggestedRepair }
 );
 
-export function ok(check: CheckName, detail: string): Finding {
+export function okFinding(check: CheckName, detail: string): Finding {
   return { check, status: 'ok', detail };
 }
 
 /** Returns the finding for a check that did not run, with the reason as its detail. */
-export function skipped(check: CheckName, detail: string): Finding {
+export function skippedFinding(check: CheckName, detail: string): Finding {
   return { check, status: 'skipped', detail };
 }
 
-export function problem(check: CheckName, detail: string, remedy: Repair): Finding {
+export function problemFinding(check: CheckName, detail: string, remedy: SuggestedRepair): Finding {
   return { check, status: 'problem', detail, repair: remedy };
 }
 
-export function warning(check: CheckName, detail: string, remedy: Repair): Finding {
+export function warningFinding(check: CheckName, detail: string, remedy: SuggestedRepair): Finding {
   return { check, status: 'warning', detail, repair: remedy };
 }
 
-export function repair(how: string, ...commands: Repair['commands']): Repair {
+export function repair(how: string, ...commands: SuggestedRepair['commands']): SuggestedRepair {
   return { how, commands };
 }
 
@@ -70,7 +70,7 @@ export function repair(how: string, ...commands: Repair['commands']): Repair {
  * Returns a repair that moves the data folder. It tells the operator to move existing data, because a start in an empty
  * folder would create a new node, and with `--bootstrap` a new cluster.
  */
-export function moveData(place: string, start: string): Repair {
+export function moveData(place: string, start: string): SuggestedRepair {
   return repair(
     `use ${place}; if there is data already, stop Quorate and move it there first`,
     `${start} … --data FOLDER`,
@@ -78,7 +78,10 @@ export function moveData(place: string, start: string): Repair {
 }
 
 /** Returns the preferred repair with its alternatives. */
-export function either(preferred: Repair, ...alternatives: readonly Repair[]): Repair {
+export function withAlternatives(
+  preferred: SuggestedRepair,
+  ...alternatives: readonly SuggestedRepair[]
+): SuggestedRepair {
   return { ...preferred, alternatives };
 }
 
@@ -91,12 +94,12 @@ export async function orSkipped(
     return await run();
   } catch (error) {
     const reason = errorMessage(error);
-    return checks.map((check) => skipped(check, `the check failed: ${reason}`));
+    return checks.map((check) => skippedFinding(check, `the check failed: ${reason}`));
   }
 }
 
 /** Quotes a value for a shell command, if it needs quotes. */
-export function word(text: string): string {
+export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : quote(text);
 }
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { asRoot, moveData, type Repair, repair } from './finding.ts';
+import { asRoot, moveData, type SuggestedRepair, repair } from './finding.ts';
 
 // This file chooses repairs from the reasons that a runner process gives when an isolation or a limit does not work.
 
@@ -27,7 +27,7 @@ const IN_CONTAINER = ['/.dockerenv', '/run/.containerenv'];
 export const REPORT = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
 
 /** Returns the repair for the reason why an isolation does not work, or null if none is known. */
-export function isolationRepair(reason: string, context: RepairContext): Repair | null {
+export function isolationRepair(reason: string, context: RepairContext): SuggestedRepair | null {
   if (reason.includes('not isolated as promised')) return REPORT;
   const { start, has = existsSync } = context;
   const [, debian, fedora] = PACKAGES.find(([pattern]) => pattern.test(reason)) ?? [];
@@ -53,13 +53,13 @@ export function isolationRepair(reason: string, context: RepairContext): Repair 
   return null;
 }
 
-function tunRepair(has: (path: string) => boolean): Repair {
+function tunRepair(has: (path: string) => boolean): SuggestedRepair {
   if (has('/dev/net/tun')) return repair('let this user open the device', asRoot('chmod 666 /dev/net/tun'));
   if (IN_CONTAINER.some(has)) return repair('give the container the device', 'docker run --device /dev/net/tun …');
   return repair('load the driver of the device', asRoot('modprobe tun'));
 }
 
-function namespaceRepair(reason: string, { start, has = existsSync }: RepairContext): Repair {
+function namespaceRepair(reason: string, { start, has = existsSync }: RepairContext): SuggestedRepair {
   if (/ENOSPC|No space left|max_\S*namespaces/.test(reason)) {
     const limits = 'user.max_user_namespaces=65536 user.max_net_namespaces=65536 user.max_mnt_namespaces=65536';
     return repair('raise the limits of namespaces, and keep them in /etc/sysctl.d', asRoot(`sysctl -w ${limits}`));
@@ -80,7 +80,7 @@ function namespaceRepair(reason: string, { start, has = existsSync }: RepairCont
   return repair('run as root with all capabilities, and jobs as another user', asRoot(`${start} … --job-user nobody`));
 }
 
-export function limitsRepair(reason: string, { start, has = existsSync }: RepairContext): Repair {
+export function limitsRepair(reason: string, { start, has = existsSync }: RepairContext): SuggestedRepair {
   if (reason.includes('Delegate=yes')) {
     const unit = start === 'quorate up' ? 'quorate' : 'quorate-worker';
     return repair(

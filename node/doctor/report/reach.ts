@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { failureOf } from '../../../src/client/http/network-failure.ts';
-import { parseAddress as parsePeerAddress } from '../../platform/libp2p/addresses.ts';
+import { parseAsMultiaddr as parsePeerAddress } from '../../platform/libp2p/addresses.ts';
 import type { Address } from '../../platform/net/address.ts';
 
 /** How long an address may take to answer. */

@@ -1,10 +1,10 @@
 import type { AdviceView, NodeWarningView, WarningView } from '../../../src/api/views/views.ts';
 import { LIMIT_GUIDE, limitNamedIn } from '../../../src/base/limit-guide.ts';
 import type { NodeWarningCode } from '../../platform/node-warnings.ts';
-import { either, type Repair, repair, type Severity, word } from './finding.ts';
+import { withAlternatives, type SuggestedRepair, repair, type Severity, shellWord } from './finding.ts';
 
 type Code = WarningView['code'] | AdviceView['code'] | NodeWarningCode | 'noMachineForTeams' | 'workersOutdated';
-type Treatment = readonly [Severity, Repair];
+type Treatment = readonly [Severity, SuggestedRepair];
 
 const DOCTOR_THERE = 'quorate doctor --data FOLDER';
 const START = 'quorate up --data FOLDER';
@@ -15,7 +15,7 @@ const SHOW_STORAGE = repair('see what is full', 'quorate storage show');
 const START_VOTERS = repair('start the missing voters', START);
 
 export const START_MEMBER = repair('start it on its machine', START);
-export const START_OR_REMOVE = either(
+export const START_OR_REMOVE = withAlternatives(
   START_MEMBER,
   repair('remove the member, if its machine is lost; this needs a majority of the voters', 'quorate cluster remove ID'),
 );
@@ -30,7 +30,7 @@ export const REJOIN = repair(
 const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   quorumLost: [
     'problem',
-    either(
+    withAlternatives(
       START_VOTERS,
       repair(
         'stop a remaining node and recover from it, but only if they are lost permanently',
@@ -45,7 +45,10 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   stateDiffers: ['problem', repair('remove the members whose state is wrong', 'quorate cluster remove ID')],
   voterUnreachable: ['problem', START_OR_REMOVE],
   evenVoters: ['warning', repair('add a machine', 'quorate cluster add')],
-  wishPending: ['warning', either(START_VOTERS, repair('withdraw the request', 'quorate cluster release ID'))],
+  wishPending: [
+    'warning',
+    withAlternatives(START_VOTERS, repair('withdraw the request', 'quorate cluster release ID')),
+  ],
   runnerPaused: ['problem', repair('check its machine; it continues by itself after the repair', DOCTOR_THERE)],
   heldByParents: ['problem', repair('see what a child waits for, and cancel a parent', 'quorate explain JOB')],
   clockWrong: ['problem', repair('synchronise the clock of that machine', 'sudo timedatectl set-ntp true')],
@@ -78,7 +81,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   bulkUnreachable: ['problem', repair("check that the members reach each other's --bulk port", 'nc -vz HOST PORT')],
   bucketFailing: [
     'problem',
-    either(
+    withAlternatives(
       repair('see the error, and remove its cause', 'quorate storage show'),
       repair('give the cluster other credentials', 'quorate storage set ADDRESS'),
     ),
@@ -92,7 +95,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   settingDiffers: ['warning', repair(`${RESTART} with the value of the others`, 'quorate up …')],
   keyRotationWaits: [
     'problem',
-    either(
+    withAlternatives(
       repair('start the members that it names', START),
       repair('remove them, if their machines are lost', 'quorate cluster remove MEMBER'),
     ),
@@ -127,7 +130,7 @@ const UNKNOWN: Treatment = ['warning', repair('run the doctor of its version on 
 
 export function treatmentOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
   readonly status: Severity;
-  readonly repair: Repair;
+  readonly repair: SuggestedRepair;
 } {
   const [status, remedy] = Object.hasOwn(TREATMENTS, code) ? TREATMENTS[code as Code] : UNKNOWN;
   if (remedy === SHOW_STORAGE) return { status, repair: repairOfLimit(detail) };
@@ -135,17 +138,24 @@ export function treatmentOf({ code, member, detail }: WarningView | AdviceView |
 }
 
 /** Returns the repair for the limit that a warning names. A member of a later version may name an unknown limit. */
-function repairOfLimit(warning: string): Repair {
+function repairOfLimit(warning: string): SuggestedRepair {
   const limit = limitNamedIn(warning);
   if (limit === null) return SHOW_STORAGE;
   const [best, ...others] = LIMIT_GUIDE[limit].remedies;
   const preferred = repair(best.how, best.command);
-  return others.length === 0 ? preferred : either(preferred, ...others.map(({ how, command }) => repair(how, command)));
+  return others.length === 0
+    ? preferred
+    : withAlternatives(preferred, ...others.map(({ how, command }) => repair(how, command)));
 }
 
 /** Returns the repair with the member's id in place of ID. */
-export function forMember({ how, commands: [first, ...rest], alternatives }: Repair, member: string): Repair {
-  const fill = (command: string): string => command.replace(/ID$/, () => word(member));
+export function forMember(
+  { how, commands: [first, ...rest], alternatives }: SuggestedRepair,
+  member: string,
+): SuggestedRepair {
+  const fill = (command: string): string => command.replace(/ID$/, () => shellWord(member));
   const filled = repair(how, fill(first), ...rest.map(fill));
-  return alternatives === undefined ? filled : either(filled, ...alternatives.map((one) => forMember(one, member)));
+  return alternatives === undefined
+    ? filled
+    : withAlternatives(filled, ...alternatives.map((one) => forMember(one, member)));
 }

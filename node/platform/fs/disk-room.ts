@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode } from '../../../src/base/errors.ts';
 
 /** The space of a file system, in bytes. */
-export interface Room {
+export interface DiskRoom {
   readonly free: number;
   readonly total: number;
 }
@@ -33,7 +33,7 @@ const TURN_MS = 2;
 
 export type DiskUnit = 'bytes' | 'inodes';
 
-export function toRoom({ bavail, blocks, bsize }: StatsFs): Room {
+export function toRoom({ bavail, blocks, bsize }: StatsFs): DiskRoom {
   return { free: bavail * bsize, total: blocks * bsize };
 }
 
@@ -41,12 +41,12 @@ export function toRoom({ bavail, blocks, bsize }: StatsFs): Room {
  * Returns the space on the file system that holds the path, which takes some microseconds.
  * @throws a system error
  */
-export function roomNow(path: string): Room {
+export function roomNow(path: string): DiskRoom {
   return toRoom(statfsSync(path));
 }
 
 /** Returns the space like `roomNow`, and also the free and total number of inodes. */
-export function roomWithInodes(path: string): { readonly bytes: Room; readonly inodes: Room } {
+export function roomWithInodes(path: string): { readonly bytes: DiskRoom; readonly inodes: DiskRoom } {
   const stats = statfsSync(path);
   return { bytes: toRoom(stats), inodes: { free: stats.ffree, total: stats.files } };
 }
@@ -60,7 +60,7 @@ export function isReadOnly(path: string): boolean {
   }
 }
 
-export function isFreeBelow({ free, total }: Room, share: DiskShare): boolean {
+export function isFreeBelow({ free, total }: DiskRoom, share: DiskShare): boolean {
   return free < shareInBytes(total, share);
 }
 

@@ -6,7 +6,7 @@ import { callbackify } from 'node:util';
 import { assert } from '../../../src/base/errors.ts';
 import { type Address, formatAddress, hostOf } from '../net/address.ts';
 
-export interface ConnectionOptions {
+export interface ConnectionAgentOptions {
   /** The protocol of all URLs that the connections are for: `http:` or `https:`. */
   readonly protocol: string;
   /** With `forward` the proxy gets the requests themselves. HTTPS and WebSockets need a `tunnel`. */
@@ -37,7 +37,7 @@ export class ProxyError extends Error {
 }
 
 /** Returns an agent that opens connections by these options, and keeps them for further requests. */
-export function createConnectionAgent(options: ConnectionOptions): http.Agent {
+export function createConnectionAgent(options: ConnectionAgentOptions): http.Agent {
   const { Agent } = options.protocol === 'https:' ? https : http;
   const agent = new Agent({ keepAlive: true, keepAliveMsecs: options.probeMs, timeout: options.idleMs });
   agent.createConnection = ({ host, port }, done) => {
@@ -55,7 +55,7 @@ export function proxyLogin({ username, password }: URL): http.OutgoingHttpHeader
   return { 'proxy-authorization': `Basic ${login}` };
 }
 
-async function openConnection(target: Address, options: ConnectionOptions): Promise<Socket> {
+async function openConnection(target: Address, options: ConnectionAgentOptions): Promise<Socket> {
   const { protocol, proxy, certificates, lookup } = options;
   const deadline = AbortSignal.timeout(options.connectMs);
   const socket =
@@ -82,7 +82,7 @@ async function connectToProxy(url: URL, deadline: AbortSignal): Promise<Socket> 
 function startTls(
   socket: Socket,
   host: string,
-  certificates: ConnectionOptions['certificates'],
+  certificates: ConnectionAgentOptions['certificates'],
   deadline: AbortSignal,
 ): Promise<Socket> {
   const name = isIP(host) === 0 && { servername: host };

@@ -3,7 +3,7 @@ import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { type HttpAnswer, unreachableHost } from './http-answer.ts';
 import { type HttpRequest, HttpTransport } from './http-transport.ts';
 import { proxyFor } from './proxy-for.ts';
-import { expectPublicName, expectPublicUrl, type Lookup, lookupPublic } from './public-hosts.ts';
+import { expectPublicName, expectPublicUrl, type HostLookup, lookupPublic } from './public-hosts.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -22,7 +22,7 @@ export interface HttpClientOptions {
   /** The environment with the proxy variables. Default: that of this process. */
   readonly env?: NodeJS.ProcessEnv;
   /** Resolves the names of hosts that are not trusted. Tests replace it. */
-  readonly lookup?: Lookup;
+  readonly lookup?: HostLookup;
 }
 
 export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
@@ -54,7 +54,7 @@ const RESENDS_MAX = 2;
 /** Sends all requests to other systems, directly or through the proxy that the environment names. */
 export class HttpClient {
   readonly #options: HttpClientOptions;
-  readonly #lookup: Lookup;
+  readonly #lookup: HostLookup;
   /**
    * One transport for each combination of trust, protocol and proxy, so that a connection is reused only under the
    * rules by which it was made.

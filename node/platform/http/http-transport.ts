@@ -2,10 +2,10 @@ import { addAbortListener } from 'node:events';
 import http, { type ClientRequest, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { VERSION } from '../version.ts';
-import { type ConnectionOptions, createConnectionAgent, ProxyError, proxyLogin } from './connection-agent.ts';
+import { type ConnectionAgentOptions, createConnectionAgent, ProxyError, proxyLogin } from './connection-agent.ts';
 import { HttpAnswer, stallError } from './http-answer.ts';
 
-export interface TransportOptions extends ConnectionOptions {
+export interface HttpTransportOptions extends ConnectionAgentOptions {
   /** A request fails when it waits this long for the host to send or receive anything. */
   readonly stallMs: number;
 }
@@ -34,9 +34,9 @@ const WRITE_BYTES_MAX = 64 * 1024;
 /** Sends requests over connections of one kind. It chooses no proxy, follows no redirect and repeats nothing. */
 export class HttpTransport {
   readonly agent: http.Agent;
-  readonly #options: TransportOptions;
+  readonly #options: HttpTransportOptions;
 
-  constructor(options: TransportOptions) {
+  constructor(options: HttpTransportOptions) {
     this.agent = createConnectionAgent(options);
     this.#options = options;
   }

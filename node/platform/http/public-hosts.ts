@@ -8,7 +8,7 @@ import { hostOf } from '../net/address.ts';
 // The checks in this file keep requests out of private networks if a server has named their hosts. They throw Rejection
 // `forbidden`.
 
-export type Lookup = (host: string) => Promise<readonly LookupAddress[]>;
+export type HostLookup = (host: string) => Promise<readonly LookupAddress[]>;
 
 /** Names without a domain, and the domains that are reserved or customary for private networks. */
 const PRIVATE_NAME = /^[^.]*\.?$|\.(?:localhost|localdomain|local|internal|arpa|lan|home|corp|svc)\.?$/;
@@ -27,7 +27,7 @@ export function expectPublicUrl(url: URL): void {
  * Returns the look-up function for direct connections, which yields only public addresses. The connection uses the very
  * address that was checked, because a second look-up could give another one.
  */
-export function lookupPublic(lookup: Lookup): LookupFunction {
+export function lookupPublic(lookup: HostLookup): LookupFunction {
   return (host, options, callback) => {
     const choose = (found: readonly LookupAddress[]): void => {
       const [first, ...others] = found.filter(({ address }) => isPublicAddress(address));
@@ -45,7 +45,7 @@ export function lookupPublic(lookup: Lookup): LookupFunction {
  * must be public. Machines behind a proxy often cannot resolve names of the internet, so a name without any address is
  * left to the proxy. Wherever that name leads, only a host with a valid certificate for it gets the request.
  */
-export async function expectPublicName(url: URL, lookup: Lookup, signal: AbortSignal): Promise<void> {
+export async function expectPublicName(url: URL, lookup: HostLookup, signal: AbortSignal): Promise<void> {
   const host = hostOf(url);
   if (isIP(host) !== 0) return;
   if (PRIVATE_NAME.test(host)) throw notPublic(host);

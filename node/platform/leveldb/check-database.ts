@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { readIfPresent } from '../fs/files.ts';
 import { logNames } from './log-file.ts';
-import { type Manifest, readManifest, type Table } from './manifest.ts';
+import { type LevelDbManifest, readManifest, type LevelDbTable } from './manifest.ts';
 import { damagedBlocks } from './table-file.ts';
 
 /**
@@ -21,7 +21,7 @@ export const HELD = '.held';
 /** This file makes the next opening verify all tables. */
 export const SUSPECT = 'SUSPECT';
 
-export interface KeyRange {
+export interface DatabaseKeyRange {
   readonly gte: string;
   readonly lt?: string;
 }
@@ -29,7 +29,7 @@ export interface KeyRange {
 /** The tables that are verified before a database is opened. A `DatabaseWatch` must verify the others. */
 export interface OpeningScope {
   /** All tables with keys in these ranges are verified. */
-  readonly ranges: readonly KeyRange[];
+  readonly ranges: readonly DatabaseKeyRange[];
   /** Further tables are verified up to this size, the newest first. */
   readonly bytes: number;
 }
@@ -65,7 +65,7 @@ export interface PassStep {
   readonly bytes: number;
 }
 
-export interface StepResult {
+export interface PassStepResult {
   /** The `below` of the next step, or null if the pass is complete. */
   readonly next: number | null;
   readonly verifiedBytes: number;
@@ -75,7 +75,7 @@ export interface StepResult {
  * Verifies some tables of an open database, and all that were compacted since the last call.
  * @throws Fault `corrupt`; a system error
  */
-export async function checkWhileOpen(folder: string, step: PassStep): Promise<StepResult> {
+export async function checkWhileOpen(folder: string, step: PassStep): Promise<PassStepResult> {
   try {
     const tables = (await readManifest(folder))?.tables ?? [];
     for (const table of tables) await hold(folder, table);
@@ -89,7 +89,7 @@ export async function checkWhileOpen(folder: string, step: PassStep): Promise<St
   }
 }
 
-async function verifyStep(folder: string, tables: readonly Table[], step: PassStep): Promise<StepResult> {
+async function verifyStep(folder: string, tables: readonly LevelDbTable[], step: PassStep): Promise<PassStepResult> {
   let verifiedBytes = 0;
   for (const table of tables.filter(({ number }) => number < step.below)) {
     if (verifiedBytes >= step.bytes) return { next: table.number + 1, verifiedBytes };
@@ -108,7 +108,7 @@ async function expectNoTables(folder: string): Promise<void> {
   if (names.some((name) => name.endsWith('.ldb'))) throw new Fault('corrupt', `${join(folder, 'CURRENT')} is missing`);
 }
 
-async function expectFiles(folder: string, { path, tables, log }: Manifest): Promise<void> {
+async function expectFiles(folder: string, { path, tables, log }: LevelDbManifest): Promise<void> {
   // LevelDB would accept a truncated manifest, drop the tables that it no longer lists, and replay a later log.
   const logs = await logNames(folder);
   if (
@@ -126,11 +126,11 @@ async function expectFiles(folder: string, { path, tables, log }: Manifest): Pro
   }
 }
 
-function overlaps({ firstKey, lastKey }: Table, { gte, lt }: KeyRange): boolean {
+function overlaps({ firstKey, lastKey }: LevelDbTable, { gte, lt }: DatabaseKeyRange): boolean {
   return lastKey >= gte && (lt === undefined || firstKey < lt);
 }
 
-async function hold(folder: string, { name }: Table): Promise<void> {
+async function hold(folder: string, { name }: LevelDbTable): Promise<void> {
   const held = join(folder, name + HELD);
   // A failure is ignored, because the table may have just been compacted, and some file systems have no hard links.
   if (!existsSync(held)) await link(join(folder, name), held).catch(() => undefined);

@@ -4,7 +4,7 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { every, type Repeating } from '../every.ts';
 import { Thread } from '../threads/thread.ts';
-import { checkWhileOpen, HELD, isCorrupt, type PassStep, type StepResult } from './check-database.ts';
+import { checkWhileOpen, HELD, isCorrupt, type PassStep, type PassStepResult } from './check-database.ts';
 
 export interface CheckThread {
   readonly checkWhileOpen: typeof checkWhileOpen;
@@ -92,7 +92,7 @@ export class DatabaseWatch {
         : { dueAt: 0, below: step.next, verifiedBytes };
   }
 
-  async #check(step: PassStep): Promise<StepResult> {
+  async #check(step: PassStep): Promise<PassStepResult> {
     try {
       return await this.#checks.run(async () => {
         const needsThread = await hasMoreBytes(this.#folder, this.#limits.threadBytes);
@@ -108,7 +108,7 @@ export class DatabaseWatch {
     }
   }
 
-  async #checkInThread(step: PassStep): Promise<StepResult> {
+  async #checkInThread(step: PassStep): Promise<PassStepResult> {
     const thread = new Thread<CheckThread>(new URL('./check-thread.ts', import.meta.url), { name: 'checksums' });
     this.#thread = thread;
     try {

@@ -11,7 +11,7 @@ const HEADER_BYTES = 7;
 const TYPES = { unwritten: 0, full: 1, first: 2, middle: 3, last: 4 } as const;
 const LOG_NAME = /^[0-9]{6,}\.log$/;
 
-export interface LogRecord {
+export interface LevelDbLogRecord {
   readonly content: Buffer;
   /** The offset in the file after the record. */
   readonly end: number;
@@ -19,17 +19,17 @@ export interface LogRecord {
 
 export interface LogFile {
   /** The records before the first one that is incomplete or damaged. */
-  readonly records: readonly LogRecord[];
+  readonly records: readonly LevelDbLogRecord[];
   /** What follows the records. It is `unfinished` if that is nothing, or only what a crash during a write leaves. */
   readonly rest: 'unfinished' | 'damaged';
 }
 
-interface Fragment extends LogRecord {
+interface Fragment extends LevelDbLogRecord {
   readonly type: number;
 }
 
 export function readLogFile(bytes: Buffer): LogFile {
-  const records: LogRecord[] = [];
+  const records: LevelDbLogRecord[] = [];
   let parts: Buffer[] = [];
   for (let at = 0; ;) {
     const fragment = readFragment(bytes, at);

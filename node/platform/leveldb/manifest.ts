@@ -13,7 +13,7 @@ const TAGS = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, n
 const KEY_SUFFIX_BYTES = 8;
 const CURRENT = /^(MANIFEST-[0-9]+)\n$/;
 
-export interface Table {
+export interface LevelDbTable {
   readonly number: number;
   readonly name: string;
   readonly bytes: number;
@@ -22,10 +22,10 @@ export interface Table {
   readonly lastKey: string;
 }
 
-export interface Manifest {
+export interface LevelDbManifest {
   readonly path: string;
   /** The complete tables that make up the database, newest first. */
-  readonly tables: readonly Table[];
+  readonly tables: readonly LevelDbTable[];
   /** The name of the oldest write-ahead log whose contents are not in the tables, or null in a new database. */
   readonly log: string | null;
 }
@@ -34,7 +34,7 @@ export interface Manifest {
  * Reads the current manifest. Returns null if the folder has no database yet.
  * @throws Fault `corrupt`; a system error
  */
-export async function readManifest(folder: string): Promise<Manifest | null> {
+export async function readManifest(folder: string): Promise<LevelDbManifest | null> {
   const pointer = join(folder, 'CURRENT');
   const current = await readIfPresent(pointer);
   if (current === null) return null;
@@ -55,7 +55,7 @@ export async function readManifest(folder: string): Promise<Manifest | null> {
 }
 
 interface Version {
-  readonly tables: Map<number, Table>;
+  readonly tables: Map<number, LevelDbTable>;
   log: string | null;
 }
 
@@ -79,7 +79,7 @@ function applyEdit(version: Version, edit: Cursor): void {
   }
 }
 
-function readTable(edit: Cursor): Table {
+function readTable(edit: Cursor): LevelDbTable {
   const readKey = (): string => edit.lengthPrefixed().subarray(0, -KEY_SUFFIX_BYTES).toString('latin1');
   const number = edit.varint();
   return { number, name: fileName(number, 'ldb'), bytes: edit.varint(), firstKey: readKey(), lastKey: readKey() };

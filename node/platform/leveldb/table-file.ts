@@ -12,14 +12,14 @@ const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 const SNAPPY = 1;
 const UNKNOWN_COMPRESSION = 0xff;
 
-export interface Block {
+export interface TableBlock {
   readonly offset: number;
   /** The length without the trailer. */
   readonly size: number;
 }
 
 /** Returns the blocks whose checksum is wrong, or `all` if the blocks cannot be located. */
-export function damagedBlocks(table: Buffer): readonly Block[] | 'all' {
+export function damagedBlocks(table: Buffer): readonly TableBlock[] | 'all' {
   const footer = readFooter(table);
   if (footer === null || !isIntact(table, footer.index)) return 'all';
   const { metaindex, index } = footer;
@@ -31,7 +31,7 @@ export function damagedBlocks(table: Buffer): readonly Block[] | 'all' {
 }
 
 /** Makes LevelDB refuse a block, whose checksum it would ignore. */
-export function invalidateBlock(table: Buffer, { offset, size }: Block): void {
+export function invalidateBlock(table: Buffer, { offset, size }: TableBlock): void {
   table[offset + size] = UNKNOWN_COMPRESSION;
 }
 
@@ -39,7 +39,7 @@ export function invalidateBlock(table: Buffer, { offset, size }: Block): void {
  * Returns the locations of the metaindex and index blocks, or null if the footer is damaged. The footer has no
  * checksum, but these two blocks must fill the space before it exactly.
  */
-function readFooter(table: Buffer): { readonly metaindex: Block; readonly index: Block } | null {
+function readFooter(table: Buffer): { readonly metaindex: TableBlock; readonly index: TableBlock } | null {
   const start = table.length - FOOTER_BYTES;
   if (start < 0 || !table.subarray(-MAGIC.length).equals(MAGIC)) return null;
   try {
@@ -57,10 +57,10 @@ function readFooter(table: Buffer): { readonly metaindex: Block; readonly index:
  * Returns the data blocks that an index block lists. An entry has three lengths, the end of its key, and the location
  * of a block. Restart points follow the entries.
  */
-function dataBlocks(index: Buffer): Block[] {
+function dataBlocks(index: Buffer): TableBlock[] {
   const restartPoints = index.readUInt32LE(index.length - 4);
   const entries = new Cursor(index.subarray(0, index.length - 4 * (restartPoints + 1)));
-  const blocks: Block[] = [];
+  const blocks: TableBlock[] = [];
   while (!entries.isAtEnd) {
     entries.varint();
     const keyLength = entries.varint();
@@ -71,20 +71,20 @@ function dataBlocks(index: Buffer): Block[] {
   return blocks;
 }
 
-function readBlock(cursor: Cursor): Block {
+function readBlock(cursor: Cursor): TableBlock {
   return { offset: cursor.varint(), size: cursor.varint() };
 }
 
-function endOf({ offset, size }: Block): number {
+function endOf({ offset, size }: TableBlock): number {
   return offset + size + TRAILER_BYTES;
 }
 
-function isIntact(table: Buffer, { offset, size }: Block): boolean {
+function isIntact(table: Buffer, { offset, size }: TableBlock): boolean {
   const checksumAt = offset + size + 1;
   return maskedCrc(table.subarray(offset, checksumAt)) === table.readUInt32LE(checksumAt);
 }
 
-function contentOf(table: Buffer, { offset, size }: Block): Buffer {
+function contentOf(table: Buffer, { offset, size }: TableBlock): Buffer {
   const stored = table.subarray(offset, offset + size);
   return table[offset + size] === SNAPPY ? decompressSnappy(stored) : stored;
 }

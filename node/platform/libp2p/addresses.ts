@@ -14,7 +14,7 @@ export const OWN_ADDRESSES_MAX = 16;
  * Parses a multiaddr (`/ip4/10.0.0.1/tcp/7001/p2p/12D3…`) or `HOST:PORT` (`node1:7001`, `[::1]:7001`).
  * @throws Rejection `invalidRequest`
  */
-export function parseAddress(text: string): Multiaddr {
+export function parseAsMultiaddr(text: string): Multiaddr {
   if (text.startsWith('/')) return parseMultiaddr(text);
   const { v6, host, port } = HOST_PORT.exec(text)?.groups ?? {};
   const name = v6 ?? host;
@@ -45,7 +45,7 @@ export function withPeer(address: Multiaddr, peer: string): Multiaddr {
   return peerOf(address) === null ? address.encapsulate(`/p2p/${peer}`) : address;
 }
 
-export function isLoopback(address: Multiaddr): boolean {
+export function isLoopbackMultiaddr(address: Multiaddr): boolean {
   const first = address.getComponents()[0];
   if (first?.value === undefined) return false;
   if (first.name === 'ip4') return first.value.startsWith('127.');
@@ -58,7 +58,7 @@ export function isLoopback(address: Multiaddr): boolean {
  * addresses, which are useless to other machines.
  */
 export function preferReachable(addresses: readonly Multiaddr[]): Multiaddr[] {
-  const reachable = addresses.filter((address) => !isLoopback(address));
+  const reachable = addresses.filter((address) => !isLoopbackMultiaddr(address));
   return reachable.length > 0 ? reachable : [...addresses];
 }
 

@@ -4,7 +4,7 @@ import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { CHUNK_TYPES, ChunkReader, encodeChunk } from './chunks.ts';
 import { encodeError } from './error-codec.ts';
-import { BadFrame, FrameDecoder } from './framing.ts';
+import { BadFrame, PeerFrameDecoder } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';
 
@@ -95,7 +95,7 @@ export class BytesResponder {
   start(): void {
     const stream = this.#stream;
     let asked = false;
-    const decoder = new FrameDecoder(
+    const decoder = new PeerFrameDecoder(
       (frame) => {
         if (asked || frame[0] !== CHUNK_TYPES.request) throw new BadFrame('expected exactly one request on the stream');
         asked = true;

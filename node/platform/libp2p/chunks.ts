@@ -1,7 +1,7 @@
 import type { Stream } from '@libp2p/interface';
 import { Fault } from '../../../src/base/errors.ts';
 import { decodeError } from './error-codec.ts';
-import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder } from './framing.ts';
+import { BadFrame, FRAME_HEADER_BYTES, PeerFrameDecoder } from './framing.ts';
 import type { NetworkLimits } from './limits.ts';
 import type { TrafficMeter } from './traffic.ts';
 
@@ -30,7 +30,7 @@ export class ChunkReader {
   readonly #stream: Stream;
   readonly #meter: TrafficMeter;
   readonly #limits: NetworkLimits;
-  readonly #decoder: FrameDecoder;
+  readonly #decoder: PeerFrameDecoder;
   #unread: Uint8Array[] = [];
   #unreadBytes = 0;
   #end: { readonly error: Error | null } | null = null;
@@ -42,7 +42,7 @@ export class ChunkReader {
     this.#stream = stream;
     this.#meter = meter;
     this.#limits = limits;
-    this.#decoder = new FrameDecoder((frame) => this.#receive(frame), {
+    this.#decoder = new PeerFrameDecoder((frame) => this.#receive(frame), {
       maxFrameBytes: Math.max(limits.chunkBytes, ERROR_BYTES) + 1,
     });
     stream.addEventListener('message', ({ data }) => this.#decode(data));

@@ -1,6 +1,6 @@
 import type { Stream } from '@libp2p/interface';
 import { asError } from '../../../src/base/errors.ts';
-import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, prefixLength } from './framing.ts';
+import { BadFrame, FRAME_HEADER_BYTES, PeerFrameDecoder, prefixLength } from './framing.ts';
 import type { TrafficMeter } from './traffic.ts';
 
 export interface FrameStreamDependencies {
@@ -26,7 +26,7 @@ export class FrameStream {
   readonly #meter: TrafficMeter;
   readonly #onClose: FrameStreamDependencies['onClose'];
   readonly #options: FrameStreamOptions;
-  readonly #decoder: FrameDecoder;
+  readonly #decoder: PeerFrameDecoder;
   #closed = false;
 
   constructor(dependencies: FrameStreamDependencies, options: FrameStreamOptions) {
@@ -34,7 +34,7 @@ export class FrameStream {
     this.#meter = dependencies.meter;
     this.#onClose = dependencies.onClose;
     this.#options = options;
-    this.#decoder = new FrameDecoder((frame) => this.#closed || dependencies.onFrame(frame), options);
+    this.#decoder = new PeerFrameDecoder((frame) => this.#closed || dependencies.onFrame(frame), options);
     this.stream.addEventListener('message', (event) => this.#receive(event.data));
     this.stream.addEventListener('remoteCloseWrite', () => this.#remoteClosed());
     this.stream.addEventListener('close', (event) => this.#finish(event.error ?? null));

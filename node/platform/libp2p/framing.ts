@@ -6,7 +6,7 @@ export class BadFrame extends Error {
 }
 
 /** Extracts frames from a sequence of chunks. It must not be used again after it threw an error. */
-export class FrameDecoder {
+export class PeerFrameDecoder {
   readonly #maxFrameBytes: number;
   readonly #onFrame: (frame: Uint8Array) => void;
   readonly #frames: 'own' | 'views';

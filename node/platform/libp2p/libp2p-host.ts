@@ -11,7 +11,7 @@ import { startListening, type TransportDependencies, transportOptions, tcpOption
 import type { NetworkLimits } from './limits.ts';
 import type { ClusterProtocols } from './protocols.ts';
 
-export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; dht: KadDHT }>;
+export type ClusterHost = Libp2p<{ identify: Identify; pubsub: GossipSub; dht: KadDHT }>;
 
 export interface HostDependencies extends TransportDependencies {
   readonly protocols: ClusterProtocols;
@@ -28,7 +28,7 @@ export interface HostOptions {
  * Starts the libp2p host of one cluster.
  * @throws Rejection `conflict` when the port is in use; other errors as `listenError`
  */
-export async function startHost(dependencies: HostDependencies, options: HostOptions): Promise<Host> {
+export async function startHost(dependencies: HostDependencies, options: HostOptions): Promise<ClusterHost> {
   const { limits } = options;
   const host = await createLibp2p({
     ...transportOptions(dependencies, limits),

@@ -135,7 +135,7 @@ export class RpcCaller {
   }
 
   /** Fails all pending requests. Whether the peer executed them is unknown. */
-  broke(cause: Error): void {
+  failPending(cause: Error): void {
     const pending = [...this.#pending.values()];
     this.#pending.clear();
     for (const { timer, reject } of pending) {

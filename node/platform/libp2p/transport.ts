@@ -16,7 +16,7 @@ import type { Libp2pOptions } from 'libp2p';
 import type { Logger } from 'pino';
 import { type Address, formatAddress, interfaceAddresses } from '../net/address.ts';
 import { listenError } from '../net/listen-error.ts';
-import { isLoopback, multiaddrOf, OWN_ADDRESSES_MAX, portOf, preferReachable } from './addresses.ts';
+import { isLoopbackMultiaddr, multiaddrOf, OWN_ADDRESSES_MAX, portOf, preferReachable } from './addresses.ts';
 import type { ClusterKeySource } from './cluster-key.ts';
 import { encryption } from './encryption.ts';
 import type { Gate } from './gate.ts';
@@ -108,7 +108,7 @@ export function tcpOptions(listen: Address, announce: readonly Multiaddr[]) {
     const ipv4 = listen.host === '::' && bound[0] !== undefined ? listIpv4Addresses(portOf(bound[0])) : [];
     // libp2p considers only private addresses verified, but a machine may have only public ones.
     const preferred = [...ipv4.filter(isPrivate), ...verified];
-    const candidates = preferred.every(isLoopback) ? [...ipv4, ...bound] : preferred;
+    const candidates = preferred.every(isLoopbackMultiaddr) ? [...ipv4, ...bound] : preferred;
     return preferReachable(candidates).slice(0, OWN_ADDRESSES_MAX);
   };
   return {

@@ -6,20 +6,21 @@ import { type Incarnation, isJobId, type JobId, type NodeId, type TokenId } from
  * with a `MemberProtocol`, a worker and its member on a `Connection`. Use `z.object`, which drops the fields of later
  * versions, and never reuse a name.
  */
-export interface Message<Request = unknown, Name extends string = string, Sent = unknown> {
+export interface MessageDeclaration<Request = unknown, Name extends string = string, Sent = unknown> {
   readonly name: Name;
   readonly request: z.ZodType<Request, Sent>;
 }
 
-export interface Call<Request, Answer, Name extends string = string, Sent = unknown> extends Message<
+export interface CallDeclaration<
   Request,
-  Name,
-  Sent
-> {
+  Answer,
+  Name extends string = string,
+  Sent = unknown,
+> extends MessageDeclaration<Request, Name, Sent> {
   readonly answer: z.ZodType<Answer>;
 }
 
-export interface StreamKind<Request, Name extends string = string, Sent = unknown> extends Message<
+export interface StreamDeclaration<Request, Name extends string = string, Sent = unknown> extends MessageDeclaration<
   Request,
   Name,
   Sent
@@ -27,7 +28,7 @@ export interface StreamKind<Request, Name extends string = string, Sent = unknow
   readonly answer: 'stream';
 }
 
-export interface Notification<Request> extends Message<Request> {
+export interface NotificationDeclaration<Request> extends MessageDeclaration<Request> {
   readonly answer: 'none';
 }
 
@@ -36,7 +37,7 @@ export function defineCall<Request, Answer, Name extends string, Sent>(
   name: Name,
   request: z.ZodType<Request, Sent>,
   answer: z.ZodType<Answer>,
-): Call<Request, Answer, Name, Sent> {
+): CallDeclaration<Request, Answer, Name, Sent> {
   return { name, request, answer };
 }
 
@@ -44,19 +45,24 @@ export function defineCall<Request, Answer, Name extends string, Sent>(
 export function defineStream<Request, Name extends string, Sent>(
   name: Name,
   request: z.ZodType<Request, Sent>,
-): StreamKind<Request, Name, Sent> {
+): StreamDeclaration<Request, Name, Sent> {
   return { name, request, answer: 'stream' };
 }
 
 /** Declares a request without an answer. Notifications are handled in the order in which they were sent. */
-export function defineNotification<Request>(name: string, request: z.ZodType<Request>): Notification<Request> {
+export function defineNotification<Request>(
+  name: string,
+  request: z.ZodType<Request>,
+): NotificationDeclaration<Request> {
   return { name, request, answer: 'none' };
 }
 
 /** The request or answer of the message with this name in a list, as its receiver gets it. */
-export type Received<List extends readonly Message[], Name, Part extends 'request' | 'answer'> = z.output<
-  Extract<List[number], { name: Name } & Record<Part, z.ZodType>>[Part]
->;
+export type ReceivedPart<
+  List extends readonly MessageDeclaration[],
+  Name,
+  Part extends 'request' | 'answer',
+> = z.output<Extract<List[number], { name: Name } & Record<Part, z.ZodType>>[Part]>;
 
 /** The maximum length of a text field, which is well above that of any id or address. */
 export const TEXT_MAX = 256;

@@ -2,13 +2,17 @@ import { pack, unpack } from 'msgpackr';
 import type { z } from 'zod';
 import { isObject } from '../../../src/base/checks.ts';
 import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
-import type { Call, Message, Received, StreamKind } from './declarations.ts';
+import type { CallDeclaration, MessageDeclaration, ReceivedPart, StreamDeclaration } from './declarations.ts';
 
 const VERSION = 1;
 
-type SentRequest<One> = One extends Message ? { readonly kind: One['name'] } & z.input<One['request']> : never;
-type ReceivedRequest<One> = One extends Message ? { readonly kind: One['name'] } & z.output<One['request']> : never;
-type Declaration = Call<object, unknown> | StreamKind<object>;
+type SentRequest<One> = One extends MessageDeclaration
+  ? { readonly kind: One['name'] } & z.input<One['request']>
+  : never;
+type ReceivedRequest<One> = One extends MessageDeclaration
+  ? { readonly kind: One['name'] } & z.output<One['request']>
+  : never;
+type Declaration = CallDeclaration<object, unknown> | StreamDeclaration<object>;
 
 /** The requests that members send on one kind of stream. Each is an object with its name in `kind`. */
 export class MemberProtocol<const List extends readonly Declaration[]> {
@@ -35,7 +39,7 @@ export class MemberProtocol<const List extends readonly Declaration[]> {
   };
 
   /** Encodes the answer to a request. The kind is not sent, and only selects the type of the answer. */
-  encodeAnswer<Kind extends List[number]['name']>(_kind: Kind, answer: Received<List, Kind, 'answer'>): Uint8Array {
+  encodeAnswer<Kind extends List[number]['name']>(_kind: Kind, answer: ReceivedPart<List, Kind, 'answer'>): Uint8Array {
     return encodeVersioned(answer);
   }
 
@@ -43,10 +47,10 @@ export class MemberProtocol<const List extends readonly Declaration[]> {
    * Decodes and validates the answer to a request of this kind.
    * @throws the errors of `decodeVersioned`; Fault `peerUnreachable`
    */
-  decodeAnswer<Kind extends List[number]['name']>(kind: Kind, body: Uint8Array): Received<List, Kind, 'answer'> {
+  decodeAnswer<Kind extends List[number]['name']>(kind: Kind, body: Uint8Array): ReceivedPart<List, Kind, 'answer'> {
     const schema = this.#messages.get(kind)?.answer;
     assert(typeof schema === 'object', 'only a call has an answer');
-    return validate(schema, decodeVersioned(body), malformedAnswer) as Received<List, Kind, 'answer'>;
+    return validate(schema, decodeVersioned(body), malformedAnswer) as ReceivedPart<List, Kind, 'answer'>;
   }
 }
 

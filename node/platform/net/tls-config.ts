@@ -73,7 +73,7 @@ const FOR_SERVERS = new Set(['1.3.6.1.5.5.7.3.1', '2.5.29.37.0']);
 const SOON = { share: 1 / 5, mostMs: 14 * 24 * 60 * 60 * 1000 };
 
 /** Whether clients accept a certificate. `reason` completes a sentence that begins with "the certificate". */
-export type Validity =
+export type CertificateValidity =
   | { readonly kind: 'valid' }
   | { readonly kind: 'expiresSoon' | 'refused'; readonly reason: string };
 
@@ -82,7 +82,7 @@ export type Validity =
  * the name that they use.
  * @param chain the certificates in PEM, as `readTlsFiles` has accepted them
  */
-export function validityOf(chain: string, now: number): Validity {
+export function validityOf(chain: string, now: number): CertificateValidity {
   const own = new X509Certificate(chain);
   const usages: readonly string[] | undefined = own.keyUsage;
   if (usages?.some((usage) => FOR_SERVERS.has(usage)) === false) {
@@ -109,7 +109,11 @@ function intermediatesOf(chain: string): readonly X509Certificate[] {
   return further.filter(({ subject, issuer }) => subject !== issuer);
 }
 
-function periodOf({ validFromDate: from, validToDate: to }: X509Certificate, now: number, prefix: string): Validity {
+function periodOf(
+  { validFromDate: from, validToDate: to }: X509Certificate,
+  now: number,
+  prefix: string,
+): CertificateValidity {
   if (now < from.getTime()) return { kind: 'refused', reason: `${prefix}is not valid before ${from.toISOString()}` };
   if (now > to.getTime()) return { kind: 'refused', reason: `${prefix}expired at ${to.toISOString()}` };
   const soonMs = Math.min(SOON.mostMs, SOON.share * (to.getTime() - from.getTime()));

@@ -27,7 +27,7 @@ export interface S3Settings {
  * @throws Rejection `invalidRequest`
  */
 export async function readS3Settings(env: NodeJS.ProcessEnv): Promise<S3Settings> {
-  const { endpoint, region = 'us-east-1' } = s3PlaceIn(env);
+  const { endpoint, region = 'us-east-1' } = s3LocationIn(env);
   const given = s3CredentialsIn(env);
   const bundle = env['AWS_CA_BUNDLE'] || undefined;
   return {
@@ -40,7 +40,7 @@ export async function readS3Settings(env: NodeJS.ProcessEnv): Promise<S3Settings
 }
 
 /** Returns the endpoint and the region, as far as the environment names them. */
-export function s3PlaceIn(env: NodeJS.ProcessEnv): { readonly endpoint?: string; readonly region?: string } {
+export function s3LocationIn(env: NodeJS.ProcessEnv): { readonly endpoint?: string; readonly region?: string } {
   const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION'];
   return { ...(endpoint && { endpoint: checkEndpoint(endpoint) }), ...(region && { region: checkRegion(region) }) };

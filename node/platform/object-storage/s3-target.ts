@@ -6,7 +6,7 @@ import { textAt, type XmlElement } from '../http/aws-protocol.ts';
 import type { HttpAnswer } from '../http/http-answer.ts';
 import { ByteReader } from '../streams/byte-reader.ts';
 import { type S3Api, S3Refusal, type S3Request } from './s3-api.ts';
-import { type ByteRange, checkKey, rangeHeader, type StoredObject, type Target } from './target.ts';
+import { type ObjectRange, checkKey, rangeHeader, type StoredObject, type StorageTarget } from './target.ts';
 
 /** The size of one part of a multipart upload. Each part is kept in memory, so that it can be sent again. */
 export const PART_BYTES = 32 * 1024 * 1024;
@@ -22,7 +22,7 @@ export interface S3TargetOptions extends S3Address {
   readonly signal: AbortSignal;
 }
 
-export class S3Target implements Target {
+export class S3Target implements StorageTarget {
   readonly name: string;
   readonly #api: S3Api;
   readonly #options: S3TargetOptions;
@@ -33,7 +33,7 @@ export class S3Target implements Target {
     this.#options = options;
   }
 
-  until(signal: AbortSignal): Target {
+  until(signal: AbortSignal): StorageTarget {
     return new S3Target(this.#api, { ...this.#options, signal: AbortSignal.any([this.#options.signal, signal]) });
   }
 
@@ -68,7 +68,7 @@ export class S3Target implements Target {
 
   async get(
     key: string,
-    range: ByteRange = { offset: 0, length: Infinity },
+    range: ObjectRange = { offset: 0, length: Infinity },
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const first = await this.#open(key, range, undefined);
     return first === 'absent' ? null : this.#read(key, range, first);
@@ -77,7 +77,7 @@ export class S3Target implements Target {
   /**
    * Returns a presigned URL. A reader needs no header for encryption, because the service decrypts objects by itself.
    */
-  async signedAddress(key: string, lifetimeMs: number, range?: ByteRange): Promise<string> {
+  async signedAddress(key: string, lifetimeMs: number, range?: ObjectRange): Promise<string> {
     return await this.#api.presign(this.#object(key).key, lifetimeMs, range && rangeHeader(range));
   }
 
@@ -182,7 +182,7 @@ export class S3Target implements Target {
    */
   async #open(
     key: string,
-    { offset, length }: ByteRange,
+    { offset, length }: ObjectRange,
     etag: string | undefined,
   ): Promise<HttpAnswer | 'absent' | 'empty'> {
     const isPart = offset > 0 || length < Infinity;
@@ -208,7 +208,7 @@ export class S3Target implements Target {
   /** Yields the bytes of a range. If the connection breaks, a new request continues at the same byte. */
   async *#read(
     key: string,
-    { offset, length }: ByteRange,
+    { offset, length }: ObjectRange,
     first: HttpAnswer | 'empty',
   ): AsyncGenerator<Uint8Array, void> {
     const { signal } = this.#options;

@@ -4,7 +4,7 @@ import { readAtMost } from '../streams/byte-reader.ts';
 /**
  * A store of objects by key, in a folder or a bucket. A key is a path of names with letters, digits, `.`, `_` and `-`.
  */
-export interface Target {
+export interface StorageTarget {
   /** The name for messages: an absolute path or `s3://bucket/prefix`. */
   readonly name: string;
   /**
@@ -18,7 +18,7 @@ export interface Target {
    * Returns the bytes of an object, or null if there is no such object. The caller must iterate over the result. It has
    * fewer bytes than the range if the object ends earlier.
    */
-  get(key: string, range?: ByteRange): Promise<AsyncIterable<Uint8Array> | null>;
+  get(key: string, range?: ObjectRange): Promise<AsyncIterable<Uint8Array> | null>;
   /** Lists the objects below a folder such as `packs/`, or all objects for an empty prefix, in any order. */
   list(prefix: string): AsyncIterable<StoredObject>;
   /** Deletes an object, and succeeds also if there is none. */
@@ -33,17 +33,17 @@ export interface Target {
    * about whether the object exists. A folder has no such method.
    * @param range a range whose exact `rangeHeader` a request must have; see `enforcesRanges`
    */
-  signedAddress?(key: string, lifetimeMs: number, range?: ByteRange): Promise<string>;
+  signedAddress?(key: string, lifetimeMs: number, range?: ObjectRange): Promise<string>;
   /**
    * Tests whether an address with a range gives access to no other byte of its object.
    * @param key the key of an object with several bytes
    */
   enforcesRanges?(key: string): Promise<boolean>;
   /** Returns the same target, whose calls fail with the reason of the signal once it has aborted. */
-  until(signal: AbortSignal): Target;
+  until(signal: AbortSignal): StorageTarget;
 }
 
-export interface ByteRange {
+export interface ObjectRange {
   readonly offset: number;
   readonly length: number;
 }
@@ -55,7 +55,7 @@ export interface StoredObject {
   readonly modifiedAt: number;
 }
 
-export function rangeHeader({ offset, length }: ByteRange): { readonly range: string } {
+export function rangeHeader({ offset, length }: ObjectRange): { readonly range: string } {
   return { range: `bytes=${offset}-${offset + length - 1}` };
 }
 
@@ -72,7 +72,7 @@ export function checkKey(key: string): string {
  * Reads a whole object, or returns null if there is none.
  * @throws Fault `corrupt` if the object has more than `maxBytes`
  */
-export async function readObject(target: Target, key: string, maxBytes: number): Promise<Buffer | null> {
+export async function readObject(target: StorageTarget, key: string, maxBytes: number): Promise<Buffer | null> {
   const content = await target.get(key);
   if (content === null) return null;
   const tooLarge = () => new Fault('corrupt', `${key} in ${target.name} has more than ${maxBytes} bytes`);

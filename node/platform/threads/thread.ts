@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { asError, Fault } from '../../../src/base/errors.ts';
 import { ThreadConnection } from './thread-calls.ts';
 
-export interface ThreadOptions {
+export interface ThreadStartOptions {
   readonly name: string;
   /** A value that the thread reads as `workerData`. */
   readonly data?: unknown;
@@ -22,7 +22,7 @@ export class Thread<Remote extends object> extends ThreadConnection<Remote> {
   readonly #name: string;
 
   /** @throws Error if the system has no free thread */
-  constructor(entry: URL, { name, data, env = process.env, onEnd }: ThreadOptions) {
+  constructor(entry: URL, { name, data, env = process.env, onEnd }: ThreadStartOptions) {
     // A thread uses the cache of compiled code only if its environment names it.
     const cache = getCompileCacheDir();
     const withCache = { ...(cache !== undefined && { NODE_COMPILE_CACHE: cache }), ...env };

@@ -6,7 +6,7 @@ import { chooseCredentials } from './credentials.ts';
 import { type Clock, Ec2Api } from './ec2-api.ts';
 import { Instances } from './instances.ts';
 import { Inventory } from './inventory.ts';
-import { describePlacement, Launcher } from './launcher.ts';
+import { describePlacement, InstanceLauncher } from './launcher.ts';
 
 /** The shortest time between two lists. All users of an AWS account share its limit on the rate of requests. */
 const LIST_INTERVAL_MS = 5_000;
@@ -23,7 +23,7 @@ export function openDriver(
   );
   const instances = new Instances(api, context);
   const inventory = new Inventory({ ...clock, instances });
-  const launcher = new Launcher({ ...clock, instances, inventory }, options);
+  const launcher = new InstanceLauncher({ ...clock, instances, inventory }, options);
 
   return {
     listIntervalMs: LIST_INTERVAL_MS,

@@ -10,12 +10,12 @@ const PAGES_MAX = 200;
 const MACHINE_TAG = 'quorate:machine';
 
 /** The type and subnet of an instance. An undefined value leaves the choice to the launch template or to EC2. */
-export interface Placement {
+export interface InstancePlacement {
   readonly type: string | undefined;
   readonly subnet: string | undefined;
 }
 
-export interface Instance extends EngineMachine {
+export interface Ec2Instance extends EngineMachine {
   readonly subnet: string | undefined;
   readonly isTerminated: boolean;
 }
@@ -43,7 +43,12 @@ export class Instances {
    * Starts an instance for a machine.
    * @param serial counts the different requests for this machine, from 0
    */
-  async run(request: MachineRequest, placement: Placement, serial: number, signal: AbortSignal): Promise<Instance> {
+  async run(
+    request: MachineRequest,
+    placement: InstancePlacement,
+    serial: number,
+    signal: AbortSignal,
+  ): Promise<Ec2Instance> {
     const { name } = request;
     // Members of all versions must agree on the first token.
     const key = `${this.#owner.clusterId}/${name}${serial === 0 ? '' : `/${serial}`}`;
@@ -57,7 +62,7 @@ export class Instances {
     return { id: idOf(item), name, state: 'pending', subnet: textAt(item, 'subnetId'), isTerminated: false };
   }
 
-  async dryRun(request: MachineRequest, placement: Placement, signal: AbortSignal): Promise<void> {
+  async dryRun(request: MachineRequest, placement: InstancePlacement, signal: AbortSignal): Promise<void> {
     try {
       await this.#api.call('RunInstances', { ...this.#launchParameters(request, placement), DryRun: 'true' }, signal);
     } catch (error) {
@@ -71,12 +76,15 @@ export class Instances {
    * Lists the instances of the named machine, those with the given ids, or all of the pool. EC2 lists terminated
    * instances for about an hour.
    */
-  async describe({ name, ids }: { name?: string; ids?: readonly string[] }, signal: AbortSignal): Promise<Instance[]> {
+  async describe(
+    { name, ids }: { name?: string; ids?: readonly string[] },
+    signal: AbortSignal,
+  ): Promise<Ec2Instance[]> {
     const tags = Object.entries({ ...this.#tags, ...(name !== undefined && { [MACHINE_TAG]: name }) });
     const filters = numbered('Filter', tags, ([key, value]) => ({ '.Name': `tag:${key}`, '.Value.1': value }));
     // EC2 refuses a request that has both ids and a page size.
     const extent = ids ? numbered('InstanceId', ids, (id) => ({ '': id })) : { MaxResults: String(PAGE_LENGTH) };
-    const found = new Map<string, Instance>();
+    const found = new Map<string, Ec2Instance>();
     let NextToken: string | undefined;
     for (let pages = 0; pages < PAGES_MAX; pages += 1) {
       const parameters = { ...filters, ...extent, NextToken };
@@ -100,7 +108,7 @@ export class Instances {
     }
   }
 
-  #launchParameters(request: MachineRequest, { type, subnet }: Placement): Ec2Parameters {
+  #launchParameters(request: MachineRequest, { type, subnet }: InstancePlacement): Ec2Parameters {
     const { options, settings } = this.#owner;
     const { launchTemplate, securityGroups = [], spot = false } = options;
     const templateField = /^lt-[0-9a-f]{8,17}$/.test(launchTemplate ?? '') ? 'LaunchTemplateId' : 'LaunchTemplateName';
@@ -172,7 +180,7 @@ const STATES = new Map<string | undefined, EngineMachine['state']>([
   ['terminated', 'ended'],
 ]);
 
-function instanceOf(item: XmlElement): Instance {
+function instanceOf(item: XmlElement): Ec2Instance {
   const id = idOf(item);
   const state = textAt(item, 'instanceState', 'name');
   const message = textAt(item, 'stateReason', 'message') ?? textAt(item, 'reason');

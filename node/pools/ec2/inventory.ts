@@ -1,6 +1,6 @@
 import type { EngineMachine } from '../driver.ts';
 import { Ec2Error } from './ec2-api.ts';
-import type { Instance, Instances } from './instances.ts';
+import type { Ec2Instance, Instances } from './instances.ts';
 
 /** How long a new instance may be missing from EC2's list. */
 export const LISTED_WITHIN_MS = 60_000;
@@ -13,12 +13,12 @@ export class Inventory {
   readonly #instances: Instances;
   readonly #now: () => number;
   /** The instances of the last list, by id. Null until EC2 has listed all instances once. */
-  #known: Map<string, Instance> | null = null;
+  #known: Map<string, Ec2Instance> | null = null;
   /**
    * The requests that the last complete list may not reflect, by machine name. An entry without an instance has an
    * unknown outcome.
    */
-  readonly #requests = new Map<string, { readonly at: number; readonly instance: Instance | undefined }>();
+  readonly #requests = new Map<string, { readonly at: number; readonly instance: Ec2Instance | undefined }>();
   /**
    * The ids of the instances that this driver has stopped. EC2 keeps listing terminated instances, so `list` omits
    * these to let their records be deleted.
@@ -35,7 +35,7 @@ export class Inventory {
     return this.#disrupted.has(subnet);
   }
 
-  noteRequest(name: string, instance?: Instance): void {
+  noteRequest(name: string, instance?: Ec2Instance): void {
     this.#requests.set(name, { at: this.#now(), instance });
   }
 
@@ -56,7 +56,7 @@ export class Inventory {
     );
   }
 
-  async #listAll(signal: AbortSignal): Promise<readonly Instance[]> {
+  async #listAll(signal: AbortSignal): Promise<readonly Ec2Instance[]> {
     const settledAt = this.#now() - LISTED_WITHIN_MS;
     const all = await this.#instances.describe({}, signal);
     const names = new Set(all.map(({ name }) => name));
@@ -66,7 +66,7 @@ export class Inventory {
   }
 
   /** Refreshes the known instances subnet by subnet. An instance for which EC2 does not answer keeps its last state. */
-  async #listKnown(known: Map<string, Instance>, signal: AbortSignal): Promise<readonly Instance[]> {
+  async #listKnown(known: Map<string, Ec2Instance>, signal: AbortSignal): Promise<readonly Ec2Instance[]> {
     for (const { instance } of this.#requests.values()) {
       if (instance !== undefined && !known.has(instance.id)) known.set(instance.id, instance);
     }

@@ -4,7 +4,7 @@ import type { Ec2Options } from '../../../src/pools/driver-settings.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import { type Clock, Ec2Error } from './ec2-api.ts';
-import type { Instance, Instances, Placement } from './instances.ts';
+import type { Ec2Instance, Instances, InstancePlacement } from './instances.ts';
 import { type Inventory, LISTED_WITHIN_MS } from './inventory.ts';
 
 const AVOIDED_MS = 3 * 60_000;
@@ -17,7 +17,7 @@ const LAUNCH_RATE = { everyMs: 500, burst: 4 } as const;
 
 /** An earlier request for a machine, which may have started an instance. */
 type Earlier =
-  | { readonly kind: 'sent'; readonly placement: Placement; readonly serial: number }
+  | { readonly kind: 'sent'; readonly placement: InstancePlacement; readonly serial: number }
   | { readonly kind: 'sentByAnother'; readonly noticedAt: number };
 
 interface LauncherDependencies extends Clock {
@@ -32,11 +32,11 @@ interface LauncherDependencies extends Clock {
  * token, which does not prevent a duplicate in another placement. So a request with an unknown outcome is repeated only
  * unchanged, and not at all if its placement is unknown.
  */
-export class Launcher {
+export class InstanceLauncher {
   /** All combinations of instance type and subnet, in the order of preference. */
-  readonly placements: readonly Placement[];
+  readonly placements: readonly InstancePlacement[];
   readonly #dependencies: LauncherDependencies;
-  readonly #failedAt = new Map<Placement, number>();
+  readonly #failedAt = new Map<InstancePlacement, number>();
   readonly #earlier = new LRUCache<string, Earlier>({ max: LIMITS.machines });
   readonly #rate = new RateLimiter(() => this.#dependencies.now(), LAUNCH_RATE);
 
@@ -64,7 +64,7 @@ export class Launcher {
     if (delayMs > 0) await this.#dependencies.sleep(delayMs, { signal });
   }
 
-  async #search(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
+  async #search(request: MachineRequest, signal: AbortSignal): Promise<Ec2Instance> {
     const untried = new Set(this.placements);
     for (let serial = 0; ; serial += 1) {
       // The choice comes after the wait, during which other starts may find a shortage.
@@ -87,13 +87,13 @@ export class Launcher {
    * Returns the rank of a placement; the lowest is tried first. Placements that have failed recently come last, the
    * oldest failure first, so that the pool notices when one recovers.
    */
-  #rank(placement: Placement): number {
+  #rank(placement: InstancePlacement): number {
     if (this.#dependencies.inventory.isDisrupted(placement.subnet)) return Infinity;
     const failedAt = this.#failedAt.get(placement) ?? -Infinity;
     return this.#dependencies.now() - failedAt < AVOIDED_MS ? failedAt : -Infinity;
   }
 
-  async #repeat(request: MachineRequest, signal: AbortSignal): Promise<Instance> {
+  async #repeat(request: MachineRequest, signal: AbortSignal): Promise<Ec2Instance> {
     const { instances, now } = this.#dependencies;
     const { name } = request;
     const earlier = this.#earlier.get(name);
@@ -112,6 +112,6 @@ export class Launcher {
   }
 }
 
-export function describePlacement({ type = 'the type of the launch template', subnet }: Placement): string {
+export function describePlacement({ type = 'the type of the launch template', subnet }: InstancePlacement): string {
   return subnet === undefined ? type : `${type} in ${subnet}`;
 }

@@ -5,7 +5,7 @@ import type { FleetingOptions } from '../../../src/pools/driver-settings.ts';
 import { type Driver, type DriverContext, EngineError, type EngineMachine, type MachineRequest } from '../driver.ts';
 import type { FleetingEngine } from '../engines.ts';
 import { programEnvironment } from '../run-program.ts';
-import { type Caller, DELETED, DELETING, Group, type Session } from './group.ts';
+import { type GroupCallOptions, DELETED, DELETING, FleetingGroup, type PluginSession } from './group.ts';
 import { CALL_MS, Plugin } from './plugin.ts';
 import type { Instance } from './protocol/gen/instance_group_pb.js';
 import { splitAddress, startOverSsh } from './start-over-ssh.ts';
@@ -38,7 +38,7 @@ const STATES: Readonly<Record<number, Pick<EngineMachine, 'state' | 'message'>>>
  * The group of each engine, with the drivers that use it. Starting a plugin can replace the group's SSH key. The
  * drivers of one engine, which overlap during a dry run and a change of the settings, therefore share a plugin.
  */
-const GROUPS = new WeakMap<FleetingEngine, { readonly group: Group; readonly drivers: Set<Driver> }>();
+const GROUPS = new WeakMap<FleetingEngine, { readonly group: FleetingGroup; readonly drivers: Set<Driver> }>();
 
 /**
  * Opens a driver that resizes an instance group through one of GitLab's plugins. See docs/operations/pools/fleeting.md.
@@ -62,7 +62,7 @@ class FleetingDriver implements Driver {
   readonly startCallMs = 2 * CALL_MS;
   readonly startWorker?: NonNullable<Driver['startWorker']>;
   readonly #context: Context;
-  readonly #group: Group;
+  readonly #group: FleetingGroup;
   readonly #drivers: Set<Driver>;
   /** The addresses of the instances in the last list, by id. */
   #addresses = new Map<string, readonly string[]>();
@@ -71,7 +71,10 @@ class FleetingDriver implements Driver {
     this.#context = context;
     if (context.options.start === 'ssh') this.startWorker = this.#startOverSsh.bind(this);
     const shared = GROUPS.get(context.engine) ?? {
-      group: new Group({ startPlugin: (credentials, signal) => startPlugin(context, credentials, signal), now }),
+      group: new FleetingGroup({
+        startPlugin: (credentials, signal) => startPlugin(context, credentials, signal),
+        now,
+      }),
       drivers: new Set(),
     };
     GROUPS.set(context.engine, shared);
@@ -141,7 +144,7 @@ class FleetingDriver implements Driver {
     }
   }
 
-  async #call<Answer>(signal: AbortSignal, work: (caller: Caller) => Promise<Answer>): Promise<Answer> {
+  async #call<Answer>(signal: AbortSignal, work: (caller: GroupCallOptions) => Promise<Answer>): Promise<Answer> {
     const { credentialsSecret } = this.#context.options;
     const credentials = credentialsSecret === undefined ? undefined : await this.#context.secret(credentialsSecret);
     const answer = await withTimeout(work({ credentials, signal }), this.startCallMs, signal);
@@ -154,7 +157,7 @@ async function startPlugin(
   { engine, logger }: Context,
   credentials: string | undefined,
   signal: AbortSignal,
-): Promise<Session> {
+): Promise<PluginSession> {
   const { plugin: program, settings, credentialsVariable, ssh } = engine;
   const env = { ...programEnvironment(), ...engine.env };
   if (credentialsVariable !== undefined && credentials !== undefined) env[credentialsVariable] = credentials;

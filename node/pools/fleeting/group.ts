@@ -14,21 +14,21 @@ export const DELETED = 3;
 const { update, increase, decrease, connectInfo } = InstanceGroup.method;
 
 /** A running plugin, with the id and largest size of its group, and the credentials that it was started with. */
-export interface Session {
+export interface PluginSession {
   readonly plugin: Plugin;
   readonly id: string;
   readonly maxSize: number;
   readonly credentials: string | undefined;
 }
 
-export interface Caller {
+export interface GroupCallOptions {
   readonly credentials: string | undefined;
   /** Cancels a call that waits for its turn. A call that the plugin has already received continues. */
   readonly signal: AbortSignal;
 }
 
 export interface GroupDependencies {
-  readonly startPlugin: (credentials: string | undefined, signal: AbortSignal) => Promise<Session>;
+  readonly startPlugin: (credentials: string | undefined, signal: AbortSignal) => Promise<PluginSession>;
   readonly now: () => number;
 }
 
@@ -44,14 +44,14 @@ type Outcome =
  * An instance group, behind one process of its plugin. Plugins keep the group's size in a variable without a lock, which
  * a list refreshes. So lists and changes take turns, and each increase follows a list.
  */
-export class Group {
+export class FleetingGroup {
   readonly #dependencies: GroupDependencies;
   readonly #turns = new Semaphore(1);
   readonly #closed = new AbortController();
   readonly #outcomes = new LRUCache<string, Outcome>({ max: LIMITS.machines });
   /** When the plugin accepted the removal of an instance that it still lists. */
   readonly #removedAt = new Map<string, number>();
-  #session: Session | null = null;
+  #session: PluginSession | null = null;
   #instances: readonly Instance[] = [];
   #nextList = Promise.withResolvers<readonly Instance[]>();
   #isGrowing = false;
@@ -70,13 +70,13 @@ export class Group {
    * Returns the plugin's session and the size of the group. A running plugin is never replaced: if it has other
    * credentials than the caller, `size` is missing.
    */
-  async inspect(caller: Caller): Promise<Session & { readonly size?: number }> {
+  async inspect(caller: GroupCallOptions): Promise<PluginSession & { readonly size?: number }> {
     const session = this.#running ?? (await this.#turns.run(async () => this.#running ?? this.#connect(caller)));
     return session.credentials === caller.credentials ? { ...session, size: sizeOf(await this.list(caller)) } : session;
   }
 
   /** Lists the instances. During an increase, which can take minutes, it returns the list from before the increase. */
-  async list(caller: Caller): Promise<readonly Instance[]> {
+  async list(caller: GroupCallOptions): Promise<readonly Instance[]> {
     if (this.#isGrowing) return this.#instances;
     return Promise.race([
       this.#nextList.promise,
@@ -87,7 +87,7 @@ export class Group {
   /**
    * Adds an instance for a machine. An increase has no idempotency key, so one that got no answer is never sent again.
    */
-  async grow({ name, isRepeated }: MachineRequest, caller: Caller): Promise<void> {
+  async grow({ name, isRepeated }: MachineRequest, caller: GroupCallOptions): Promise<void> {
     const now = this.#dependencies.now();
     const unknown = { kind: 'unknown', at: now, message: `an earlier request for ${name} had no answer` } as const;
     const earlier: Outcome = this.#outcomes.get(name) ?? (isRepeated ? unknown : { kind: 'notSent' });
@@ -106,7 +106,7 @@ export class Group {
     if (this.#outcomes.get(name)?.kind !== 'accepted') throw new EngineError('shortage', shortage);
   }
 
-  async remove(id: string, caller: Caller): Promise<void> {
+  async remove(id: string, caller: GroupCallOptions): Promise<void> {
     const { now } = this.#dependencies;
     if (now() - (this.#removedAt.get(id) ?? -Infinity) < LISTED_WITHIN_MS) return;
     const isDeleted = this.#instances.some((instance) => instance.id === id && instance.state === DELETED);
@@ -118,7 +118,7 @@ export class Group {
    * Returns how to log in to an instance, and a private folder that is removed with the plugin. A running plugin is
    * asked without waiting for a turn.
    */
-  async accessTo(id: string, caller: Caller): Promise<{ readonly access: Access; readonly folder: string }> {
+  async accessTo(id: string, caller: GroupCallOptions): Promise<{ readonly access: Access; readonly folder: string }> {
     const { plugin } = this.#running ?? (await this.#turns.run(() => this.#connect(caller)));
     return { access: await plugin.call(connectInfo, { id }, caller.signal), folder: plugin.process.folder };
   }
@@ -128,12 +128,12 @@ export class Group {
     await this.#turns.run(async () => this.#session?.plugin.kill());
   }
 
-  get #running(): Session | null {
+  get #running(): PluginSession | null {
     return this.#session?.plugin.isUsable === true ? this.#session : null;
   }
 
   /** Starts the plugin at the first call, after it has ended, and when its credentials have changed. */
-  async #connect({ credentials, signal }: Caller): Promise<Session> {
+  async #connect({ credentials, signal }: GroupCallOptions): Promise<PluginSession> {
     if (this.#closed.signal.aborted) throw new EngineError('refused', 'this member no longer manages the pool');
     signal.throwIfAborted();
     if (this.#running !== null && this.#running.credentials === credentials) return this.#running;
@@ -142,7 +142,7 @@ export class Group {
     return this.#session;
   }
 
-  async #update({ plugin }: Session): Promise<readonly Instance[]> {
+  async #update({ plugin }: PluginSession): Promise<readonly Instance[]> {
     const answers = await plugin.stream(update, {}, this.#closed.signal);
     const latest = new Map(answers.map((instance) => [instance.id, instance]));
     if (latest.has('')) throw new EngineError('unreachable', 'the plugin has listed an instance without an id');
@@ -158,7 +158,7 @@ export class Group {
    */
   async #increase(signals: ReadonlyMap<string, AbortSignal>, credentials: string | undefined): Promise<string> {
     const { signal } = this.#closed;
-    let session: Session;
+    let session: PluginSession;
     try {
       session = await this.#connect({ credentials, signal });
       await this.#update(session);
@@ -188,7 +188,7 @@ export class Group {
     }
   }
 
-  async #decrease(session: Session, id: string): Promise<void> {
+  async #decrease(session: PluginSession, id: string): Promise<void> {
     const { plugin } = session;
     let failure: unknown = new EngineError('refused', `the plugin did not accept the removal of ${id}`);
     try {

@@ -8,7 +8,7 @@ import type { KubernetesEngine } from '../engines.ts';
 const SERVICE_ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
 
 /** Where an API server is, and how to authenticate there. */
-export interface Access {
+export interface ApiServerAccess {
   readonly server: string;
   readonly ca?: string | undefined;
   readonly token?: string | undefined;
@@ -21,7 +21,7 @@ export interface Access {
 
 /** A source of credentials. It is read for each request, because tokens and certificates are rotated. */
 export interface AccessSource {
-  read(signal: AbortSignal): Promise<Access>;
+  read(signal: AbortSignal): Promise<ApiServerAccess>;
   /** Discards cached credentials after the server has refused them. */
   forget?(): void;
 }

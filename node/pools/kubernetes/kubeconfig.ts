@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { EngineError } from '../driver.ts';
 import { programEnvironment, runProgram } from '../run-program.ts';
-import { type Access, type AccessSource, readCredentialFile } from './access.ts';
+import { type ApiServerAccess, type AccessSource, readCredentialFile } from './access.ts';
 
 const PLUGIN_MS = 20_000;
 /** The answer of a plugin is replaced this long before it expires. */
@@ -45,7 +45,7 @@ const pluginAnswer = z.object({
     .refine((status) => Boolean(status.token) || Boolean(status.clientCertificateData && status.clientKeyData)),
 });
 
-type Credentials = Pick<Access, 'token' | 'clientCertificate'>;
+type Credentials = Pick<ApiServerAccess, 'token' | 'clientCertificate'>;
 
 /**
  * Reads the access from a kubeconfig file. Error messages name fields but no values, because the file and the output of
@@ -61,7 +61,7 @@ export class Kubeconfig implements AccessSource {
     this.#context = contextName;
   }
 
-  async read(signal: AbortSignal): Promise<Access> {
+  async read(signal: AbortSignal): Promise<ApiServerAccess> {
     const file = this.#check(kubeconfig, this.#documentOf(await readCredentialFile(this.#path)), 'the file');
     const chosen = this.#entry(file.contexts, 'context', this.#context ?? file['current-context'] ?? '', context);
     const place = this.#entry(file.clusters, 'cluster', chosen.cluster, cluster);
@@ -82,7 +82,11 @@ export class Kubeconfig implements AccessSource {
     this.#cached = null;
   }
 
-  async #askPlugin(exec: z.output<typeof plugin>, { server, ca }: Access, signal: AbortSignal): Promise<Credentials> {
+  async #askPlugin(
+    exec: z.output<typeof plugin>,
+    { server, ca }: ApiServerAccess,
+    signal: AbortSignal,
+  ): Promise<Credentials> {
     const key = JSON.stringify([exec, server]);
     if (this.#cached?.key === key && Date.now() < this.#cached.until) return this.#cached.credentials;
     const about = { server, ...(ca !== undefined && { 'certificate-authority-data': btoa(ca) }) };
@@ -140,6 +144,6 @@ export class Kubeconfig implements AccessSource {
   }
 }
 
-function pair(cert: string | undefined, key: string | undefined): Access['clientCertificate'] {
+function pair(cert: string | undefined, key: string | undefined): ApiServerAccess['clientCertificate'] {
   return cert && key ? { cert, key } : undefined;
 }

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import { EngineError } from '../driver.ts';
 import { EngineHttp } from '../engine-http.ts';
-import type { Access, AccessSource } from './access.ts';
+import type { ApiServerAccess, AccessSource } from './access.ts';
 
 const STALL_MS = 30_000;
 const ANSWER_BYTES = 32 * 1024 * 1024;
@@ -50,7 +50,7 @@ export class PodsApi {
     throw new EngineError(classifyFailure(status, message), text);
   }
 
-  async #exchange(access: Access, request: PodsRequest, signal: AbortSignal) {
+  async #exchange(access: ApiServerAccess, request: PodsRequest, signal: AbortSignal) {
     const { method, name, query, body } = request;
     const namespace = encodeURIComponent(this.#namespace ?? access.namespace ?? 'default');
     const path = `/api/v1/namespaces/${namespace}/pods${name === undefined ? '' : `/${encodeURIComponent(name)}`}`;

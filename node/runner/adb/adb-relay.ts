@@ -8,7 +8,7 @@ import { CLEAN_UP_COMMAND, CLEANED_UP } from '../../platform/android-clean-up.ts
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
 import type { NetworkOfJob } from '../launch/enclosure.ts';
 import type { Assignment } from '../protocol/ports.ts';
-import { type AdbAccess, AdbSession, type AndroidDevice, requestFrom } from './adb-session.ts';
+import { type AdbAccess, AdbSession, type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
 import {
   adbServerOf,
   adbVariables,
@@ -198,7 +198,7 @@ async function requireGuarded(devices: readonly Device[]): Promise<void> {
  * @param signal stops the removal when the attempt ends, so that it cannot remove the apps of the next attempt
  */
 async function removeApps({ server, serial }: AndroidDevice, signal: AbortSignal): Promise<void> {
-  const connection = await requestFrom(server, `host:transport:${serial}`, signal);
+  const connection = await requestFromAdbServer(server, `host:transport:${serial}`, signal);
   try {
     await connection.request(`shell:${CLEAN_UP_COMMAND}`);
     let tail = '';

@@ -1,12 +1,12 @@
 /**
  * Classifies the requests that a job may send, following `smart_socket_enqueue`, `handle_host_request` and
  * `daemon_service_to_fd` in adb's source. The server reads a serial number as a pattern, such as `model:Pixel`, and
- * reuses transport ids after a restart. So a job's `Selector` only chooses among the job's own devices, and is never
+ * reuses transport ids after a restart. So a job's `AdbDeviceSelector` only chooses among the job's own devices, and is never
  * passed to the server.
  */
 
 /** How a request names its device. */
-export type Selector =
+export type AdbDeviceSelector =
   | { readonly by: 'serial'; readonly serial: string }
   | { readonly by: 'id'; readonly id: string }
   | { readonly by: 'type'; readonly type: string };
@@ -27,12 +27,12 @@ export type MappingCommand =
 
 export type AdbRequest =
   | { readonly kind: 'aboutServer' | 'list' | 'track'; readonly command: string }
-  | { readonly kind: 'aboutDevice'; readonly command: string; readonly selector: Selector }
+  | { readonly kind: 'aboutDevice'; readonly command: string; readonly selector: AdbDeviceSelector }
   /** Selects the device for the next request. `tport` answers with the device's transport id. */
-  | { readonly kind: 'switch'; readonly command: 'transport' | 'tport:serial'; readonly selector: Selector }
+  | { readonly kind: 'switch'; readonly command: 'transport' | 'tport:serial'; readonly selector: AdbDeviceSelector }
   /** The rest of the connection belongs to this service of the device. */
   | { readonly kind: 'service'; readonly command: string }
-  | { readonly kind: 'forward'; readonly mapping: MappingCommand; readonly selector: Selector }
+  | { readonly kind: 'forward'; readonly mapping: MappingCommand; readonly selector: AdbDeviceSelector }
   | { readonly kind: 'reverse'; readonly mapping: MappingCommand }
   | { readonly kind: 'refused' };
 
@@ -110,7 +110,7 @@ export function portOf(socket: string): number {
   return Number(socket.slice('tcp:'.length));
 }
 
-function selectorOf([, serial, id, type = 'any']: RegExpExecArray): Selector {
+function selectorOf([, serial, id, type = 'any']: RegExpExecArray): AdbDeviceSelector {
   if (serial !== undefined) return { by: 'serial', serial };
   return id === undefined ? { by: 'type', type } : { by: 'id', id };
 }

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import { unreachable } from '../../../src/base/errors.ts';
 import { AdbConnection, AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
-import { type AdbRequest, classifyRequest, type MappingCommand, type Selector } from './adb-requests.ts';
+import { type AdbRequest, classifyRequest, type MappingCommand, type AdbDeviceSelector } from './adb-requests.ts';
 import { connectOptions } from './adb-variables.ts';
 
 export interface AndroidDevice {
@@ -40,7 +40,11 @@ const NOT_USB = /^emulator-|:|\._tcp/;
  * @param signal closes the connection
  * @throws AdbFailure or a system error
  */
-export async function requestFrom(server: string, request: string, signal: AbortSignal): Promise<AdbConnection> {
+export async function requestFromAdbServer(
+  server: string,
+  request: string,
+  signal: AbortSignal,
+): Promise<AdbConnection> {
   let connection: AdbConnection;
   try {
     signal.throwIfAborted();
@@ -177,7 +181,7 @@ export class AdbSession {
     await this.#relayOutput(await this.#request(server, `host-${target}:${command}`));
   }
 
-  async #select(selector: Selector, devices: readonly AndroidDevice[]): Promise<readonly AndroidDevice[]> {
+  async #select(selector: AdbDeviceSelector, devices: readonly AndroidDevice[]): Promise<readonly AndroidDevice[]> {
     if (selector.by === 'serial') return devices.filter(({ serial }) => serial === selector.serial);
     if (selector.by === 'type') {
       const typeOf = (serial: string): string => (NOT_USB.test(serial) ? 'local' : 'usb');
@@ -224,7 +228,7 @@ export class AdbSession {
   }
 
   #request(server: string, request: string): Promise<AdbConnection> {
-    return requestFrom(server, request, this.#ended.signal);
+    return requestFromAdbServer(server, request, this.#ended.signal);
   }
 }
 
@@ -232,7 +236,7 @@ export class AdbSession {
  * Returns the only device in the list.
  * @throws AdbFailure in the words of the server, which tools recognise
  */
-function onlyOne([device, another]: readonly AndroidDevice[], selector: Selector): AndroidDevice {
+function onlyOne([device, another]: readonly AndroidDevice[], selector: AdbDeviceSelector): AndroidDevice {
   if (another !== undefined) throw new AdbFailure('more than one device/emulator');
   if (device !== undefined) return device;
   throw new AdbFailure(selector.by === 'serial' ? `device '${selector.serial}' not found` : 'no devices found');

@@ -2,13 +2,13 @@
 import { quote } from '../../../src/base/text.ts';
 import { AdbFailure } from '../../platform/net/adb-connection.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
-import { type AndroidDevice, OLD_PACKET_BYTES, requestFrom } from './adb-session.ts';
+import { type AndroidDevice, OLD_PACKET_BYTES, requestFromAdbServer } from './adb-session.ts';
 
 /**
  * The names of what a device contains: `package:NAME` for each app, and the path of each file and folder. The path of a
  * folder ends with a slash.
  */
-export type Contents = ReadonlySet<string>;
+export type DeviceContents = ReadonlySet<string>;
 
 const APP = 'package:';
 const LISTING_BYTES = 8 * 2 ** 20;
@@ -43,7 +43,7 @@ export function isFolder(name: string): boolean {
  * Returns the apps and shared files of a device, or null if no complete list could be read, for any reason.
  * @returns null if there is no complete list, for any reason
  */
-export async function listContents(device: AndroidDevice, signal: AbortSignal): Promise<Contents | null> {
+export async function listContents(device: AndroidDevice, signal: AbortSignal): Promise<DeviceContents | null> {
   const pathsIn = (section: string): string[] => section.split('\0').slice(0, -1);
   for (let tries = 0; tries < LISTING_TRIES; tries++) {
     // A failed command counts as an incomplete list, and is tried again.
@@ -82,7 +82,7 @@ export async function removeContents(
 }
 
 async function run({ server, serial }: AndroidDevice, script: string, signal: AbortSignal): Promise<string> {
-  const connection = await requestFrom(server, `host:transport:${serial}`, signal);
+  const connection = await requestFromAdbServer(server, `host:transport:${serial}`, signal);
   try {
     await connection.request(`exec:${script}`);
     const tooLarge = (): Error => new AdbFailure('too much output');

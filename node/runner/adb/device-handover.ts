@@ -7,7 +7,7 @@ import { FILE_MODE, OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layo
 import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { AdbFailure } from '../../platform/net/adb-connection.ts';
 import type { AndroidDevice } from './adb-session.ts';
-import { type Contents, isApp, isFolder, listContents, removeContents } from './device-contents.ts';
+import { type DeviceContents, isApp, isFolder, listContents, removeContents } from './device-contents.ts';
 
 /** After this time, the next job may try again to remove what could not be removed. */
 const RETRY_REMOVAL_MS = 5 * 60_000;
@@ -77,7 +77,7 @@ function ownerBetweenJobs({ wasUsed, added, unclear }: DeviceRecord): Owner {
  * Returns who owns what has appeared during a job. If a file of the operator is gone, any new file may be that one
  * under another name.
  */
-function ownerDuringJob({ contents, added }: DeviceRecord, after: Contents): Owner {
+function ownerDuringJob({ contents, added }: DeviceRecord, after: DeviceContents): Owner {
   const gone = new Set(contents).difference(new Set(added)).difference(after);
   return gone.values().every((name) => isApp(name) || isFolder(name)) ? 'job' : 'unknown';
 }
@@ -86,7 +86,7 @@ function ownerDuringJob({ contents, added }: DeviceRecord, after: Contents): Own
  * Returns the record with the current contents of the device.
  * @param owner the owner of all names that are not in the record yet
  */
-function update(record: DeviceRecord, contents: Contents, owner: Owner): DeviceRecord {
+function update(record: DeviceRecord, contents: DeviceContents, owner: Owner): DeviceRecord {
   const appeared = [...contents.difference(new Set(record.contents))];
   const exists = (name: string): boolean => contents.has(name);
   return {

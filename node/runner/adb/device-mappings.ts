@@ -8,7 +8,7 @@
  */
 import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
-import { type AndroidDevice, requestFrom } from './adb-session.ts';
+import { type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
 
 /** A line of `--list`. */
 interface Mapping {
@@ -81,7 +81,7 @@ export class DeviceReverses {
    */
   async #ask(command: string): Promise<string> {
     const { server, serial } = this.#device;
-    const connection = await requestFrom(server, `host:transport:${serial}`, this.#signal);
+    const connection = await requestFromAdbServer(server, `host:transport:${serial}`, this.#signal);
     try {
       await connection.request(`reverse:${command}`).catch((error: unknown) => {
         throw error instanceof AdbFailure ? new RefusedByDevice(error.message) : error;
@@ -141,7 +141,11 @@ export async function removeServerForwards(
   signal: AbortSignal,
 ): Promise<void> {
   for (const { from } of (await listServerForwards(device, signal)).filter(isUnwanted)) {
-    const connection = await requestFrom(device.server, `host-serial:${device.serial}:killforward:${from}`, signal);
+    const connection = await requestFromAdbServer(
+      device.server,
+      `host-serial:${device.serial}:killforward:${from}`,
+      signal,
+    );
     connection.socket.destroy();
   }
 }
@@ -156,7 +160,11 @@ export async function addServerForward(
   { port, service }: { readonly port: number; readonly service: string },
   signal: AbortSignal,
 ): Promise<number> {
-  const connection = await requestFrom(server, `host-serial:${serial}:forward:norebind:tcp:${port};${service}`, signal);
+  const connection = await requestFromAdbServer(
+    server,
+    `host-serial:${serial}:forward:norebind:tcp:${port};${service}`,
+    signal,
+  );
   try {
     // The first OKAY has accepted the request, and the second reports its success.
     if ((await connection.read('OKAY'.length)) !== 'OKAY') throw new AdbFailure(await connection.readMessage());
@@ -171,7 +179,7 @@ async function listServerForwards({ server, serial }: AndroidDevice, signal: Abo
   const closed = AbortSignal.any([signal, finished.signal]);
   try {
     // A proxy may refuse the request. If the server is unreachable, the next request reports that.
-    const list = await requestFrom(server, 'host:list-forward', closed).catch(() => null);
+    const list = await requestFromAdbServer(server, 'host:list-forward', closed).catch(() => null);
     return parseMappings((await list?.readMessage()) ?? '').filter(({ owner }) => owner === serial);
   } finally {
     finished.abort();

@@ -7,8 +7,14 @@ import { type AdbConnection, AdbFailure } from '../../platform/net/adb-connectio
 import { EXEC_LIMITS } from '../exec/limits.ts';
 import { NetworkHelper } from '../exec/network-helper.ts';
 import type { OwnNetwork } from '../launch/enclosure.ts';
-import { requestFrom } from './adb-session.ts';
-import { createBridge, type JobSockets, type Listener, type Target, type WantedListener } from './job-sockets.ts';
+import { requestFromAdbServer } from './adb-session.ts';
+import {
+  createBridge,
+  type JobSockets,
+  type ForwardListener,
+  type ReverseTarget,
+  type WantedListener,
+} from './job-sockets.ts';
 
 const PROGRAM = fileURLToPath(new URL('./socket-helper.ts', import.meta.url));
 
@@ -32,7 +38,7 @@ export class IsolatedSockets implements JobSockets {
     signal.addEventListener('abort', () => this.#helper.stop());
   }
 
-  async listen(wanted: WantedListener): Promise<Listener> {
+  async listen(wanted: WantedListener): Promise<ForwardListener> {
     const helper = await this.#request({ kind: 'listen', ...wanted }, this.#ended);
     return {
       port: Number(await helper.readMessage()),
@@ -50,7 +56,7 @@ export class IsolatedSockets implements JobSockets {
    * this process is killed. A port would then lead to whichever program gets it next, whereas a random name leads
    * nowhere. Abstract sockets belong to a network, so no isolated job can connect to one.
    */
-  async openTarget(port: number): Promise<Target> {
+  async openTarget(port: number): Promise<ReverseTarget> {
     const signal = this.#ended;
     // A helper that cannot start should fail the command, not the later connections.
     await this.#awaitHelper();
@@ -69,7 +75,7 @@ export class IsolatedSockets implements JobSockets {
   }
 
   async #request(request: HelperRequest, signal: AbortSignal): Promise<AdbConnection> {
-    return await requestFrom(`localfilesystem:${await this.#awaitHelper()}`, JSON.stringify(request), signal);
+    return await requestFromAdbServer(`localfilesystem:${await this.#awaitHelper()}`, JSON.stringify(request), signal);
   }
 
   /**

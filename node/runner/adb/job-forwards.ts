@@ -3,12 +3,12 @@ import { unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { type AddMapping, type MappingCommand, portOf } from './adb-requests.ts';
-import type { JobSockets, Listener } from './job-sockets.ts';
+import type { JobSockets, ForwardListener } from './job-sockets.ts';
 
 interface Forward {
   readonly serial: string;
   readonly service: string;
-  readonly listener: Listener;
+  readonly listener: ForwardListener;
 }
 
 /**

@@ -5,18 +5,18 @@ import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { type AddMapping, type MappingCommand, portOf } from './adb-requests.ts';
 import type { AndroidDevice } from './adb-session.ts';
 import { DeviceReverses } from './device-mappings.ts';
-import type { JobSockets, Target } from './job-sockets.ts';
+import type { JobSockets, ReverseTarget } from './job-sockets.ts';
 
 /**
  * The reverses of one attempt on one device. The device keeps them and the adb server connects to their targets, so the
- * server gets the address of a `Target` in place of each port of the job.
+ * server gets the address of a `ReverseTarget` in place of each port of the job.
  */
 export class JobReverses {
   readonly #sockets: JobSockets;
   readonly #device: DeviceReverses;
   readonly #oneAtOnce = new Semaphore(1);
   /** The open targets, by the job's names for them, such as `tcp:8080`. */
-  readonly #targets = new Map<string, Target>();
+  readonly #targets = new Map<string, ReverseTarget>();
 
   /** `signal` is aborted when the attempt ends. */
   constructor(

@@ -4,7 +4,7 @@ import { addAbortSignal } from 'node:stream';
 import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
-import { type AndroidDevice, requestFrom } from './adb-session.ts';
+import { type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
 import { hasRemoteServer, LOOPBACK } from './adb-variables.ts';
 import { addServerForward, removeServerForwards } from './device-mappings.ts';
 
@@ -20,14 +20,14 @@ export interface WantedListener {
 }
 
 /** The job's end of a forward. */
-export interface Listener {
+export interface ForwardListener {
   readonly port: number;
   /** Frees the port. Open connections continue, as they do with adb. */
   close(): Promise<void>;
 }
 
 /** The job's end of a reverse. */
-export interface Target {
+export interface ReverseTarget {
   /** Where the adb server has to connect, in the notation of adb. */
   readonly address: string;
   close(): void;
@@ -35,8 +35,8 @@ export interface Target {
 
 /** The sockets in the network of one attempt, which all close with it. Methods throw AdbFailure or a system error. */
 export interface JobSockets {
-  listen(wanted: WantedListener): Promise<Listener>;
-  openTarget(port: number): Promise<Target>;
+  listen(wanted: WantedListener): Promise<ForwardListener>;
+  openTarget(port: number): Promise<ReverseTarget>;
 }
 
 /** Lower ports need a privilege, which this process may have although the job lacks it. */
@@ -77,7 +77,7 @@ export async function listenOnServer(
   device: AndroidDevice,
   wanted: WantedListener,
   signal: AbortSignal,
-): Promise<Listener> {
+): Promise<ForwardListener> {
   const port = await addServerForward(device, wanted, signal);
   return { port, close: () => removeServerForwards(device, hasPort(port), signal) };
 }
@@ -92,10 +92,10 @@ function hasPort(port: number): (forward: { readonly from: string }) => boolean 
  * @param signal closes the port and its connections
  * @throws AdbFailure
  */
-export async function listenForDevice(wanted: WantedListener, signal: AbortSignal): Promise<Listener> {
+export async function listenForDevice(wanted: WantedListener, signal: AbortSignal): Promise<ForwardListener> {
   const { port, relayPort, serial, service } = wanted;
   const server = createBridge(signal, async (closed) => {
-    const relay = await requestFrom(`tcp:${LOOPBACK}:${relayPort}`, `host:transport:${serial}`, closed);
+    const relay = await requestFromAdbServer(`tcp:${LOOPBACK}:${relayPort}`, `host:transport:${serial}`, closed);
     await relay.request(service);
     return relay;
   });

@@ -1,5 +1,5 @@
 import { constants, lstatSync, readdirSync, readlinkSync, unlinkSync } from 'node:fs';
-import type { Room } from '../../platform/fs/disk-room.ts';
+import type { DiskRoom } from '../../platform/fs/disk-room.ts';
 import type { ResourceUser } from './resource-users.ts';
 
 /** A measurement ends after this time, with what it has found. */
@@ -21,7 +21,7 @@ export interface DiskLimitDependencies {
    * Returns the free and total space of the file system that holds a folder.
    * @throws a system error
    */
-  readonly room: (folder: string) => Room;
+  readonly room: (folder: string) => DiskRoom;
   /** Returns the number of bytes that a folder uses. See `diskUsage`. */
   readonly usage: (folder: string, deadline: number) => Promise<number>;
 }
@@ -58,7 +58,7 @@ export class DiskLimit {
   }
 
   /** The room below the limit at the last measurement. */
-  get room(): Room {
+  get room(): DiskRoom {
     return { free: this.#options.bytes - this.#used, total: this.#options.bytes };
   }
 

@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
-import { type DiskShare, type DiskUnit, type Room, shareInBytes } from '../../platform/fs/disk-room.ts';
+import { type DiskShare, type DiskUnit, type DiskRoom, shareInBytes } from '../../platform/fs/disk-room.ts';
 import type { DiskLimit } from './disk-limit.ts';
 import type { EndCause } from './job-process.ts';
-import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
+import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type MeasuredUse } from './resource-users.ts';
 
 /**
  * The time limit of a measurement. What was found by then is enough to compare the folders, even if the largest were
@@ -39,7 +39,7 @@ export interface DiskWatchOptions {
 export interface DiskWatchDependencies {
   readonly logger: Logger;
   /** @throws a system error */
-  readonly room: () => Readonly<Record<DiskUnit, Room>>;
+  readonly room: () => Readonly<Record<DiskUnit, DiskRoom>>;
   readonly isReadOnly: () => boolean;
   readonly limit: Pick<DiskLimit, 'room' | 'follow' | 'filesOutside'> | null;
   readonly users: () => readonly ResourceUser[];
@@ -134,14 +134,14 @@ export class DiskWatch {
     user.kill(fault ?? this.#blame(space, worst));
   }
 
-  async #judge(space: Space): Promise<{ readonly worst: Use | null; readonly fault: EndCause | null }> {
+  async #judge(space: Space): Promise<{ readonly worst: MeasuredUse | null; readonly fault: EndCause | null }> {
     const { users, endedFolders, usage, limit } = this.#dependencies;
     const deadline = performance.now() + MEASURE_MS;
     const pausedUntil = this.#pausedUntil;
     const isInodes = space.kind === 'inodes';
     const measure = async (folder: string): Promise<number> =>
       isInodes ? (await usage(folder, deadline, 'inodes')) * INODE_BYTES : usage(folder, deadline, 'bytes');
-    const useOf = async (user: ResourceUser): Promise<Use> => ({
+    const useOf = async (user: ResourceUser): Promise<MeasuredUse> => ({
       user,
       used: (isInodes ? 0 : (limit?.filesOutside(user).bytes ?? 0)) + (await measure(user.folder)),
       requested: isInodes ? 0 : user.requested().diskBytes,
@@ -163,7 +163,7 @@ export class DiskWatch {
     return { worst, fault: reason === null ? null : { outcome: 'lost', reason, causedBy: 'machine' } };
   }
 
-  #blame(space: Space, { user, used, requested }: Use): EndCause {
+  #blame(space: Space, { user, used, requested }: MeasuredUse): EndCause {
     this.#pausedUntil = performance.now() + PAUSE_MS;
     const reason = `the disk of this machine was nearly full, and the job used ${amountOf(space, used)} of it`;
     const request = space.kind === 'inodes' ? '' : `; it requested ${inMiB(requested)}`;
@@ -182,7 +182,7 @@ export class DiskWatch {
   #spaces(): readonly Space[] {
     const { room, limit, logger } = this.#dependencies;
     const { low, needed } = this.#options;
-    const spaceOf = (kind: DiskUnit, { free, total }: Room, bytes: number): Space => {
+    const spaceOf = (kind: DiskUnit, { free, total }: DiskRoom, bytes: number): Space => {
       const size = total * bytes;
       return { kind, free: free * bytes, low: shareInBytes(size, low), needed: shareInBytes(size, needed) };
     };
@@ -201,7 +201,7 @@ export class DiskWatch {
     return [...spaces, { kind: 'limit', free, low: margin, needed: margin + shareInBytes(total, needed) }];
   }
 
-  #marginOf({ total }: Room): number {
+  #marginOf({ total }: DiskRoom): number {
     return shareInBytes(total, { ...this.#options.low, part: LIMIT_MARGIN_PART });
   }
 }

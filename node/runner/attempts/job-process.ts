@@ -2,8 +2,8 @@ import { AssertionError } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Outcome } from '../../../src/jobs/job.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
-import type { Launcher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
-import type { JobOutput } from '../output/job-output.ts';
+import type { ProcessLauncher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
+import type { AttemptOutputPipes } from '../output/attempt-output-pipes.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 
@@ -60,8 +60,8 @@ export interface JobProcessLimits extends HoldOptions {
 }
 
 interface ProcessDependencies {
-  readonly launcher: Pick<Launcher, 'launch'>;
-  readonly output: Pick<JobOutput, 'drain'>;
+  readonly launcher: Pick<ProcessLauncher, 'launch'>;
+  readonly output: Pick<AttemptOutputPipes, 'drain'>;
   readonly processes: JobProcesses;
   /** Called when the first process has ended; others may still write its output. */
   readonly onExit: () => void;

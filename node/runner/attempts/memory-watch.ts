@@ -4,7 +4,7 @@ import type { GroupFiles } from '../cgroups/group-files.ts';
 import { proportionalBytes, residentBytes } from '../cgroups/measure-processes.ts';
 import type { SharedMemory } from '../cgroups/process-limits.ts';
 import type { EndCause } from './job-process.ts';
-import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type Use } from './resource-users.ts';
+import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type MeasuredUse } from './resource-users.ts';
 
 const MIB = 1024 * 1024;
 /** A job is ended when the container has less memory left than the smaller of `bytes` and `part` of its limit. */
@@ -29,7 +29,7 @@ export interface MemoryWatchDependencies {
   readonly killProcess: (pid: number) => void;
 }
 
-interface MemoryUse extends Use {
+interface MemoryUse extends MeasuredUse {
   readonly pids: readonly number[];
 }
 

@@ -12,7 +12,7 @@ import type { RecoveredEnding } from '../folders/attempt-store.ts';
 import { readMeta } from '../folders/meta-file.ts';
 import { markForgotten, readOutcome } from '../folders/outcome-file.ts';
 import type { Remover } from '../folders/remover.ts';
-import type { KeptAttempt, Retention } from '../folders/retention.ts';
+import type { KeptAttempt, AttemptRetention } from '../folders/retention.ts';
 import { readRunnerFile } from '../folders/runner-file.ts';
 import { readSilentList } from '../folders/silent-list.ts';
 import { isSpareFolder } from '../folders/spare-folders.ts';
@@ -23,7 +23,7 @@ import { belongsToFolder } from '../processes/process-search.ts';
 interface RecoverDependencies {
   readonly logger: Logger;
   readonly remover: Remover;
-  readonly retention: Retention;
+  readonly retention: AttemptRetention;
 }
 
 /**

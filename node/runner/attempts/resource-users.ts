@@ -20,20 +20,20 @@ export interface ResourceUser {
 }
 
 /** The number of bytes of disk or memory that an attempt uses, and the number that it has requested. */
-export interface Use {
+export interface MeasuredUse {
   readonly user: ResourceUser;
   readonly used: number;
   readonly requested: number;
 }
 
 /** Returns the use that exceeds its request by the most, or null if none exceeds it by at least `excessBytes`. */
-export function mostAboveRequest<Found extends Use>(uses: readonly Found[], excessBytes: number): Found | null {
-  const excess = ({ used, requested }: Use): number => used - requested;
+export function mostAboveRequest<Found extends MeasuredUse>(uses: readonly Found[], excessBytes: number): Found | null {
+  const excess = ({ used, requested }: MeasuredUse): number => used - requested;
   const [worst] = uses.toSorted((a, b) => excess(b) - excess(a));
   return worst === undefined || excess(worst) < excessBytes ? null : worst;
 }
 
-export function totalOf(uses: readonly Use[]): number {
+export function totalOf(uses: readonly MeasuredUse[]): number {
   return uses.reduce((sum, { used }) => sum + used, 0);
 }
 

@@ -9,18 +9,18 @@ import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { createJobPorts } from '../exec/job-ports.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';
-import type { Enclosures, Preparation, ReadyPreparation } from '../launch/enclosure.ts';
+import type { Enclosures, LaunchPreparation, ReadyPreparation } from '../launch/enclosure.ts';
 import { DEFAULT_PATH, jobEnvironment } from '../launch/job-environment.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
-import { failed, machineFailed, machineUnable } from '../launch/launch-failure.ts';
-import type { Launcher } from '../launch/launcher.ts';
-import { JobOutput, type JobOutputDependencies } from '../output/job-output.ts';
+import { jobFaultEnd, machineFailed, machineUnable } from '../launch/launch-failure.ts';
+import type { ProcessLauncher } from '../launch/launcher.ts';
+import { AttemptOutputPipes, type JobOutputDependencies } from '../output/attempt-output-pipes.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { startProcess, type JobProcess, type JobProcessLimits, type ProcessResult } from './job-process.ts';
 import type { ResourceUser } from './resource-users.ts';
 
 export interface StartDependencies extends JobOutputDependencies {
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
   readonly enclosures: Enclosures;
   readonly processes: Pick<JobProcessesFactory, 'create'>;
 }
@@ -47,7 +47,7 @@ export interface AttemptResult {
   readonly hasWritten: boolean;
   /** Why an output is incomplete, or null. */
   readonly lostOutput: string | null;
-  /** The notes that are added to the reason of the end. See `Preparation`. */
+  /** The notes that are added to the reason of the end. See `LaunchPreparation`. */
   readonly notes: readonly string[];
 }
 
@@ -61,7 +61,7 @@ export interface Started {
 }
 
 /** The attempt cannot run, and the listener is not called. */
-type Refused = Extract<Preparation, { kind: 'refused' }>;
+type Refused = Extract<LaunchPreparation, { kind: 'refused' }>;
 
 /** What an attempt holds on this machine while it runs. */
 interface Acquired {
@@ -72,7 +72,7 @@ interface Acquired {
   readonly allProcesses: JobProcesses;
   /** The job's own processes, without those that only serve it. */
   readonly processes: JobProcesses;
-  readonly output: JobOutput;
+  readonly output: AttemptOutputPipes;
 }
 
 export interface AttemptListener {
@@ -151,7 +151,7 @@ function acquire(
   }
   const processes = isolation.select?.(allProcesses) ?? allProcesses;
   try {
-    const output = new JobOutput(dependencies, layout, assignment, isolation.owner);
+    const output = new AttemptOutputPipes(dependencies, layout, assignment, isolation.owner);
     return { kind: 'acquired', assignment, layout, isolation, allProcesses, processes, output };
   } catch (error) {
     processes.close();
@@ -167,7 +167,7 @@ function prepareLaunch(
   assignment: Assignment,
   layout: AttemptLayout,
   { groups, delegateGroup }: JobProcesses,
-): Preparation {
+): LaunchPreparation {
   const isolation = assignment.isolation ?? 'process';
   const enclose = enclosures.get(isolation);
   if (enclose === undefined) return refused(machineUnable(`this machine does not offer the isolation "${isolation}"`));
@@ -175,7 +175,7 @@ function prepareLaunch(
   try {
     folder = prepareFolder(layout, assignment);
   } catch (error) {
-    if (error instanceof Rejection) return refused(failed(null, error.message));
+    if (error instanceof Rejection) return refused(jobFaultEnd(null, error.message));
     return refused(machineFailed('this machine could not fill its folder', error));
   }
   const env = jobEnvironment(assignment, layout, { path: path ?? DEFAULT_PATH });

@@ -1,18 +1,18 @@
 import { errorCode } from '../../../src/base/errors.ts';
-import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
+import { type AttemptLimits, type AttemptLimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import type { DelegatedGroup } from '../launch/job-processes.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import { type GroupFiles, moveProcess } from './group-files.ts';
-import type { Controller, Counters, GroupVersion, Setting } from './group-version.ts';
+import type { CgroupController, Counters, GroupVersion, CgroupSetting } from './group-version.ts';
 import { enableControllers } from './unified-place.ts';
 
 /** The hierarchies in which the groups of jobs are created. */
-export interface GroupPlace {
+export interface GroupHierarchies {
   readonly version: GroupVersion;
   /** The hierarchy in which all processes are found. */
   readonly main: Hierarchy;
   /** The hierarchy of each available controller. In version 2 it is always the main one. */
-  readonly controllers: ReadonlyMap<Controller, Hierarchy>;
+  readonly controllers: ReadonlyMap<CgroupController, Hierarchy>;
   /** The remaining hierarchies of version 1, which only delegated groups need. Default: none. */
   readonly others?: readonly Hierarchy[];
 }
@@ -36,14 +36,18 @@ export interface GroupOptions {
 
 /** A limit that the system did not accept. */
 export interface RefusedLimit {
-  readonly name: LimitName;
+  readonly name: AttemptLimitName;
   /**
    * The system's error, such as `EBUSY` if the processes already use more memory, or null if the controller is missing.
    */
   readonly error: NodeJS.ErrnoException | null;
 }
 
-const CONTROLLER_OF: Readonly<Record<LimitName, Controller>> = { memory: 'memory', cpu: 'cpu', processes: 'pids' };
+const CONTROLLER_OF: Readonly<Record<AttemptLimitName, CgroupController>> = {
+  memory: 'memory',
+  cpu: 'cpu',
+  processes: 'pids',
+};
 
 /** The folder in which every system mounts its control groups. */
 const MOUNT_POINT = '/sys/fs/cgroup';
@@ -63,7 +67,7 @@ const OWN_THREADS_MAX = 64;
  */
 export class ControlGroup {
   readonly #files: GroupFiles;
-  readonly #place: GroupPlace;
+  readonly #place: GroupHierarchies;
   readonly #name: string;
   /** The hierarchies that this process enters to start others in them. */
   readonly #entered: readonly Hierarchy[];
@@ -81,7 +85,7 @@ export class ControlGroup {
   #isInside = false;
 
   /** @throws a system error */
-  constructor(files: GroupFiles, place: GroupPlace, { name, processes, memory }: GroupOptions) {
+  constructor(files: GroupFiles, place: GroupHierarchies, { name, processes, memory }: GroupOptions) {
     this.#files = files;
     this.#place = place;
     this.#name = name;
@@ -167,7 +171,7 @@ export class ControlGroup {
 
   /** Sets all limits that the system accepts, and returns the others. */
   limit(limits: AttemptLimits): readonly RefusedLimit[] {
-    const errors = new Map<Controller, NodeJS.ErrnoException>();
+    const errors = new Map<CgroupController, NodeJS.ErrnoException>();
     for (const setting of this.#place.version.limits(limits)) {
       try {
         this.#apply(setting);
@@ -296,7 +300,7 @@ export class ControlGroup {
     this.#files.write(`${folder}/${this.#place.version.enter}`, '0');
   }
 
-  #apply({ controller, file, value, optional }: Setting): void {
+  #apply({ controller, file, value, optional }: CgroupSetting): void {
     const hierarchy = this.#place.controllers.get(controller);
     if (hierarchy === undefined) return;
     try {

@@ -2,11 +2,11 @@ import type { AttemptLimits } from '../../../src/jobs/attempt-limits.ts';
 
 /** The controllers that jobs need. */
 export const CONTROLLERS = ['memory', 'cpu', 'pids', 'cpuacct', 'blkio', 'io'] as const;
-export type Controller = (typeof CONTROLLERS)[number];
+export type CgroupController = (typeof CONTROLLERS)[number];
 
 /** A value for a file of a group. */
-export interface Setting {
-  readonly controller: Controller;
+export interface CgroupSetting {
+  readonly controller: CgroupController;
   readonly file: string;
   readonly value: string;
   /** Set if a failure is ignored, because some kernels lack the file or do not accept the value. */
@@ -37,7 +37,7 @@ export const NOTHING_COUNTED: Counters = {
 };
 
 /** Returns the content of a file, or an empty string if the file does not exist. */
-export type ReadGroupFile = (controller: Controller, file: string) => string;
+export type ReadGroupFile = (controller: CgroupController, file: string) => string;
 
 /** The names and formats of the files, which differ between both versions of control groups. */
 export interface GroupVersion {
@@ -46,11 +46,11 @@ export interface GroupVersion {
    * The file that moves the calling thread (version 1) or process (version 2) into the group when `0` is written to it.
    */
   readonly enter: 'tasks' | 'cgroup.procs';
-  cpuShare(milli: number): Setting;
+  cpuShare(milli: number): CgroupSetting;
   /**
    * Returns the settings for the limits. The most important come first, because they are set while the processes run.
    */
-  limits(limits: AttemptLimits): readonly Setting[];
+  limits(limits: AttemptLimits): readonly CgroupSetting[];
   counters(read: ReadGroupFile): Counters;
 }
 
@@ -144,7 +144,7 @@ export const VERSION_2: GroupVersion = {
   },
 };
 
-function processLimit(processes: number | null): readonly Setting[] {
+function processLimit(processes: number | null): readonly CgroupSetting[] {
   return processes === null ? [] : [{ controller: 'pids', file: 'pids.max', value: String(processes) }];
 }
 

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { type AttemptLimits, type LimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
+import { type AttemptLimits, type AttemptLimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { withVariables } from '../isolation/users/job-account.ts';
 import type {
   DelegatedGroup,
@@ -8,7 +8,7 @@ import type {
   ProcessesReport,
   CombinedUsage,
 } from '../launch/job-processes.ts';
-import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
+import type { EnteringRequest, ProcessLauncher } from '../launch/launcher.ts';
 import { signalProcess } from '../processes/process-group.ts';
 import type { ControlGroup } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';
@@ -37,7 +37,7 @@ export interface GroupedProcessesDependencies {
   readonly logger: Logger;
   readonly group: ControlGroup;
   readonly files: Pick<GroupFiles, 'read'>;
-  readonly launcher: Pick<Launcher, 'inGroup' | 'leftBehind'>;
+  readonly launcher: Pick<ProcessLauncher, 'inGroup' | 'leftBehind'>;
   /** Called with the counters if the group can be used for another attempt, otherwise with null. */
   readonly release: (counters: Counters | null) => void;
 }
@@ -66,7 +66,7 @@ export class GroupedProcesses implements JobProcesses {
   #processes: OutOfMemory['processes'] = 'own';
   /** Whether the processes needed more memory than the limit before it was set, or while the controllers were off. */
   #isLimitTooLow = false;
-  readonly #unenforced: LimitName[] = [];
+  readonly #unenforced: AttemptLimitName[] = [];
   #wasRestored = false;
 
   constructor(dependencies: GroupedProcessesDependencies, options: GroupedProcessesOptions) {

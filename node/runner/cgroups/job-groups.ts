@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
 import type { JobProcesses, JobProcessesFactory } from '../launch/job-processes.ts';
-import type { Launcher } from '../launch/launcher.ts';
+import type { ProcessLauncher } from '../launch/launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
-import { ControlGroup, type GroupPlace } from './control-group.ts';
+import { ControlGroup, type GroupHierarchies } from './control-group.ts';
 import type { GroupFiles } from './group-files.ts';
 import { type Counters, NOTHING_COUNTED } from './group-version.ts';
 import { GroupedProcesses } from './grouped-processes.ts';
@@ -27,7 +27,7 @@ const CLOSE_CHECK_MS = 10;
 
 export interface JobGroupsDependencies {
   readonly logger: Logger;
-  readonly launcher: Pick<Launcher, 'inGroup' | 'leftBehind'>;
+  readonly launcher: Pick<ProcessLauncher, 'inGroup' | 'leftBehind'>;
   readonly files: GroupFiles;
 }
 
@@ -39,9 +39,9 @@ interface FreeGroup {
 /** Keeps the processes of each attempt in a control group of their own. */
 export class JobGroups implements JobProcessesFactory {
   readonly #logger: Logger;
-  readonly #launcher: Pick<Launcher, 'inGroup' | 'leftBehind'>;
+  readonly #launcher: Pick<ProcessLauncher, 'inGroup' | 'leftBehind'>;
   readonly #files: GroupFiles;
-  readonly #place: GroupPlace;
+  readonly #place: GroupHierarchies;
   readonly #free: FreeGroup[] = [];
   /** Groups whose processes were killed and have not ended yet. */
   readonly #ending = new Set<ControlGroup>();
@@ -49,7 +49,7 @@ export class JobGroups implements JobProcessesFactory {
   #isRestoreDue = false;
   #created = 0;
 
-  constructor({ logger, launcher, files }: JobGroupsDependencies, place: GroupPlace) {
+  constructor({ logger, launcher, files }: JobGroupsDependencies, place: GroupHierarchies) {
     this.#logger = logger;
     this.#launcher = launcher;
     this.#files = files;

@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
-import type { Launcher } from '../launch/launcher.ts';
-import { ControlGroup, type GroupPlace, type Hierarchy } from './control-group.ts';
+import type { ProcessLauncher } from '../launch/launcher.ts';
+import { ControlGroup, type GroupHierarchies, type Hierarchy } from './control-group.ts';
 import { findGroups, GROUP_FILES, type GroupFiles, type ProcessGroups } from './group-files.ts';
-import { type Controller, CONTROLLERS, VERSION_1, VERSION_2 } from './group-version.ts';
+import { type CgroupController, CONTROLLERS, VERSION_1, VERSION_2 } from './group-version.ts';
 import { JobGroups, type JobGroupsDependencies } from './job-groups.ts';
 import { newGroupName, recordGroups, removeAbandonedGroups } from './left-groups.ts';
 import { prepareUnified } from './unified-place.ts';
@@ -19,7 +19,7 @@ export interface OpenedGroups {
   readonly unenforced: string | null;
 }
 
-type GroupLauncher = Pick<Launcher, 'launch'> & JobGroupsDependencies['launcher'];
+type GroupLauncher = Pick<ProcessLauncher, 'launch'> & JobGroupsDependencies['launcher'];
 
 /** This start always fails with `REFUSED_CODE`, but only once the process was created. */
 const REFUSED_START = {
@@ -60,7 +60,7 @@ export function openJobGroups(
  * Tries each kind of limit, and returns the value for `OpenedGroups.unenforced`.
  * @throws a system error
  */
-export function tryLimits(files: GroupFiles, place: GroupPlace): string | null {
+export function tryLimits(files: GroupFiles, place: GroupHierarchies): string | null {
   const group = new ControlGroup(files, place, { name: 'limits', processes: null, memory: 'atOnce' });
   try {
     try {
@@ -77,7 +77,7 @@ export function tryLimits(files: GroupFiles, place: GroupPlace): string | null {
   }
 }
 
-function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups): GroupPlace {
+function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups): GroupHierarchies {
   const name = newGroupName();
   const separate = findVersion1Hierarchies(byController, name);
   if (separate !== null) return separate;
@@ -88,9 +88,9 @@ function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups):
 }
 
 /** Returns the hierarchies of version 1, or null if no controller is mounted in that version. */
-function findVersion1Hierarchies(byController: ProcessGroups['byController'], name: string): GroupPlace | null {
+function findVersion1Hierarchies(byController: ProcessGroups['byController'], name: string): GroupHierarchies | null {
   const hierarchies = new Map<string, Hierarchy>();
-  const controllers = new Map<Controller, Hierarchy>();
+  const controllers = new Map<CgroupController, Hierarchy>();
   for (const controller of CONTROLLERS) {
     const own = byController.get(controller);
     if (own === undefined) continue;
@@ -113,7 +113,7 @@ function findVersion1Hierarchies(byController: ProcessGroups['byController'], na
  */
 export function tryGroup(
   { files, launcher }: { readonly files: GroupFiles; readonly launcher: GroupLauncher },
-  place: GroupPlace,
+  place: GroupHierarchies,
 ): JobGroupsDependencies['launcher'] {
   const group = new ControlGroup(files, place, { name: 'test', processes: 1, memory: 'atOnce' });
   try {

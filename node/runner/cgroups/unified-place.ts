@@ -1,17 +1,17 @@
 import { basename, dirname, join } from 'node:path';
 import { Fault } from '../../../src/base/errors.ts';
 import { type GroupFiles, moveProcess } from './group-files.ts';
-import type { Controller } from './group-version.ts';
+import type { CgroupController } from './group-version.ts';
 
 /** Where groups can be created in version 2, and which controllers they have. */
 export interface UnifiedPlace {
   readonly parent: string;
   /** The group of this process. */
   readonly own: string;
-  readonly controllers: readonly Controller[];
+  readonly controllers: readonly CgroupController[];
 }
 
-const WANTED: readonly Controller[] = ['memory', 'cpu', 'pids', 'io'];
+const WANTED: readonly CgroupController[] = ['memory', 'cpu', 'pids', 'io'];
 /** The group for the node and its runner process, beside those of jobs. */
 const NODE_GROUP = 'quorate-node';
 /** Processes may fork while they are moved. */
@@ -84,7 +84,7 @@ function moveAll(files: GroupFiles, from: string, to: string): void {
 }
 
 /** Turns on the available controllers for the groups inside a group, and returns those that are now on. */
-export function enableControllers(files: GroupFiles, group: string): readonly Controller[] {
+export function enableControllers(files: GroupFiles, group: string): readonly CgroupController[] {
   const control = join(group, 'cgroup.subtree_control');
   const available = wordsIn(files, join(group, 'cgroup.controllers'));
   for (const controller of WANTED) {

@@ -3,7 +3,7 @@ import { attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { AttemptEvent, FromRunner } from '../protocol/messages.ts';
 
 /** Combines the messages to the node into fewer writes. */
-export interface Outbox {
+export interface RunnerOutbox {
   /**
    * Sends a message to the node.
    * @param reserve for an end, the number of attempts that wait in this process. The node supplies further attempts
@@ -21,7 +21,7 @@ const START_WAIT_MS = 5;
 /** The longest time for which ends are collected. If each is sent at once, 9–14 % fewer `true` jobs run per second. */
 const END_WAIT_MS = 20;
 
-export function createOutbox(write: (frames: Buffer) => void): Outbox {
+export function createOutbox(write: (frames: Buffer) => void): RunnerOutbox {
   let frames: (Buffer | AttemptEvent)[] = [];
   /** The positions of the starts in `frames`. */
   const starts = new Map<string, number>();

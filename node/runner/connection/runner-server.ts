@@ -5,7 +5,7 @@ import type { Logger } from 'pino';
 import type { ExecConnection, ExecRequest, PortRequest, ToProcess } from '../protocol/exec-messages.ts';
 import { createFrameDecoder, encodeFrame } from '../protocol/frames.ts';
 import { type FromRunner, PROTOCOL_VERSION, type ToRunner } from '../protocol/messages.ts';
-import { createOutbox, type Outbox } from './outbox.ts';
+import { createOutbox, type RunnerOutbox } from './outbox.ts';
 
 /** A connection is closed if no `hello` arrives within this time. */
 const HELLO_MS = 10_000;
@@ -18,7 +18,7 @@ export interface RunnerServer {
    * Sends to the current node. Without one the message is dropped, since a node receives the full state when it
    * connects.
    */
-  readonly send: Outbox['send'];
+  readonly send: RunnerOutbox['send'];
   close(): Promise<void>;
 }
 

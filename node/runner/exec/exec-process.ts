@@ -4,8 +4,8 @@ import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
-import type { EnteringRequest, Launcher, ProcessExit } from '../launch/launcher.ts';
-import type { JoinedOutput } from '../output/job-output.ts';
+import type { EnteringRequest, ProcessLauncher, ProcessExit } from '../launch/launcher.ts';
+import type { JoinedOutput } from '../output/attempt-output-pipes.ts';
 import { signalGroup } from '../processes/process-group.ts';
 import { allPidsIfReadable, readProcessStat } from '../processes/process-identity.ts';
 import type { FromProcess, ToProcess } from '../protocol/exec-messages.ts';
@@ -18,7 +18,7 @@ const NOTHING = new Uint8Array(0);
 const TERMINATED = { exitCode: null, signal: 'SIGTERM' } as const;
 
 export interface ExecProcessDependencies extends HoldOptions {
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
   /** The processes of the attempt, which the new process joins. */
   readonly processes: Pick<JobProcesses, 'join'>;
   readonly streams: ProcessStreams;

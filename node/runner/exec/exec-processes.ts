@@ -4,12 +4,12 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import type { EnteringProcess, Entry } from '../launch/enclosure.ts';
+import type { EnteringProcess, ExecPreparation } from '../launch/enclosure.ts';
 import type { HoldOptions } from '../launch/exit-hold.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
-import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
-import type { JobOutput } from '../output/job-output.ts';
+import type { EnteringRequest, ProcessLauncher } from '../launch/launcher.ts';
+import type { AttemptOutputPipes } from '../output/attempt-output-pipes.ts';
 import type {
   ExecConnection,
   ExecRequest,
@@ -24,7 +24,7 @@ import { EXEC_LIMITS } from './limits.ts';
 import type { OpenTerminal } from './open-terminal.ts';
 import type { JobPorts } from './job-ports.ts';
 import { type Pipes, pipeStreams, type ProcessStreams, type StreamOwner, terminalStreams } from './process-streams.ts';
-import { refusal } from './refusal.ts';
+import { execRefusalMessage } from './refusal.ts';
 
 /** The exit code of a shell for a command that exists and does not start. */
 const CANNOT_START = 126;
@@ -38,23 +38,23 @@ export interface Entrance {
   readonly tmp: string;
   /** The user of the job, who may open the streams again. It is undefined if that is the user of this process. */
   readonly owner: StreamOwner | undefined;
-  readonly output: Pick<JobOutput, 'join'>;
+  readonly output: Pick<AttemptOutputPipes, 'join'>;
   readonly ending: ExecProcessDependencies['jobEnding'];
-  enter(wanted: EnteringProcess): Entry;
+  enter(wanted: EnteringProcess): ExecPreparation;
   /** Creates the access to the job's ports. It is absent where clients cannot connect to them. */
   readonly createPorts?: (() => JobPorts) | undefined;
 }
 
 export interface ExecDependencies extends Pipes {
   readonly logger: Logger;
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
   /** Opens a pseudo-terminal. It is null where this machine offers none. */
   readonly openTerminal: OpenTerminal | null;
   /** @throws Rejection `wrongState` when the attempt does not run here */
   readonly entranceOf: (key: AttemptKey) => Entrance;
 }
 
-export interface ExecOptions extends HoldOptions {
+export interface ExecProcessesOptions extends HoldOptions {
   /** The time between HUP and KILL when a client is gone. */
   readonly graceMs: number;
 }
@@ -62,13 +62,13 @@ export interface ExecOptions extends HoldOptions {
 /** The processes that clients have started in running attempts, and their connections to the ports of these. */
 export class ExecProcesses {
   readonly #dependencies: ExecDependencies;
-  readonly #options: ExecOptions;
+  readonly #options: ExecProcessesOptions;
   readonly #running = new Map<string, Set<ExecProcess>>();
   readonly #ports = new Map<string, JobPorts>();
   readonly #count = new SharedLimit('execProcesses');
   #made = 0;
 
-  constructor(dependencies: ExecDependencies, options: ExecOptions) {
+  constructor(dependencies: ExecDependencies, options: ExecProcessesOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
   }
@@ -96,7 +96,7 @@ export class ExecProcesses {
         for (const message of early.splice(0)) connection.receive(message);
       } catch (error) {
         isOver = true;
-        const answers = error instanceof NotStarted ? failedStartMessages(error.end) : [refusal(error)];
+        const answers = error instanceof NotStarted ? failedStartMessages(error.end) : [execRefusalMessage(error)];
         client.resume().end(Buffer.concat(answers.map(encodeFrame)));
       }
     };
@@ -133,7 +133,7 @@ export class ExecProcesses {
     this.#ports.set(attemptName(key), ports);
     const connection = ports.open(port, client);
     if (connection === null) return null;
-    this.#count.take(project);
+    this.#count.acquire(project);
     client.once('close', () => this.#count.release(project));
     return connection;
   }
@@ -179,7 +179,7 @@ export class ExecProcesses {
     const started = start.process;
     const others = this.#running.get(attemptName(key)) ?? new Set();
     this.#running.set(attemptName(key), others.add(started));
-    this.#count.take(entrance.project);
+    this.#count.acquire(entrance.project);
     return started;
   }
 

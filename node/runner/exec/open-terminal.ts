@@ -1,7 +1,7 @@
 import { constants, openSync } from 'node:fs';
 import { Fault } from '../../../src/base/errors.ts';
 import { createAllocator, loadLibc } from '../system/libc.ts';
-import type { TerminalSize } from '../protocol/exec-messages.ts';
+import type { PseudoTerminalSize } from '../protocol/exec-messages.ts';
 
 const { O_NOCTTY, O_NONBLOCK, O_RDWR } = constants;
 
@@ -17,11 +17,11 @@ export interface PseudoTerminal {
    * The path that the process opens. The first terminal that a session leader opens becomes its controlling terminal.
    */
   readonly path: string;
-  resize(size: TerminalSize): void;
+  resize(size: PseudoTerminalSize): void;
 }
 
 /** @throws Fault or a system error */
-export type OpenTerminal = (size: TerminalSize) => PseudoTerminal;
+export type OpenTerminal = (size: PseudoTerminalSize) => PseudoTerminal;
 
 /** Returns the function that opens terminals, or null where the C library's functions are not available. */
 export async function chooseOpenTerminal(): Promise<OpenTerminal | null> {
@@ -35,7 +35,7 @@ export async function chooseOpenTerminal(): Promise<OpenTerminal | null> {
       throw new Fault('diskFailed', 'a terminal of this machine cannot be set up');
   }
 
-  function resize(fd: number, { columns, rows }: TerminalSize): void {
+  function resize(fd: number, { columns, rows }: PseudoTerminalSize): void {
     // struct winsize: rows, columns, and two unused fields.
     argument.bytes.fill(0);
     argument.bytes.writeUInt16LE(rows, 0);

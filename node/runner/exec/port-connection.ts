@@ -6,7 +6,7 @@ import { resetSocket } from '../../platform/reset-socket.ts';
 import type { FromProcess, ToProcess } from '../protocol/exec-messages.ts';
 import { encodeFrame } from '../protocol/frames.ts';
 import { EXEC_LIMITS } from './limits.ts';
-import { refusal } from './refusal.ts';
+import { execRefusalMessage } from './refusal.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -140,7 +140,7 @@ export class PortConnection {
   }
 
   #fail(reason: string): void {
-    this.#finish(refusal(new Rejection('wrongState', reason)));
+    this.#finish(execRefusalMessage(new Rejection('wrongState', reason)));
   }
 
   #finishWithJob(): void {

@@ -5,7 +5,7 @@ import { errorCode } from '../../../src/base/errors.ts';
 import type { LaunchRequest } from '../launch/launcher.ts';
 import type { MakeInputPipe, MakePipe, Pipe } from '../system/make-pipe.ts';
 import { EXEC_LIMITS } from './limits.ts';
-import type { TerminalSize } from '../protocol/exec-messages.ts';
+import type { PseudoTerminalSize } from '../protocol/exec-messages.ts';
 import type { OpenTerminal } from './open-terminal.ts';
 
 /** The standard streams of a process as its client sees them. */
@@ -18,7 +18,7 @@ export interface ProcessStreams {
   /** The outputs of the process, each of which ends with the event `close`. A terminal has only `stdout`. */
   readonly outputs: readonly { readonly name: 'stdout' | 'stderr'; readonly stream: Socket }[];
   readonly input: ProcessInput;
-  resize(size: TerminalSize): void;
+  resize(size: PseudoTerminalSize): void;
   /** Closes all streams. A process that has a terminal then gets HUP. */
   close(): void;
 }
@@ -95,7 +95,7 @@ class PipeInput implements ProcessInput {
 }
 
 /** @throws Fault or a system error */
-export function terminalStreams(openTerminal: OpenTerminal, size: TerminalSize): ProcessStreams {
+export function terminalStreams(openTerminal: OpenTerminal, size: PseudoTerminalSize): ProcessStreams {
   const { fd, path, resize } = openTerminal(size);
   const stream = new ReadStream(fd);
   const input = new TerminalInput(fd);

@@ -3,7 +3,7 @@ import { systemCode } from '../launch/launch-failure.ts';
 import type { FromProcess } from '../protocol/exec-messages.ts';
 
 /** Returns the message for a client whose process cannot be started. */
-export function refusal(error: unknown): FromProcess {
+export function execRefusalMessage(error: unknown): FromProcess {
   if (error instanceof Rejection) {
     const { code, message, details } = error;
     return { kind: 'refused', error: { kind: 'rejection', code, message, details } };

@@ -9,20 +9,20 @@ import {
   OPEN_FOLDER_MODE,
   OWN_FOLDER_MODE,
 } from '../../platform/attempts/attempt-layout.ts';
-import type { Launcher } from '../launch/launcher.ts';
+import type { ProcessLauncher } from '../launch/launcher.ts';
 import { completeFolder, type FolderContent, type WorkFolder } from './attempt-folder.ts';
 import { type Ending, markForgotten, writeOutcome } from './outcome-file.ts';
 import type { OutcomeSlots } from './outcome-slots.ts';
 import type { Remover } from './remover.ts';
-import type { Retention } from './retention.ts';
+import type { AttemptRetention } from './retention.ts';
 import type { SilentList } from './silent-list.ts';
 import { alreadyExists, type SpareFolders } from './spare-folders.ts';
 
 export interface AttemptStoreDependencies {
   readonly logger: Logger;
-  readonly launcher: Pick<Launcher, 'leftBehind'>;
+  readonly launcher: Pick<ProcessLauncher, 'leftBehind'>;
   readonly remover: Remover;
-  readonly retention: Retention;
+  readonly retention: AttemptRetention;
   readonly spares: SpareFolders;
   readonly silentList: SilentList;
   readonly slots: OutcomeSlots;

@@ -25,7 +25,7 @@ export interface KeptAttempt {
 }
 
 /** Keeps the outputs of the most recent attempts and removes the oldest ones when a limit is exceeded. */
-export interface Retention {
+export interface AttemptRetention {
   readonly ageMs: number;
   /** Returns whether the attempt with this name has ended and its output, possibly empty, is kept. */
   keeps(name: string): boolean;
@@ -36,7 +36,7 @@ export interface Retention {
 export function createRetention(
   { remover }: { readonly remover: Remover },
   { folder, limits }: { readonly folder: string; readonly limits: RetentionLimits },
-): Retention {
+): AttemptRetention {
   const kept = new Map<string, KeptAttempt>();
   let bytes = 0;
   let checkedAt = -Infinity;

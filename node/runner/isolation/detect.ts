@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
-import type { Launcher } from '../launch/launcher.ts';
+import type { ProcessLauncher } from '../launch/launcher.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { ContainerRoot } from './container/container-root.ts';
 import { detectContainers } from './container/container-support.ts';
@@ -13,7 +13,7 @@ import { detectSandboxes } from './sandbox/sandbox-support.ts';
 
 export interface DetectDependencies {
   readonly logger: Logger;
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
   readonly remover: Pick<Remover, 'remove'>;
   readonly root: Promise<ContainerRoot | string | null>;
   readonly tryEnclosure: TryEnclosure;

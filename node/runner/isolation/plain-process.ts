@@ -1,4 +1,4 @@
-import type { Enclose, EnteringProcess, Entry } from '../launch/enclosure.ts';
+import type { Enclose, EnteringProcess, ExecPreparation } from '../launch/enclosure.ts';
 import { jobEnvironment } from '../launch/job-environment.ts';
 import { commandNotFound, machineUnable, notExecutable } from '../launch/launch-failure.ts';
 import { findCommand } from '../system/find-command.ts';
@@ -32,7 +32,7 @@ function find(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
   cwd: string,
-): Exclude<Entry, { kind: 'notReady' }> {
+): Exclude<ExecPreparation, { kind: 'notReady' }> {
   const [program = ''] = command;
   const found = findCommand(program, { path: env['PATH'] ?? '', cwd });
   if (found.kind === 'notFound') return { kind: 'refused', end: commandNotFound(program) };
@@ -54,7 +54,7 @@ function userProcess(user: string): Enclose {
       return { kind: 'refused', end: machineUnable(`this machine could not start it as the user ${user}`, error) };
     }
     const env = jobEnvironment(assignment, layout, { path, user: accountVariables(account) });
-    const enter = (wanted: EnteringProcess): Exclude<Entry, { kind: 'notReady' }> => {
+    const enter = (wanted: EnteringProcess): Exclude<ExecPreparation, { kind: 'notReady' }> => {
       const { variables, argv } = withVariables(wanted.command, { ...env, ...wanted.env }, 'asTheyAre');
       const whole = [...becomeUser(account, 'asItsPrograms'), ...argv];
       return { kind: 'ready', request: { executable: whole[0] ?? '', argv: whole, env: variables, cwd } };

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import type { Logger } from 'pino';
 import { unreachable } from '../../../src/base/errors.ts';
 import { loadLibc, PRIO_PGRP } from '../system/libc.ts';
-import type { Launcher, Orphans } from './launcher.ts';
+import type { ProcessLauncher, OrphanPolicy } from './launcher.ts';
 import { createNodeLauncher } from './launcher-node.ts';
 import { createPosixSpawnLauncher } from './launcher-posix-spawn.ts';
 
@@ -14,8 +14,8 @@ const SCORE_MAX = 1000;
 /** Uses posix_spawn where Node.js and the C library support it, otherwise child_process, which cannot adopt orphans. */
 export async function chooseLauncher(
   { logger }: { readonly logger: Logger },
-  { prefer, orphans = 'leave' }: { readonly prefer: Launcher['name']; readonly orphans?: Orphans },
-): Promise<Launcher> {
+  { prefer, orphans = 'leave' }: { readonly prefer: ProcessLauncher['name']; readonly orphans?: OrphanPolicy },
+): Promise<ProcessLauncher> {
   switch (prefer) {
     case 'posixSpawn':
       try {
@@ -38,7 +38,10 @@ export async function chooseLauncher(
  * @param priority with `lowest`, many busy processes cannot keep this one from ending them in time
  * @throws Error if the system does not support it
  */
-export async function demoteProcesses(launcher: Launcher, priority: 'lowest' | 'same'): Promise<Launcher> {
+export async function demoteProcesses(
+  launcher: ProcessLauncher,
+  priority: 'lowest' | 'same',
+): Promise<ProcessLauncher> {
   const libc = await loadLibc();
   const own = Number(readFileSync(SCORE_FILE, 'latin1'));
   const file = openSync(SCORE_FILE, 'w');

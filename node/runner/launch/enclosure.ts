@@ -28,7 +28,7 @@ export interface EnteringProcess {
 }
 
 /** The result of preparing a further process in a running attempt. */
-export type Entry =
+export type ExecPreparation =
   | {
       readonly kind: 'ready';
       readonly request: EnteringRequest;
@@ -58,7 +58,7 @@ export interface OwnNetwork {
 export type NetworkOfJob = 'ofMachine' | OwnNetwork;
 
 /** The result of preparing the first process of an attempt in some isolation. */
-export type Preparation =
+export type LaunchPreparation =
   | {
       readonly kind: 'ready';
       readonly request: Omit<LaunchRequest, 'stdout' | 'stderr'>;
@@ -90,7 +90,7 @@ export type Preparation =
        * Prepares what the launcher starts for a further process that sees what the job sees. Default: not supported.
        * @param first the pid of the process that the launcher started for the attempt
        */
-      readonly enter?: (wanted: EnteringProcess, first: number) => Entry;
+      readonly enter?: (wanted: EnteringProcess, first: number) => ExecPreparation;
       /** The network in which the job's ports are. If it is absent, clients cannot connect to them. */
       readonly network?: NetworkOfJob;
       /** Frees what was prepared, such as mounts. Called once all processes have ended. */
@@ -101,10 +101,10 @@ export type Preparation =
   /** The attempt cannot run; `end` has the reason. */
   | { readonly kind: 'refused'; readonly end: AttemptEnd };
 
-export type ReadyPreparation = Extract<Preparation, { kind: 'ready' }>;
+export type ReadyPreparation = Extract<LaunchPreparation, { kind: 'ready' }>;
 
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
-export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => Preparation;
+export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => LaunchPreparation;
 
 export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images' | 'keptInputs'> & { readonly isolation: Isolation };
 

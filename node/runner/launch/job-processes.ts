@@ -1,4 +1,4 @@
-import type { LimitName } from '../../../src/jobs/attempt-limits.ts';
+import type { AttemptLimitName } from '../../../src/jobs/attempt-limits.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { EnteringRequest } from './launcher.ts';
 import type { Assignment } from '../protocol/ports.ts';
@@ -45,7 +45,7 @@ export interface ProcessesReport {
   /** The details if processes were killed for lack of memory. It is null if none were, or if that is unknown. */
   readonly outOfMemory: OutOfMemory | null;
   /** The limits of the attempt that did not hold, if any. */
-  readonly unenforced?: readonly LimitName[];
+  readonly unenforced?: readonly AttemptLimitName[];
 }
 
 /** What all processes of an attempt have used. A field is null if the system does not measure it. */

@@ -12,11 +12,11 @@ const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 
 export function commandNotFound(command: string): AttemptEnd {
-  return failed(NOT_FOUND, `command not found: ${shortened(command)}`);
+  return jobFaultEnd(NOT_FOUND, `command not found: ${shortened(command)}`);
 }
 
 export function notExecutable(command: string): AttemptEnd {
-  return failed(NOT_EXECUTABLE, `not executable: ${shortened(command)}`);
+  return jobFaultEnd(NOT_EXECUTABLE, `not executable: ${shortened(command)}`);
 }
 
 /**
@@ -26,7 +26,7 @@ export function notExecutable(command: string): AttemptEnd {
 export function launchFailed(code: string, command: string): AttemptEnd {
   switch (code) {
     case 'ENOENT':
-      return failed(NOT_FOUND, `the interpreter of ${shortened(command)} was not found`);
+      return jobFaultEnd(NOT_FOUND, `the interpreter of ${shortened(command)} was not found`);
     case 'ENOTDIR':
     case 'ELOOP':
     case 'ENAMETOOLONG':
@@ -39,7 +39,7 @@ export function launchFailed(code: string, command: string): AttemptEnd {
     case 'ETXTBSY':
       return notExecutable(command);
     case 'E2BIG':
-      return failed(NOT_EXECUTABLE, 'the arguments and the environment are too long for this machine');
+      return jobFaultEnd(NOT_EXECUTABLE, 'the arguments and the environment are too long for this machine');
     default:
       return machineFailed('this machine could not start it', { code });
   }
@@ -75,7 +75,7 @@ export function machineFailed(what: string, cause?: unknown): AttemptEnd {
 }
 
 /** Returns the end for a failure that counts against the job, not against its machine. */
-export function failed(exitCode: number | null, reason: string): AttemptEnd {
+export function jobFaultEnd(exitCode: number | null, reason: string): AttemptEnd {
   return { outcome: 'failed', exitCode, signal: null, reason, usage: null };
 }
 

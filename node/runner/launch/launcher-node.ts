@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { errorCode } from '../../../src/base/errors.ts';
-import type { Launcher, LaunchRequest } from './launcher.ts';
+import type { ProcessLauncher, LaunchRequest } from './launcher.ts';
 
 const { O_APPEND, O_CREAT, O_RDONLY, O_WRONLY } = constants;
 
 /** Uses child_process: works wherever Node.js does, but is slower and cannot report resource usage. */
-export function createNodeLauncher(): Launcher {
+export function createNodeLauncher(): ProcessLauncher {
   return {
     name: 'node',
     launch(request, listener) {

@@ -22,7 +22,7 @@ import {
   type Memory,
 } from '../system/libc.ts';
 import { hadTermHandler } from './exit-hold.ts';
-import type { Launcher, LaunchListener, LaunchRequest, Orphans, ProcessExit } from './launcher.ts';
+import type { ProcessLauncher, LaunchListener, LaunchRequest, OrphanPolicy, ProcessExit } from './launcher.ts';
 import { adoptOrphans, leaveOrphans } from './orphans.ts';
 
 const { O_APPEND, O_CREAT, O_DIRECTORY, O_RDONLY, O_RDWR, O_WRONLY } = fsConstants;
@@ -44,7 +44,7 @@ const FLAGS = SPAWN_SETSID | SPAWN_SETSIGMASK | SPAWN_SETSIGDEF;
  * and reaps them with wait4, which reports resource usage.
  * @throws Error where these calls are not available
  */
-export async function createPosixSpawnLauncher(options: { readonly orphans: Orphans }): Promise<Launcher> {
+export async function createPosixSpawnLauncher(options: { readonly orphans: OrphanPolicy }): Promise<ProcessLauncher> {
   const libc = await loadLibc();
   const allocate = await createAllocator();
   const spawnProcess = createSpawn(libc, allocate);

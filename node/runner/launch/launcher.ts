@@ -67,7 +67,7 @@ export interface LaunchListener {
  * Starts processes. Each leads its own session and process group and has default signal dispositions, an empty signal
  * mask, the given files as standard streams and no other file descriptors, unless the request asks for more.
  */
-export interface Launcher {
+export interface ProcessLauncher {
   readonly name: 'posixSpawn' | 'node';
   /**
    * Starts a process.
@@ -90,4 +90,4 @@ export interface Launcher {
  * `adopt`: orphaned processes of jobs become children of this process, so that it knows whether there are any. This
  * process must then have no other children. `leave`: the system adopts them.
  */
-export type Orphans = 'adopt' | 'leave';
+export type OrphanPolicy = 'adopt' | 'leave';

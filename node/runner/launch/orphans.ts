@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { PR_SET_CHILD_SUBREAPER, type Libc } from '../system/libc.ts';
 
 /** How this process handles processes whose parent, a child of this process, has ended. */
-export interface Orphans {
+export interface OrphanTracker {
   /** Whether orphans become children of this process, which then has to reap them. */
   readonly areAdopted: boolean;
   /** Returns whether orphans may exist. */
@@ -10,7 +10,7 @@ export interface Orphans {
   close(): void;
 }
 
-export function leaveOrphans(): Orphans {
+export function leaveOrphans(): OrphanTracker {
   return { areAdopted: false, left: () => 'maybe', close() {} };
 }
 
@@ -30,7 +30,7 @@ const STARTED_MAX = 500;
  * requested it, when their parent ends and before its exit is reported. So when the started children have ended, any
  * other remaining child is an orphan.
  */
-export function adoptOrphans(libc: Pick<Libc, 'prctl'>, started: ReadonlyMap<number, unknown>): Orphans {
+export function adoptOrphans(libc: Pick<Libc, 'prctl'>, started: ReadonlyMap<number, unknown>): OrphanTracker {
   const fd = openChildren();
   if (libc.prctl(PR_SET_CHILD_SUBREAPER, 1n) !== 0) {
     if (fd !== null) closeSync(fd);

@@ -1,5 +1,5 @@
 import { DEFAULT_PATH } from './job-environment.ts';
-import type { Launcher } from './launcher.ts';
+import type { ProcessLauncher } from './launcher.ts';
 import type { MakeMemoryFile, MemoryFile } from '../system/memory-file.ts';
 
 export interface HelperResult {
@@ -16,7 +16,7 @@ export function createRunHelper({
   launcher,
   makeMemoryFile,
 }: {
-  readonly launcher: Pick<Launcher, 'launch'>;
+  readonly launcher: Pick<ProcessLauncher, 'launch'>;
   readonly makeMemoryFile: MakeMemoryFile;
 }): RunHelper {
   return (argv) =>

@@ -20,7 +20,7 @@ export interface RuntimeFiles {
 }
 
 /** What the processes of a container get instead of TERM. */
-export interface StopSignal {
+export interface ContainerStopSignals {
   /** The number of the signal for its first process. */
   readonly first: number;
   readonly others: 'SIGTERM' | null;
@@ -31,7 +31,11 @@ export interface StopSignal {
  * because it would repeat the signal for the first process. The services get none, because they have to outlast the
  * job, and are killed with the attempt. While the container starts, all signals but KILL wait.
  */
-export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: StopSignal | null = null): JobProcesses {
+export function jobInContainer(
+  all: JobProcesses,
+  files: RuntimeFiles,
+  stop: ContainerStopSignals | null = null,
+): JobProcesses {
   let waiting: NodeJS.Signals[] = [];
   let check: NodeJS.Timeout | null = null;
 
@@ -74,7 +78,7 @@ export function jobInContainer(all: JobProcesses, files: RuntimeFiles, stop: Sto
   };
 }
 
-function sendStop({ first, others }: StopSignal, firstPid: number, inside: readonly number[]): void {
+function sendStop({ first, others }: ContainerStopSignals, firstPid: number, inside: readonly number[]): void {
   if (inside.includes(firstPid)) signalProcess(firstPid, first);
   if (others === null) return;
   for (const pid of inside) if (pid !== firstPid) signalProcess(pid, others);

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { type LimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
+import { type AttemptLimitName, limitNames, USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { readTextOrEmpty } from '../../platform/fs/files.ts';
 import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../launch/job-processes.ts';
-import type { EnteringRequest, Launcher } from '../launch/launcher.ts';
+import type { EnteringRequest, ProcessLauncher } from '../launch/launcher.ts';
 import { isInContainer } from './container-processes.ts';
 import { isGroupLeft, signalGroup, signalProcess } from './process-group.ts';
 import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-identity.ts';
@@ -10,7 +10,7 @@ import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 10;
 
-type Orphans = Pick<Launcher, 'leftBehind'>;
+type Orphans = Pick<ProcessLauncher, 'leftBehind'>;
 
 /**
  * Keeps track of processes on machines without control groups. It finds the processes of an attempt by their process
@@ -32,11 +32,11 @@ class SearchedProcesses implements JobProcesses {
   /** The pids of the first processes of all attempts, which no other attempt needs to examine. */
   readonly #firsts: Set<unknown>;
   readonly #folder: string;
-  readonly #unenforced: readonly LimitName[];
+  readonly #unenforced: readonly AttemptLimitName[];
   #first: unknown = null;
   #hasFirstEnded = false;
 
-  constructor(orphans: Orphans, firsts: Set<unknown>, folder: string, unenforced: readonly LimitName[]) {
+  constructor(orphans: Orphans, firsts: Set<unknown>, folder: string, unenforced: readonly AttemptLimitName[]) {
     this.#orphans = orphans;
     this.#firsts = firsts;
     this.#folder = folder;

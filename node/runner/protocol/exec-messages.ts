@@ -1,12 +1,12 @@
 import type { FaultCode, RejectionCode, RejectionDetails } from '../../../src/base/errors.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
-export interface TerminalSize {
+export interface PseudoTerminalSize {
   readonly columns: number;
   readonly rows: number;
 }
 
-export interface Terminal extends TerminalSize {
+export interface Terminal extends PseudoTerminalSize {
   /** The type of the client's terminal, for the variable TERM. */
   readonly type: string;
 }
@@ -48,7 +48,7 @@ export type ToProcess =
   | { readonly kind: 'input'; readonly data: Uint8Array }
   /** Standard input ends. A terminal has no end. */
   | { readonly kind: 'endOfInput' }
-  | { readonly kind: 'resize'; readonly size: TerminalSize };
+  | { readonly kind: 'resize'; readonly size: PseudoTerminalSize };
 
 /** A message to the client about its process. */
 export type FromProcess =

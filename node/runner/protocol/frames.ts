@@ -29,7 +29,7 @@ export type Decoded<Message> =
   | { readonly kind: 'message'; readonly message: Message }
   | { readonly kind: 'otherVersion'; readonly version: number };
 
-export interface FrameDecoder<Message> {
+export interface RunnerFrameDecoder<Message> {
   /**
    * Adds received bytes, and returns the frames that are now complete.
    * @throws Fault `corrupt`, after which the connection must be closed
@@ -41,7 +41,7 @@ export interface FrameDecoder<Message> {
  * Creates a decoder that does not validate messages. The sender is the same program, on a socket that only this user
  * can open.
  */
-export function createFrameDecoder<Message>(): FrameDecoder<Message> {
+export function createFrameDecoder<Message>(): RunnerFrameDecoder<Message> {
   let pieces: Buffer[] = [];
   let have = 0;
   let need = HEADER_BYTES;

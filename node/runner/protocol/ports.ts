@@ -204,7 +204,7 @@ export interface LogPiece extends LogEvent {
   readonly offset: number;
 }
 
-export interface LogQuery {
+export interface AttemptLogQuery {
   readonly stream: 'stdout' | 'stderr' | 'both';
   readonly follow: boolean;
   /** The number of lines to read from the end of each output, or null for all. */
@@ -219,7 +219,7 @@ export interface LogReader {
    * Reads the output of an attempt. With `follow`, the stream ends once the attempt has ended and everything was read.
    * @throws Fault `logUnavailable` when this machine has no such attempt
    */
-  read(attempt: AttemptKey, query: LogQuery, signal: AbortSignal): AsyncIterable<LogPiece>;
+  read(attempt: AttemptKey, query: AttemptLogQuery, signal: AbortSignal): AsyncIterable<LogPiece>;
   /** Returns the current size of each output, which is 0 if it is not on this machine. */
   sizes(attempt: AttemptKey): LogOffsets;
   /**

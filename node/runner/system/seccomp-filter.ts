@@ -52,6 +52,6 @@ export function unless(condition: number, value: number): Instruction {
 }
 
 /** Returns the instruction that ends the filter with this decision. */
-export function give(result: number): Instruction {
+export function returnDecision(result: number): Instruction {
   return [RETURN, 0, 0, result];
 }

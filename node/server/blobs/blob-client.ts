@@ -4,7 +4,7 @@ import type {
   BlobHostOptions,
   BlobStore,
   BucketLog,
-  JobTrees,
+  JobTreeStore,
   LogArchives,
   RegistryMirror,
   ReleaseNames,
@@ -19,7 +19,7 @@ import { NeedSender } from './need-sender.ts';
 export interface BlobClient
   extends
     BlobStore,
-    JobTrees,
+    JobTreeStore,
     LogArchives,
     RegistryMirror,
     WorkerBlobs,

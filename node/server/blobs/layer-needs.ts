@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent, ClusterState } from '../../../src/state/index.ts';
-import type { Need } from '../../blobs/index.ts';
+import type { ContentNeed } from '../../blobs/index.ts';
 
 /** Follows the content that the unfinished work of a layer needs for jobs that it has not submitted yet. */
 export interface LayerNeeds {
@@ -23,7 +23,7 @@ export interface NeedsContext {
   /** Returns the jobs of a group, the final ones included. */
   readonly jobsOfGroup: (id: GroupId) => Promise<readonly Job[]>;
   /** Counts the needs in `now` instead of those in `before`. */
-  readonly replace: (before: readonly Need[], now: readonly Need[]) => void;
+  readonly replace: (before: readonly ContentNeed[], now: readonly ContentNeed[]) => void;
   /** The layer must call this when it has counted needs outside `count` and `changed`. */
   readonly onLoaded: () => void;
   readonly logger: Logger;

@@ -5,12 +5,12 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { nameKey, needsRenewal } from '../../../src/content/content-name.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
-import { type Manifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
+import { type OciManifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
 import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
 import { type Command, limitOf } from '../../../src/state/index.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { Arrival, BlobStore, MirroredRegistry, RegistryMirror } from '../../blobs/index.ts';
-import type { ByteRange } from '../../blobs/bytes/index.ts';
+import type { BlobRange } from '../../blobs/bytes/index.ts';
 import { readImageMetadata } from '../../worker/index.ts';
 import type { Member } from '../member/member.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
@@ -24,7 +24,7 @@ const NAMES_PART = 1 / 2;
 export interface MirroredManifest {
   readonly name: BlobName;
   readonly bytes: Uint8Array;
-  readonly manifest: Manifest;
+  readonly manifest: OciManifest;
   readonly mediaType: string;
   /** Whether the registry was unreachable, so that this is only the last known manifest of the tag. */
   readonly mayBeStale: boolean;
@@ -99,7 +99,7 @@ export class MirroredImages {
     return await this.#blobs.beginFetch({ repository, kind: 'blob', name }, project);
   }
 
-  async openArrival(arrival: Arrival, range?: ByteRange): Promise<AsyncIterable<Uint8Array>> {
+  async openArrival(arrival: Arrival, range?: BlobRange): Promise<AsyncIterable<Uint8Array>> {
     return await this.#blobs.openArrival(arrival, range);
   }
 

@@ -7,7 +7,7 @@ import { isFinal, isFinalState, type Job } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeEvent } from '../../../src/state/index.ts';
-import { keyOfNeed, type Need, type NeededChange, type StorageLimits } from '../../blobs/index.ts';
+import { keyOfNeed, type ContentNeed, type NeededChange, type StorageLimits } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { LayerNeeds, NeedsContext, NeedsOfLayer } from './layer-needs.ts';
 import { NamedImages } from './named-images.ts';
@@ -32,7 +32,7 @@ interface Awaited {
   /** The number of unfinished jobs that depend on the job. */
   dependents: number;
   /** The outputs of the job. The list is empty until the job has ended. */
-  outputs: readonly Need[];
+  outputs: readonly ContentNeed[];
 }
 
 /**
@@ -50,7 +50,7 @@ export class NeedFeed {
   readonly #names = new Map<string, ContentName>();
   readonly #schedules = new Map<string, Schedule>();
   /** The needs of proposals that are not applied yet. */
-  readonly #held = new Set<readonly Need[]>();
+  readonly #held = new Set<readonly ContentNeed[]>();
   #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were final before others depended on them. Their outputs are in the database. */
@@ -107,7 +107,7 @@ export class NeedFeed {
     await this.#reported.promise;
   }
 
-  has(need: Need): boolean {
+  has(need: ContentNeed): boolean {
     return this.#needed.has(need);
   }
 
@@ -127,7 +127,7 @@ export class NeedFeed {
    * Counts content as needed before the state does.
    * @returns the function that ends the hold
    */
-  hold(needs: readonly Need[]): () => void {
+  hold(needs: readonly ContentNeed[]): () => void {
     const held = [...needs];
     this.#held.add(held);
     this.#add(held);
@@ -229,15 +229,15 @@ export class NeedFeed {
     this.#images.count(spec, -1);
   }
 
-  #add(needs: readonly Need[]): void {
+  #add(needs: readonly ContentNeed[]): void {
     for (const need of needs) this.#needed.add(need);
   }
 
-  #drop(needs: readonly Need[]): void {
+  #drop(needs: readonly ContentNeed[]): void {
     for (const need of needs) this.#needed.drop(need);
   }
 
-  #replace(before: readonly Need[], now: readonly Need[]): void {
+  #replace(before: readonly ContentNeed[], now: readonly ContentNeed[]): void {
     this.#add(now);
     this.#drop(before);
   }
@@ -327,22 +327,22 @@ export class NeedFeed {
 
 /** Counts how often each project needs each tree and blob, and collects the resulting changes. */
 class NeededCounts {
-  readonly #counts = new Map<string, { readonly need: Need; count: number }>();
-  readonly #added = new Map<string, Need>();
-  readonly #dropped = new Map<string, Need>();
+  readonly #counts = new Map<string, { readonly need: ContentNeed; count: number }>();
+  readonly #added = new Map<string, ContentNeed>();
+  readonly #dropped = new Map<string, ContentNeed>();
 
-  has(need: Need): boolean {
+  has(need: ContentNeed): boolean {
     return this.#counts.has(keyOfNeed(need));
   }
 
-  add(need: Need): void {
+  add(need: ContentNeed): void {
     const key = keyOfNeed(need);
     const counted = this.#counts.getOrInsert(key, { need, count: 0 });
     counted.count += 1;
     if (counted.count === 1 && !this.#dropped.delete(key)) this.#added.set(key, need);
   }
 
-  drop(need: Need): void {
+  drop(need: ContentNeed): void {
     const key = keyOfNeed(need);
     const counted = this.#counts.get(key);
     if (counted === undefined) return;

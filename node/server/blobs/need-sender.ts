@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { BlobThreadCalls } from '../../blobs/blob-thread.ts';
-import type { Need, NeededChange, SentChange } from '../../blobs/index.ts';
+import type { ContentNeed, NeededChange, SentChange } from '../../blobs/index.ts';
 
 /** A report that content is no longer needed waits at most this long for another message, instead of waking the thread. */
 const DROPPED_NEEDS_MS = 100;
@@ -63,7 +63,7 @@ export class NeedSender {
     this.#thread.needAll(changes);
   }
 
-  async #stage(needs: readonly Need[]): Promise<void> {
+  async #stage(needs: readonly ContentNeed[]): Promise<void> {
     let from = 0;
     do {
       this.#thread.stageNeeds(from, needs.slice(from, from + NEEDS_PER_MESSAGE));

@@ -7,13 +7,13 @@ import { nameKey } from '../../../src/content/content-name.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { isNameKind } from '../../../src/space/kinds.ts';
 import { type Command, type CommandResult, storageOf } from '../../../src/state/index.ts';
-import { findAbove } from '../../../src/state/placement/index.ts';
+import { findInProjectOrAbove } from '../../../src/state/placement/index.ts';
 import { type NeededSize, type Precision, refuseOverSpace } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { ProposalGate } from '../replica/replica.ts';
 import type { NameRelease } from './name-release.ts';
 import type { NeedFeed } from './need-feed.ts';
-import { type Claim, claimsOf, keptBy } from './storage-claims.ts';
+import { type StorageClaim, claimsOf, keptBy } from './storage-claims.ts';
 
 export interface StorageAdmissionDependencies {
   readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseHalf'>;
@@ -107,7 +107,7 @@ export class StorageAdmission implements ProposalGate {
     const { replica } = this.#member;
     const { feed } = this.#dependencies;
     const full = new Map<string, Refusal>();
-    const admit = async (claim: Claim): Promise<Refusal | null> => {
+    const admit = async (claim: StorageClaim): Promise<Refusal | null> => {
       if (!feed.isReporting) await feed.ready();
       const isKept = claim.needs.every((need) => feed.has(need));
       const release = feed.hold(claim.needs);
@@ -133,7 +133,7 @@ export class StorageAdmission implements ProposalGate {
    * Measures a claim, and deletes names to make room if that helps. Returns the refusal, or null if the claim fits.
    * @param release ends the hold on the content of the claim
    */
-  async #check(claim: Claim, release: () => void): Promise<Refusal | null> {
+  async #check(claim: StorageClaim, release: () => void): Promise<Refusal | null> {
     const { replica } = this.#member;
     const { blobs } = this.#dependencies;
     const { project } = claim;
@@ -150,7 +150,7 @@ export class StorageAdmission implements ProposalGate {
   }
 
   /** Returns whether a claim fits by figures that may be too high, but for which only new content must be read. */
-  async #surelyFits(claim: Claim): Promise<boolean> {
+  async #surelyFits(claim: StorageClaim): Promise<boolean> {
     const { replica } = this.#member;
     const { blobs } = this.#dependencies;
     const { project, use } = claim;
@@ -163,17 +163,17 @@ export class StorageAdmission implements ProposalGate {
     return unread > 0 && (await blobs.measure(project, 'all')).bytes <= size.share;
   }
 
-  #exceededQuota({ project, use, namedBytes }: Claim, { inputs }: NeededSize): Quota | null {
+  #exceededQuota({ project, use, namedBytes }: StorageClaim, { inputs }: NeededSize): Quota | null {
     const { state } = this.#member.replica;
     if (use === 'names' && namedBytes <= 0) return null;
-    return findAbove(state, project, (name, { storageBytes }) => {
+    return findInProjectOrAbove(state, project, (name, { storageBytes }) => {
       const bytes = storageOf(state, name).files + inputsIn(inputs, name) + namedBytes;
       return storageBytes === null || bytes <= storageBytes ? null : { project: name, value: storageBytes, bytes };
     });
   }
 
   /** Deletes names that give way, if that can let the claim pass. Returns whether any name was deleted. */
-  async #makeRoom(claim: Claim, quota: Quota | null, size: NeededSize): Promise<boolean> {
+  async #makeRoom(claim: StorageClaim, quota: Quota | null, size: NeededSize): Promise<boolean> {
     const { names } = this.#dependencies;
     if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
     if (quota === null) return size.isCrowdedByNames && (await names.releaseHalf(topLevelOf(claim.project)));
@@ -186,7 +186,7 @@ export class StorageAdmission implements ProposalGate {
    * @param wanted the size of the project with the content of the claim
    * @param now the size without that content
    */
-  #refusal(claim: Claim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
+  #refusal(claim: StorageClaim, quota: Quota | null, wanted: NeededSize, now: NeededSize): Refusal {
     if (quota !== null) {
       const { project: name, value, bytes } = quota;
       const stored = storageOf(this.#member.replica.state, name).files + inputsIn(now.inputs, name);
@@ -212,7 +212,7 @@ interface Quota {
 }
 
 /** Names that give way do not count towards the share, so a project that has used it up can still set them. */
-function isWithinShare({ needs }: Claim, { bytes, share }: NeededSize): boolean {
+function isWithinShare({ needs }: StorageClaim, { bytes, share }: NeededSize): boolean {
   return bytes <= share || needs.every(({ use }) => isNameKind(use));
 }
 

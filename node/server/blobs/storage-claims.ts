@@ -17,33 +17,33 @@ import {
   type NewName,
 } from '../../../src/state/index.ts';
 import { definitionOf, restoredWith } from '../../../src/state/member.ts';
-import { isExempt, type Need, type StorageLimits } from '../../blobs/index.ts';
+import { isExempt, type ContentNeed, type StorageLimits } from '../../blobs/index.ts';
 
 export type TeamsState = Pick<ClusterState, 'projects' | 'tokens' | 'identityProviders'>;
 
-const NONE: readonly Need[] = [];
+const NONE: readonly ContentNeed[] = [];
 
 /** Returns the content that the spec of a job or schedule keeps from eviction. */
-export function needsOfSpec({ inputs, project = DEFAULT_NAME }: JobSpec): readonly Need[] {
+export function needsOfSpec({ inputs, project = DEFAULT_NAME }: JobSpec): readonly ContentNeed[] {
   const digest = inputs?.rootDigest;
   return digest === undefined ? NONE : [{ project, use: 'inputs', content: 'tree', digest }];
 }
 
 /** Returns the needs for the outputs of a job's last attempt. */
-export function needsOfOutputs({ past, plan: { project } }: Job): readonly Need[] {
+export function needsOfOutputs({ past, plan: { project } }: Job): readonly ContentNeed[] {
   const digest = past.at(-1)?.outputs?.rootDigest;
   return digest === undefined ? NONE : [{ project, use: 'outputs', content: 'tree', digest }];
 }
 
 /** Returns the needs for input trees. The jobs that get these trees have equal needs, so the trees count once. */
-export function needsOfTrees(project: string, digests: readonly string[]): readonly Need[] {
+export function needsOfTrees(project: string, digests: readonly string[]): readonly ContentNeed[] {
   return digests.map((digest) => ({ project, use: 'inputs', content: 'tree', digest }));
 }
 
-export function needsOfName(name: NewName & Pick<ContentName, 'replaced'>): readonly Need[] {
+export function needsOfName(name: NewName & Pick<ContentName, 'replaced'>): readonly ContentNeed[] {
   const { project, digest, content, parts } = name;
-  const whole: Need = { project, use: kindOfName(name) ?? 'names', content, digest };
-  return [whole, ...parts.map((part): Need => ({ ...whole, content: 'blob', digest: part }))];
+  const whole: ContentNeed = { project, use: kindOfName(name) ?? 'names', content, digest };
+  return [whole, ...parts.map((part): ContentNeed => ({ ...whole, content: 'blob', digest: part }))];
 }
 
 export function readStorageLimits(state: TeamsState): StorageLimits {
@@ -65,10 +65,10 @@ export function exemptProjects({ projects, tokens, identityProviders }: TeamsSta
 }
 
 /** The content that a command makes one project keep from eviction. */
-export interface Claim {
+export interface StorageClaim {
   readonly project: string;
   readonly use: 'inputs' | 'names';
-  readonly needs: readonly Need[];
+  readonly needs: readonly ContentNeed[];
   /** The keys of the names that the command sets. */
   readonly names: ReadonlySet<string>;
   /** The number of bytes by which the size of the project's names changes in the state. */
@@ -91,7 +91,7 @@ export function keptBy(state: ClusterState, command: Command): KeptByCommand | n
  * Returns the claims of a command that have to be measured. A caller without the permission has none: `apply` refuses
  * its command, and the caller must not learn what the project stores.
  */
-export function claimsOf(state: ClusterState, principal: Principal, command: Command): readonly Claim[] {
+export function claimsOf(state: ClusterState, principal: Principal, command: Command): readonly StorageClaim[] {
   const kept = keptBy(state, command);
   if (kept === null) return [];
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
@@ -102,7 +102,7 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
   return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
 }
 
-function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): readonly Need[] {
+function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): readonly ContentNeed[] {
   if (kept.kind === 'trees') return needsOfTrees(kept.project, kept.digests);
   // The children of a job may get their project only here.
   const limited = caller.kind === 'job' ? limitJob(caller, kept.spec) : kept;
@@ -110,7 +110,7 @@ function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): rea
 }
 
 /** @param needs needs that all belong to one project */
-function claimsOfInputs(caller: Caller, needs: readonly Need[]): readonly Claim[] {
+function claimsOfInputs(caller: Caller, needs: readonly ContentNeed[]): readonly StorageClaim[] {
   const project = needs[0]?.project;
   if (project === undefined || !mayIn(caller, 'jobs:write', project)) return [];
   return [{ project, use: 'inputs', needs, names: new Set(), namedBytes: 0, mayReleaseNames: true }];
@@ -120,12 +120,12 @@ function claimsOfInputs(caller: Caller, needs: readonly Need[]): readonly Claim[
  * Returns the needs of a new name and of the replaced images that it restores. An index that lists replaced images
  * makes their layers count towards the share again.
  */
-function needsOfPush(names: ClusterState['names'], name: NewName): readonly Need[] {
+function needsOfPush(names: ClusterState['names'], name: NewName): readonly ContentNeed[] {
   const restored = name.space === IMAGE_SPACE ? restoredWith(names, name) : [];
   return [name, ...restored.map(({ replaced: _, ...lasting }) => lasting)].flatMap(needsOfName);
 }
 
-function claimsOfNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly Claim[] {
+function claimsOfNames({ names }: ClusterState, caller: Caller, { set, deleted }: NameChange): readonly StorageClaim[] {
   const isPermitted = set.every(({ project }) => mayIn(caller, 'blobs:write', project));
   if (!isPermitted || (caller.kind !== 'system' && permitNames(caller, set) !== null)) return [];
   const removed = [...new Set([...set, ...deleted].map(nameKey))].flatMap((key) => names.get(key) ?? []);

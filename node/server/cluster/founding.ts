@@ -11,13 +11,13 @@ import { formatToken, hashSecret, makeToken, parseToken } from '../identity/toke
 import { decodeJoinToken, encodeJoinToken, JOIN_TOKEN_PREFIX, type JoinToken } from '../p2p/join-token.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import { pendingRejoin } from '../recovery/rejoin.ts';
-import type { Succession } from '../recovery/succession.ts';
+import type { SignedSuccession } from '../recovery/succession.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import type { OtherKey } from '../secrets/cluster-keys.ts';
 import { KeyRing } from '../secrets/key-ring.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
-import { join, type JoinDependencies } from './joining.ts';
+import { join, type MemberJoinDependencies } from './joining.ts';
 import type { KnownMembers } from './membership.ts';
 
 const FIRST_JOIN_TOKEN = { uses: 16, ttlMs: 24 * 60 * 60 * 1000 } as const;
@@ -38,7 +38,7 @@ export type Founding =
       readonly keys: KeyRing;
       readonly token: JoinToken;
       /** The former identity of a node that returns with a new id, or null for a new node. */
-      readonly succession: Succession | null;
+      readonly succession: SignedSuccession | null;
     };
 
 /**
@@ -63,7 +63,7 @@ export async function findCluster(folder: DataFolder, config: NodeConfig): Promi
   throw new Rejection('invalidRequest', 'the data folder is empty: use --bootstrap for a new cluster or --join TOKEN');
 }
 
-function joining(folder: DataFolder, token: JoinToken, succession: Succession | null): Founding {
+function joining(folder: DataFolder, token: JoinToken, succession: SignedSuccession | null): Founding {
   const keys = new KeyRing(folder, { clusterKey: token.key, otherKeys: [] });
   return { kind: 'joining', clusterId: token.clusterId, keys, token, succession };
 }
@@ -86,7 +86,7 @@ async function bindCluster(
 export async function introduce(
   folder: DataFolder,
   founding: Founding,
-  parts: JoinDependencies,
+  parts: MemberJoinDependencies,
 ): Promise<KnownMembers> {
   if (founding.kind !== 'joining') return readIntroduction(folder);
   const { id, secret, addresses } = founding.token;

@@ -14,7 +14,7 @@ export interface LeadingReplica extends Pick<Replica, 'isLeader' | 'leader' | 't
  * Transfers leadership before a leader stops, so that the cluster does not wait for an election timeout. The voter with
  * the most complete log takes over. This is a best effort and never rejects.
  */
-export async function handOver(replica: LeadingReplica, deadlineMs = DEADLINE_MS): Promise<void> {
+export async function handOverLeadership(replica: LeadingReplica, deadlineMs = DEADLINE_MS): Promise<void> {
   const target = replica.isLeader ? transferTarget(replica) : null;
   if (target === null) return;
   const since = performance.now();

@@ -169,7 +169,7 @@ async function answerJoin(parts: JoinParts, from: NodeId, request: JoinRequest):
   });
 }
 
-export interface JoinDependencies {
+export interface MemberJoinDependencies {
   readonly network: Pick<PeerNetwork, 'join' | 'addresses'>;
   readonly logger: Logger;
   /** Prevents further attempts. */
@@ -181,7 +181,7 @@ export interface JoinDependencies {
  * @throws the Rejection or Fault of the last attempt; the reason of the signal
  */
 export async function join(
-  { network, logger, signal }: JoinDependencies,
+  { network, logger, signal }: MemberJoinDependencies,
   addresses: readonly string[],
   request: JoinRequest,
 ): Promise<{

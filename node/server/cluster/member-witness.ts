@@ -10,7 +10,7 @@ import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { nodeId } from '../../platform/messages/declarations.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { Witness } from '../p2p/copy-check.ts';
-import { type CopyKind, type LogPosition, mergePromises, type Promises, promisesSchema } from '../p2p/log-position.ts';
+import { type CopyKind, type RaftPosition, mergePromises, type Promises, promisesSchema } from '../p2p/log-position.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { CopyRefusal } from '../recovery/copied-folder.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -99,7 +99,7 @@ export class MemberWitness implements Witness {
     await this.#store();
   }
 
-  position(): LogPosition {
+  position(): RaftPosition {
     return this.#started().replica.position;
   }
 

@@ -15,7 +15,7 @@ export type TableDigests = StateDigest['tables'];
  * The result of comparing the members' states. `minority`: a majority of the voters agrees, and `members` differ from
  * it. `undecided`: no majority agrees.
  */
-export type Comparison =
+export type DigestComparison =
   | { readonly kind: 'equal' }
   | { readonly kind: 'minority'; readonly members: readonly NodeId[]; readonly majority: TableDigests }
   | {
@@ -89,7 +89,10 @@ export class StateComparison {
  * Groups the members by their digests, and finds those that differ from the majority.
  * @param digests the digests of the members that have one; other members are not judged
  */
-export function compareDigests(configuration: Configuration, digests: ReadonlyMap<NodeId, TableDigests>): Comparison {
+export function compareDigests(
+  configuration: Configuration,
+  digests: ReadonlyMap<NodeId, TableDigests>,
+): DigestComparison {
   const groups: { readonly tables: TableDigests; readonly members: NodeId[] }[] = [];
   for (const [member, tables] of digests) {
     const same = groups.find((group) => differingTables(group.tables, tables).length === 0);

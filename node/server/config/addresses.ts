@@ -3,7 +3,7 @@ import { type Address, interfaceAddresses, parseAddress } from '../../platform/n
 import { readNodeFile } from '../storage/node-files.ts';
 import { withRepair } from '../storage/repair-advice.ts';
 import type { NodeConfig } from './config.ts';
-import type { Settings } from './settings.ts';
+import type { NodeSettings } from './settings.ts';
 
 type ServiceName = 'http' | 'p2p' | 'grpc';
 
@@ -18,7 +18,10 @@ const DEFAULT_ADDRESSES: Readonly<Record<ServiceName, Address>> = {
 
 const BULK_PORT = 8753;
 
-export async function resolveAddresses(settings: Settings, dataDir: string): Promise<Pick<NodeConfig, ServiceName>> {
+export async function resolveAddresses(
+  settings: NodeSettings,
+  dataDir: string,
+): Promise<Pick<NodeConfig, ServiceName>> {
   const last = await readLastStart(dataDir);
   const resolve = async (name: ServiceName) => {
     const wanted = settings[name] && withIpv4Fallback(settings[name]);

@@ -1,11 +1,11 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { DEFAULT_COPIES } from './config.ts';
-import { FLAG_OF, type SettingName, type Settings } from './settings.ts';
-import type { Source } from './sources.ts';
+import { FLAG_OF, type SettingName, type NodeSettings } from './settings.ts';
+import type { SettingsSource } from './sources.ts';
 
 /** Returns a description of what is weaker now than before, or false if nothing is. */
-type ProtectionCheck = (before: Settings, now: Settings) => string | false;
+type ProtectionCheck = (before: NodeSettings, now: NodeSettings) => string | false;
 
 const NODE_PROTECTIONS = {
   httpTlsCert: ifRemoved('httpTlsCert', 'the HTTP API is no longer encrypted'),
@@ -39,7 +39,7 @@ const JOB_PROTECTIONS = {
 const KEY_OF: Partial<Record<SettingName, SettingName>> = { httpTlsCert: 'httpTlsKey', grpcTlsCert: 'grpcTlsKey' };
 
 /** Returns a sentence for each setting that protected something before and no longer does, with its former value. */
-export function droppedProtections({ raw, settings: before }: Source, now: Settings): readonly string[] {
+export function droppedProtections({ raw, settings: before }: SettingsSource, now: NodeSettings): readonly string[] {
   const comparisons: Record<string, ProtectionCheck> = {
     ...NODE_PROTECTIONS,
     ...(now.runner !== false && JOB_PROTECTIONS),
@@ -54,7 +54,7 @@ export function droppedProtections({ raw, settings: before }: Source, now: Setti
 }
 
 /** Formats a setting as it is written on the command line. */
-function formatFlags(name: SettingName, { raw, settings }: Source): readonly string[] {
+function formatFlags(name: SettingName, { raw, settings }: SettingsSource): readonly string[] {
   const flag = FLAG_OF[name];
   if (settings[name] === undefined) return [];
   if (typeof settings[name] === 'boolean') return [flag];

@@ -4,8 +4,8 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { NODE_FILE, PREVIOUS_SETTINGS_FILE, SETTINGS_FILE } from '../storage/node-files.ts';
 import type { SettingsHistory } from './config.ts';
 import { droppedProtections } from './dropped-protections.ts';
-import type { RawSettings, SettingName, Settings } from './settings.ts';
-import { checkFile, mergeSources, type Source } from './sources.ts';
+import type { RawSettings, SettingName, NodeSettings } from './settings.ts';
+import { checkFile, mergeSources, type SettingsSource } from './sources.ts';
 
 /** The settings that are never stored: they concern only one start, and `join` is a secret. */
 const OF_ONE_START: readonly SettingName[] = ['data', 'join', 'bootstrap', 'printTokens'];
@@ -16,7 +16,7 @@ const ADDRESSES: readonly SettingName[] = ['http', 'p2p', 'grpc'];
 /** The settings that are stored as absolute paths, because the next start may have another working directory. */
 const PATHS: readonly SettingName[] = ['httpTlsCert', 'httpTlsKey', 'grpcTlsCert', 'grpcTlsKey'];
 
-const NO_SETTINGS: Source = { raw: {}, settings: {} };
+const NO_SETTINGS: SettingsSource = { raw: {}, settings: {} };
 
 /**
  * Returns the settings of this start. A restart has those of the last start. Any other start has only the given ones,
@@ -25,13 +25,13 @@ const NO_SETTINGS: Source = { raw: {}, settings: {} };
  * @throws Rejection `invalidRequest` if a restart cannot read the settings of the last start
  */
 export async function withLastSettings(
-  given: Source,
+  given: SettingsSource,
   dataDir: string,
   file: 'given' | 'none',
-): Promise<{ readonly settings: Settings; readonly history: SettingsHistory }> {
+): Promise<{ readonly settings: NodeSettings; readonly history: SettingsHistory }> {
   const isRestart = file === 'none' && givenNames(given.raw).every((name) => OF_A_RESTART.includes(name));
   const path = join(dataDir, SETTINGS_FILE);
-  const result = ({ settings, raw }: Source, last: SettingsHistory['last'], previous = NO_SETTINGS) => ({
+  const result = ({ settings, raw }: SettingsSource, last: SettingsHistory['last'], previous = NO_SETTINGS) => ({
     settings,
     history: {
       last,
@@ -54,7 +54,7 @@ export async function withLastSettings(
 }
 
 /** Reads the settings that were last replaced. They serve only for warnings, so a node also starts without them. */
-async function readPrevious(dataDir: string): Promise<Source> {
+async function readPrevious(dataDir: string): Promise<SettingsSource> {
   try {
     return await checkFile(join(dataDir, PREVIOUS_SETTINGS_FILE));
   } catch (error) {

@@ -8,8 +8,8 @@ import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { defaultBulkAddress, resolveAddresses, withIpv4Fallback } from './addresses.ts';
 import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
 import { withLastSettings } from './last-settings.ts';
-import { refuse, runnerOf } from './runner-settings.ts';
-import { FLAG_OF, type RawSettings, type Settings } from './settings.ts';
+import { refuseSetting, runnerConfigOf } from './runner-settings.ts';
+import { FLAG_OF, type RawSettings, type NodeSettings } from './settings.ts';
 import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources.ts';
 
 /** The election timeout must allow for one or two lost heartbeats. */
@@ -21,7 +21,7 @@ const TLS_SETTINGS = {
   grpc: { certificateFile: 'grpcTlsCert', keyFile: 'grpcTlsKey' },
 } as const;
 
-export interface ConfigRequest {
+export interface NodeConfigRequest {
   readonly mode: NodeConfig['mode'];
   readonly flags: RawSettings;
   /** The value of `--config`. QUORATE_CONFIG is used if it is missing. */
@@ -38,7 +38,7 @@ export interface ConfigRequest {
  * A setting replaces the whole value of a source with lower precedence, also for lists.
  * @throws Rejection `invalidRequest`, `forbidden` with the flag, variable or setting at fault
  */
-export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig> {
+export async function loadNodeConfig(request: NodeConfigRequest): Promise<NodeConfig> {
   const { env } = request;
   const path = request.file ?? env['QUORATE_CONFIG'] ?? '';
   const file = path === '' ? [] : [await checkFile(path)];
@@ -55,9 +55,9 @@ export async function loadNodeConfig(request: ConfigRequest): Promise<NodeConfig
 }
 
 async function buildConfig(
-  settings: Settings & { readonly data: string },
+  settings: NodeSettings & { readonly data: string },
   history: SettingsHistory,
-  { mode, defaultLogLevel, env }: ConfigRequest,
+  { mode, defaultLogLevel, env }: NodeConfigRequest,
 ): Promise<NodeConfig> {
   const dataDir = settings.data;
   const addresses = await resolveAddresses(settings, dataDir);
@@ -85,7 +85,7 @@ async function buildConfig(
       ...settings.engine,
       ...settings.engines,
     },
-    runner: settings.runner === false ? null : runnerOf(settings),
+    runner: settings.runner === false ? null : runnerConfigOf(settings),
     blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
     exec: settings.exec === false ? 'disabled' : 'allowed',
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
@@ -99,7 +99,7 @@ async function buildConfig(
   return config;
 }
 
-function resolveTiming(settings: Settings): TimingConfig {
+function resolveTiming(settings: NodeSettings): TimingConfig {
   const leaseMs = settings.runnerLease ?? DEFAULT_TIMING.leaseMs;
   const grace = DEFAULT_TIMING.lostAfterMs / DEFAULT_TIMING.leaseMs;
   const electionMs = settings.election ?? DEFAULT_TIMING.electionMs;
@@ -118,10 +118,13 @@ function resolveTiming(settings: Settings): TimingConfig {
 function checkTogether(config: NodeConfig): void {
   const { mode, http, p2p, grpc, timing } = config;
   if (config.bootstrap && config.join.length > 0) {
-    refuse('--bootstrap', '--bootstrap creates a new cluster and --join joins an existing one: use only one of them');
+    refuseSetting(
+      '--bootstrap',
+      '--bootstrap creates a new cluster and --join joins an existing one: use only one of them',
+    );
   }
   if (mode === 'dev' && config.join.length > 0)
-    refuse('--join', 'dev starts a cluster with a single node: use quorate up --join to join a cluster');
+    refuseSetting('--join', 'dev starts a cluster with a single node: use quorate up --join to join a cluster');
   if (mode === 'dev' && !isLoopback(http.host)) {
     throw new Rejection(
       'forbidden',
@@ -129,32 +132,35 @@ function checkTogether(config: NodeConfig): void {
       { field: '--http' },
     );
   }
-  if (http.port !== 0 && sameAddress(http, p2p)) refuse('--p2p', '--http and --p2p must be different addresses');
+  if (http.port !== 0 && sameAddress(http, p2p)) refuseSetting('--p2p', '--http and --p2p must be different addresses');
   if (grpc.port !== 0 && (sameAddress(grpc, http) || sameAddress(grpc, p2p))) {
-    refuse('--grpc', '--grpc must differ from --http and --p2p');
+    refuseSetting('--grpc', '--grpc must differ from --http and --p2p');
   }
-  if (timing.tickMs > timing.heartbeatMs) refuse('--tick', '--tick must not be longer than --heartbeat');
+  if (timing.tickMs > timing.heartbeatMs) refuseSetting('--tick', '--tick must not be longer than --heartbeat');
   if (timing.heartbeatMs * HEARTBEATS_PER_ELECTION > timing.electionMs) {
-    refuse('--election', `--election must be at least ${HEARTBEATS_PER_ELECTION} times --heartbeat`);
+    refuseSetting('--election', `--election must be at least ${HEARTBEATS_PER_ELECTION} times --heartbeat`);
   }
   if (timing.lostAfterMs <= timing.leaseMs) {
-    refuse('--runner-lost-after', '--runner-lost-after must be longer than --runner-lease');
+    refuseSetting('--runner-lost-after', '--runner-lost-after must be longer than --runner-lease');
   }
 }
 
 /** @throws Rejection `invalidRequest` if only one file is given, or if they are not a certificate and its key */
-async function readTls(settings: Settings, service: keyof typeof TLS_SETTINGS): Promise<TlsConfig | null> {
+async function readTls(settings: NodeSettings, service: keyof typeof TLS_SETTINGS): Promise<TlsConfig | null> {
   const names = TLS_SETTINGS[service];
   const { [names.certificateFile]: certificateFile, [names.keyFile]: keyFile } = settings;
   if (certificateFile === undefined && keyFile === undefined) return null;
   if (certificateFile === undefined || keyFile === undefined) {
     const flag = FLAG_OF[certificateFile === undefined ? names.certificateFile : names.keyFile];
-    refuse(flag, `${flag}: ${FLAG_OF[names.certificateFile]} and ${FLAG_OF[names.keyFile]} must be set together`);
+    refuseSetting(
+      flag,
+      `${flag}: ${FLAG_OF[names.certificateFile]} and ${FLAG_OF[names.keyFile]} must be set together`,
+    );
   }
   const reading = await readTlsFiles({ certificateFile, keyFile });
   if (reading.kind !== 'unusable') return reading.tls;
   const flag = FLAG_OF[names[reading.file]];
-  return refuse(flag, `${flag}: ${reading.reason}`);
+  return refuseSetting(flag, `${flag}: ${reading.reason}`);
 }
 
 /**

@@ -3,23 +3,23 @@ import { isolationLabel, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { ANDROID_KIND } from '../../../src/resources/devices.ts';
 import { findJobAccount } from '../../runner/index.ts';
 import type { RunnerConfig } from '../../worker/index.ts';
-import type { Settings } from './settings.ts';
+import type { NodeSettings } from './settings.ts';
 
 /**
  * Returns the settings that concern jobs, which nodes and workers share.
  * @throws Rejection `invalidRequest`
  */
-export function runnerOf(settings: Settings): RunnerConfig {
+export function runnerConfigOf(settings: NodeSettings): RunnerConfig {
   const { resources = {}, devices = [], adbServer } = settings;
   const twice = devices.find(({ kind }) => Object.hasOwn(resources, kind));
-  if (twice !== undefined) refuse('--resource', `${twice.kind} is declared by both --resource and --device`);
+  if (twice !== undefined) refuseSetting('--resource', `${twice.kind} is declared by both --resource and --device`);
   if (adbServer !== undefined && (ANDROID_KIND in resources || devices.some(({ kind }) => kind === ANDROID_KIND)))
-    refuse(
+    refuseSetting(
       '--adb-server',
       `--adb-server provides the resource ${ANDROID_KIND}, so --resource and --device need another name`,
     );
   if (settings.labels?.[isolationLabel('privileged')] !== undefined)
-    refuse('--label', 'only --privileged sets the label isolation.privileged');
+    refuseSetting('--label', 'only --privileged sets the label isolation.privileged');
   if (settings.privileged) checkPrivileged(settings);
   return {
     cpu: settings.cpu ?? null,
@@ -40,18 +40,18 @@ export function runnerOf(settings: Settings): RunnerConfig {
 /** @throws Rejection `invalidRequest` */
 function checkJobUser(user: string): string {
   if (process.getuid?.() !== 0) {
-    refuse('--job-user', 'only a node that runs as root can run jobs as another user');
+    refuseSetting('--job-user', 'only a node that runs as root can run jobs as another user');
   }
   findJobAccount(user);
   return user;
 }
 
 /** @throws Rejection `invalidRequest` */
-function checkPrivileged({ isolation }: Settings): void {
-  if (isolation?.includes('image') === false) refuse('--privileged', '--privileged needs --isolation image');
-  if (process.getuid?.() !== 0) refuse('--privileged', '--privileged needs a node or worker that runs as root');
+function checkPrivileged({ isolation }: NodeSettings): void {
+  if (isolation?.includes('image') === false) refuseSetting('--privileged', '--privileged needs --isolation image');
+  if (process.getuid?.() !== 0) refuseSetting('--privileged', '--privileged needs a node or worker that runs as root');
 }
 
-export function refuse(field: string, message: string): never {
+export function refuseSetting(field: string, message: string): never {
   throw new Rejection('invalidRequest', message, { field });
 }

@@ -170,8 +170,8 @@ export const settingsSchema = z
   })
   .partial();
 
-export type Settings = z.output<typeof settingsSchema>;
-export type SettingName = keyof Settings;
+export type NodeSettings = z.output<typeof settingsSchema>;
+export type SettingName = keyof NodeSettings;
 /** The settings of one source before validation. */
 export type RawSettings = Readonly<Partial<Record<SettingName, unknown>>>;
 

@@ -9,7 +9,7 @@ import {
   type RawSettings,
   SETTING_NAMES,
   type SettingName,
-  type Settings,
+  type NodeSettings,
   settingsSchema,
   variableOf,
 } from './settings.ts';
@@ -18,21 +18,21 @@ const CONFIG_MAX_BYTES = 1024 * 1024;
 const TOKEN_FILE_MAX_BYTES = 16 * 1024;
 
 /** Settings as they were given, in the form of a configuration file, and their validated values. */
-export interface Source {
+export interface SettingsSource {
   readonly raw: RawSettings;
-  readonly settings: Settings;
+  readonly settings: NodeSettings;
 }
 
 /** Merges sources. A setting of a later source replaces the whole value of an earlier one. */
-export function mergeSources(...sources: readonly Source[]): Source {
+export function mergeSources(...sources: readonly SettingsSource[]): SettingsSource {
   return {
     raw: Object.assign({}, ...sources.map(({ raw }) => raw)) as RawSettings,
-    settings: Object.assign({}, ...sources.map(({ settings }) => settings)) as Settings,
+    settings: Object.assign({}, ...sources.map(({ settings }) => settings)) as NodeSettings,
   };
 }
 
 /** Validates parsed command-line flags. Their values are text, lists of text, or true. */
-export function checkFlags(flags: RawSettings): Promise<Source> {
+export function checkFlags(flags: RawSettings): Promise<SettingsSource> {
   return checkSource(flags, (name) => FLAG_OF[name]);
 }
 
@@ -40,7 +40,7 @@ export function checkFlags(flags: RawSettings): Promise<Source> {
  * Validates environment variables. Empty variables count as not set. Lists are separated by commas, devices by
  * semicolons. QUORATE_NO_RUNNER turns the runner off.
  */
-export function checkEnvironment(env: Readonly<Record<string, string | undefined>>): Promise<Source> {
+export function checkEnvironment(env: Readonly<Record<string, string | undefined>>): Promise<SettingsSource> {
   const raw: Partial<Record<SettingName, unknown>> = {};
   for (const name of SETTING_NAMES) {
     const text = plainValue(env[variableOf(name)] ?? '');
@@ -53,7 +53,7 @@ export function checkEnvironment(env: Readonly<Record<string, string | undefined
  * Reads and validates a configuration file.
  * @throws Rejection `invalidRequest` if the file cannot be read, is not JSON, or contains unknown or invalid settings
  */
-export async function checkFile(path: string): Promise<Source> {
+export async function checkFile(path: string): Promise<SettingsSource> {
   const text = await readSmallFile(path, CONFIG_MAX_BYTES, 'the configuration file');
   let value: unknown;
   try {
@@ -70,7 +70,7 @@ export async function checkFile(path: string): Promise<Source> {
   return checkSource(value, (name) => `${name} in ${path}`);
 }
 
-async function checkSource(raw: object, fieldOf: (name: SettingName) => string): Promise<Source> {
+async function checkSource(raw: object, fieldOf: (name: SettingName) => string): Promise<SettingsSource> {
   const result = settingsSchema.safeParse(await withTokensOfFiles(raw));
   if (result.success) return { raw, settings: result.data };
   const issue = result.error.issues[0];

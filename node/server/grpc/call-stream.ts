@@ -68,7 +68,7 @@ export class CallStream {
   }
 
   /** Resolves once the client has accepted enough of the earlier messages, or the call has ended. */
-  async room(): Promise<void> {
+  async waitForDrain(): Promise<void> {
     if (!this.isOpen || !this.#stream.writableNeedDrain) return;
     await new Promise<void>((resolve) => {
       this.#drained = resolve;

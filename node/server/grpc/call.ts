@@ -10,7 +10,7 @@ export interface PublicCall {
 }
 
 /** The context of an authenticated call for its handler. */
-export interface Call extends PublicCall {
+export interface AuthenticatedCall extends PublicCall {
   readonly identity: Identity;
 }
 

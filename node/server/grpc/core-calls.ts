@@ -37,9 +37,9 @@ export interface CoreCalls {
   changedJob(id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob>;
   cancelJob(identity: Identity, id: JobId): Promise<void>;
   /** Follows one output of an attempt from this byte on, until the attempt has ended. */
-  followOutput(output: OutputPlace, signal: AbortSignal): Promise<AsyncIterable<Uint8Array<ArrayBuffer>>>;
+  followOutput(output: OutputStreamOffset, signal: AbortSignal): Promise<AsyncIterable<Uint8Array<ArrayBuffer>>>;
   /** Returns the outputs of an attempt, each limited to `maxBytes`. */
-  output(id: JobId, attempt: number, maxBytes: number): Promise<JobOutput>;
+  output(id: JobId, attempt: number, maxBytes: number): Promise<AttemptOutputBytes>;
 }
 
 /** The core calls, together with those that concern the gRPC server itself and those of the layers. */
@@ -56,14 +56,14 @@ export interface SharedJob {
 }
 
 /** A byte offset in one output stream of an attempt. */
-export interface OutputPlace {
+export interface OutputStreamOffset {
   readonly job: JobId;
   readonly attempt: number;
   readonly stream: 'stdout' | 'stderr';
   readonly from: number;
 }
 
-export interface JobOutput {
+export interface AttemptOutputBytes {
   readonly stdout: Uint8Array;
   readonly stderr: Uint8Array;
 }

@@ -7,10 +7,10 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { RefusedRequest } from '../identity/access-notes.ts';
 import { watchAccess } from '../identity/watch-access.ts';
 import type { CallStream, Metadata } from './call-stream.ts';
-import { type Call, type CallGuard, ServedCall } from './call.ts';
+import { type AuthenticatedCall, type CallGuard, ServedCall } from './call.ts';
 import type { ServiceRegistration } from './service-registration.ts';
 import type { Admit } from './service.ts';
-import { statusOf } from './status.ts';
+import { callStatusOf } from './status.ts';
 
 export interface GuardDependencies {
   /**
@@ -72,7 +72,7 @@ export function refusedCall(
   return { principal, address, action, kind: 'service', object: parent.typeName, code: error.code };
 }
 
-export class AdmittedCall extends ServedCall implements Call {
+export class AdmittedCall extends ServedCall implements AuthenticatedCall {
   readonly identity: Identity;
 
   constructor(identity: Identity, call: CallStream) {
@@ -85,12 +85,12 @@ export class AdmittedCall extends ServedCall implements Call {
  * Returns a function that authenticates a call before its request is read, so that unauthenticated clients cannot
  * exhaust the memory. An admitted call is ended when its token ends or its member loses the quorum.
  */
-export function admission(guard: CallGuard): Admit<AdmittedCall> {
+export function createCallAdmission(guard: CallGuard): Admit<AdmittedCall> {
   return async (method, call, address) => {
     const authorize = (): Promise<Identity> => guard(method, call.metadata, address);
     const identity = await authorize();
     // The status waits behind the messages that the client has not read, but the handler stops at once.
-    call.onEnd(watchAccess(authorize, (reason) => call.end(statusOf(reason))));
+    call.onEnd(watchAccess(authorize, (reason) => call.end(callStatusOf(reason))));
     return new AdmittedCall(identity, call);
   };
 }

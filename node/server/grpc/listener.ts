@@ -30,7 +30,7 @@ const OPTIONS = {
 };
 
 /** The HTTP/2 connections of the gRPC server. With TLS, it follows the files of the certificate while it listens. */
-export class Listener {
+export class GrpcListener {
   readonly #dependencies: ListenerDependencies;
   readonly #servers: (Http2Server | Http2SecureServer)[] = [];
   readonly #sessions = new Set<ServerHttp2Session>();

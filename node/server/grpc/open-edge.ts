@@ -15,13 +15,13 @@ import type { ReportCertificate } from '../../platform/net/certificate-watch.ts'
 import { listenError } from '../../platform/net/listen-error.ts';
 import { ThreadConnection } from '../../platform/threads/thread-calls.ts';
 import type { BlobClient } from '../blobs/blob-client.ts';
-import type { Core } from '../service/core.ts';
+import type { CoreServices } from '../service/core.ts';
 import type { FollowedJob } from '../service/jobs/job-service.ts';
-import type { CoreCalls, EdgeCalls, JobOutput } from './core-calls.ts';
+import type { CoreCalls, EdgeCalls, AttemptOutputBytes } from './core-calls.ts';
 import { GRPC_LIMITS } from './limits.ts';
 
 interface GrpcEdgeDependencies {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly blobs: Pick<BlobClient, 'serveGrpc'>;
   readonly layerCalls: EdgeCalls['layers'];
   readonly logger: Pick<Logger, 'warn'>;
@@ -69,7 +69,7 @@ export async function openGrpcEdge(
 }
 
 /** Returns the node's implementation of the calls from the gRPC server. */
-export function answerCoreCalls(core: Core): CoreCalls {
+export function answerCoreCalls(core: CoreServices): CoreCalls {
   const changed = (id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob> =>
     core.jobs.changed(id, from, GRPC_LIMITS.stageMs, signal);
   return {
@@ -122,7 +122,12 @@ async function* copied(events: AsyncIterable<LogEvent>): AsyncGenerator<Uint8Arr
   for await (const { data } of events) yield new Uint8Array(data);
 }
 
-async function readOutput(core: Core, id: JobId, attempt: number, maxBytes: number): Promise<JobOutput> {
+async function readOutput(
+  core: CoreServices,
+  id: JobId,
+  attempt: number,
+  maxBytes: number,
+): Promise<AttemptOutputBytes> {
   const chunks = { stdout: [] as Uint8Array[], stderr: [] as Uint8Array[] };
   const left = { stdout: maxBytes, stderr: maxBytes };
   const enough = new AbortController();

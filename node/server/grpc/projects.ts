@@ -2,15 +2,15 @@ import type { Identity } from '../../../src/access/auth.ts';
 import { allows, allowsIn, onlyNamedProject, type Scope } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import type { Call } from './call.ts';
+import type { AuthenticatedCall } from './call.ts';
 import type { CoreCalls } from './core-calls.ts';
 import { type GuardDependencies, refusedCall } from './guard.ts';
 import type { ProjectRule, ServiceRegistration } from './service-registration.ts';
 
 type MethodKind = 'unary' | 'server_streaming' | 'client_streaming' | 'bidi_streaming';
-type AnyHandler = (request: unknown, call: Call) => unknown;
+type AnyHandler = (request: unknown, call: AuthenticatedCall) => unknown;
 type AnyRule = ProjectRule<Readonly<Record<string, string>>>;
-type Check = (request: unknown, call: Call) => Promise<void>;
+type Check = (request: unknown, call: AuthenticatedCall) => Promise<void>;
 
 /**
  * Adds the checks for callers that are limited to projects or to what a job owns. Their handlers receive the name of the
@@ -45,7 +45,11 @@ function isUnlimited({ principal, scopes }: Identity, scope: Scope): boolean {
 }
 
 /** Calls `note` with the error of a call that fails, whether a check or the handler refused it. */
-function withNotes(kind: MethodKind, handler: AnyHandler, note: (error: unknown, call: Call) => void): AnyHandler {
+function withNotes(
+  kind: MethodKind,
+  handler: AnyHandler,
+  note: (error: unknown, call: AuthenticatedCall) => void,
+): AnyHandler {
   if (kind === 'unary' || kind === 'client_streaming') {
     return async (request, call) => {
       try {
@@ -67,7 +71,7 @@ function withNotes(kind: MethodKind, handler: AnyHandler, note: (error: unknown,
 }
 
 function withCheck(kind: MethodKind, handler: AnyHandler, check: Check): AnyHandler {
-  async function* checkedRequests(requests: unknown, call: Call): AsyncGenerator<unknown, void> {
+  async function* checkedRequests(requests: unknown, call: AuthenticatedCall): AsyncGenerator<unknown, void> {
     for await (const request of requests as AsyncIterable<unknown>) {
       await check(request, call);
       yield request;

@@ -6,14 +6,14 @@ import type { ReportCertificate } from '../../platform/net/certificate-watch.ts'
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { CallStream } from './call-stream.ts';
 import { type CallGuard, type PublicCall, ServedCall } from './call.ts';
-import { admission } from './guard.ts';
-import { Listener, type ListenerDependencies } from './listener.ts';
+import { createCallAdmission } from './guard.ts';
+import { GrpcListener, type ListenerDependencies } from './listener.ts';
 import { Health, HealthCheckResponse_ServingStatus as Serving } from './protocol/gen/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './protocol/gen/grpc/reflection/v1/reflection_pb.js';
 import { ServerReflection as AlphaReflection } from './protocol/gen/grpc/reflection/v1alpha/reflection_pb.js';
 import { Reflection } from './reflection.ts';
 import type { ServiceRegistration } from './service-registration.ts';
-import { type Admit, createRoutes, type Handlers, type Route } from './service.ts';
+import { type Admit, createRoutes, type GrpcHandlers, type GrpcRoute } from './service.ts';
 import { CallStatus, status } from './status.ts';
 
 export interface GrpcServer {
@@ -39,12 +39,12 @@ export async function startGrpcServer(
   { listen, tls }: { readonly listen: Address; readonly tls: TlsConfig | null },
 ): Promise<GrpcServer> {
   const closing = new AbortController();
-  const admit = admission(guard);
+  const admit = createCallAdmission(guard);
   const routes = new Map([
     ...registrations.flatMap(({ service, handlers }) => createRoutes(service, handlers, admit)),
     ...publicRoutes(registrations, closing.signal),
   ]);
-  const listener = new Listener({ logger, reportCertificate, onRequest: dispatchTo(routes) }, tls);
+  const listener = new GrpcListener({ logger, reportCertificate, onRequest: dispatchTo(routes) }, tls);
   return {
     port: await listener.listen(listen),
     async close() {
@@ -54,7 +54,7 @@ export async function startGrpcServer(
   };
 }
 
-function dispatchTo(routes: ReadonlyMap<string, Route>): ListenerDependencies['onRequest'] {
+function dispatchTo(routes: ReadonlyMap<string, GrpcRoute>): ListenerDependencies['onRequest'] {
   return (stream, headers, address) => {
     if (stream.closed || stream.destroyed) return;
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
@@ -73,7 +73,7 @@ function dispatchTo(routes: ReadonlyMap<string, Route>): ListenerDependencies['o
 function publicRoutes(
   registrations: readonly ServiceRegistration[],
   closing: AbortSignal,
-): readonly (readonly [string, Route])[] {
+): readonly (readonly [string, GrpcRoute])[] {
   const services = registrations.map(({ service }) => service);
   const open: Admit<ServedCall> = async (_method, call) => new ServedCall(call);
   const names = services.map(({ typeName }) => typeName);
@@ -89,7 +89,10 @@ function publicRoutes(
  * Returns the handlers of gRPC's health checks. All services count as serving as long as the server runs.
  * @param closing aborted when the server closes, which ends the calls to Watch
  */
-function healthService(services: readonly string[], closing: AbortSignal): Handlers<typeof Health.method, PublicCall> {
+function healthService(
+  services: readonly string[],
+  closing: AbortSignal,
+): GrpcHandlers<typeof Health.method, PublicCall> {
   // The empty name stands for the whole server.
   const names = new Set(['', ...services]);
   return {

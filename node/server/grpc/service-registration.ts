@@ -6,7 +6,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { BlobHost } from '../../blobs/index.ts';
 import type { LayerSettings } from '../../blobs/blob-thread.ts';
 import type { CoreCalls } from './core-calls.ts';
-import type { Handlers } from './service.ts';
+import type { GrpcHandlers } from './service.ts';
 
 /** A gRPC service with the required scope and the handler of each method. */
 export interface ServiceRegistration<Methods extends GenServiceMethods = GenServiceMethods> {
@@ -14,11 +14,11 @@ export interface ServiceRegistration<Methods extends GenServiceMethods = GenServ
   readonly scopes: { readonly [Name in keyof Methods]: Scope };
   /** How the project of a request is found. Methods without a rule need their scope in the whole cluster. */
   readonly projects?: { readonly [Name in keyof Methods]?: ProjectRule<MessageShape<Methods[Name]['input']>> };
-  readonly handlers: Handlers<Methods>;
+  readonly handlers: GrpcHandlers<Methods>;
 }
 
 /** What a request is about. Clients call a project an instance. */
-export type Subject =
+export type RequestSubject =
   | { readonly kind: 'instance'; readonly name: string }
   | { readonly kind: 'job'; readonly id: JobId };
 
@@ -26,7 +26,7 @@ export type Subject =
  * The field of a request that names the project, or a function that finds the request's subject. The function returns
  * null for a message of a stream that does not name the subject again.
  */
-export type ProjectRule<Request> = TextField<Request> | ((request: Request) => Subject | null);
+export type ProjectRule<Request> = TextField<Request> | ((request: Request) => RequestSubject | null);
 
 type TextField<Request> = {
   [Name in keyof Request]: string extends Request[Name] ? Name : never;

@@ -8,9 +8,9 @@ import {
 } from '@bufbuild/protobuf';
 import type { GenService, GenServiceMethods } from '@bufbuild/protobuf/codegenv2';
 import type { CallStream } from './call-stream.ts';
-import type { Call, PublicCall, ServedCall } from './call.ts';
+import type { AuthenticatedCall, PublicCall, ServedCall } from './call.ts';
 import { messageWriter } from './message-frames.ts';
-import { CallStatus, status, statusOf } from './status.ts';
+import { CallStatus, status, callStatusOf } from './status.ts';
 
 type Requests<Method extends GenServiceMethods[string]> = Method['methodKind'] extends
   | 'client_streaming'
@@ -28,7 +28,7 @@ type Answers<Method extends GenServiceMethods[string]> = Method['methodKind'] ex
  * The implementation of a service's methods. Each receives a message, or a stream of messages, and returns one message
  * or yields several. Errors are translated by `status.ts`.
  */
-export type Handlers<Methods extends GenServiceMethods, Context extends PublicCall = Call> = {
+export type GrpcHandlers<Methods extends GenServiceMethods, Context extends PublicCall = AuthenticatedCall> = {
   readonly [Name in keyof Methods]: (request: Requests<Methods[Name]>, call: Context) => Answers<Methods[Name]>;
 };
 
@@ -39,7 +39,7 @@ export type Handlers<Methods extends GenServiceMethods, Context extends PublicCa
 export type Admit<Context> = (method: DescMethod, call: CallStream, address: string | null) => Promise<Context>;
 
 /** Serves one call to its end. Never rejects. */
-export type Route = (call: CallStream, address: string | null) => Promise<void>;
+export type GrpcRoute = (call: CallStream, address: string | null) => Promise<void>;
 
 type AnyMethod = (request: unknown, call: ServedCall) => Promise<object> | AsyncIterable<object>;
 
@@ -51,16 +51,16 @@ export function methodPath({ parent, name }: DescMethod): string {
 /** Returns the route of each method of a service, with its path. */
 export function createRoutes<Methods extends GenServiceMethods, Context extends ServedCall>(
   service: GenService<Methods>,
-  handlers: Handlers<Methods, Context>,
+  handlers: GrpcHandlers<Methods, Context>,
   admit: Admit<Context>,
-): readonly (readonly [string, Route])[] {
+): readonly (readonly [string, GrpcRoute])[] {
   return service.methods.map((method) => {
     const handler = handlers[method.localName] as unknown as AnyMethod;
     return [methodPath(method), createRoute(method, handler, admit)];
   });
 }
 
-function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<ServedCall>): Route {
+function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<ServedCall>): GrpcRoute {
   const { input, output, methodKind } = method;
   const write = messageWriter(output);
   const hasOneRequest = methodKind === 'unary' || methodKind === 'server_streaming';
@@ -79,7 +79,7 @@ function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<Served
       } else {
         for await (const message of handler(request, served) as AsyncIterable<object>) {
           // The wait comes before a message, so that the handler prepares it while the previous one is sent.
-          await call.room();
+          await call.waitForDrain();
           served.signal.throwIfAborted();
           call.send(write(message));
         }
@@ -87,7 +87,7 @@ function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<Served
       }
       call.end(null);
     } catch (error) {
-      call.end(statusOf(error));
+      call.end(callStatusOf(error));
     }
   };
 }
@@ -106,7 +106,7 @@ async function* requests(call: CallStream, type: DescMessage): AsyncGenerator<Me
   try {
     for (let bytes = await call.receive(); bytes !== null; bytes = await call.receive()) yield readRequest(bytes, type);
   } catch (error) {
-    call.end(statusOf(error));
+    call.end(callStatusOf(error));
     throw error;
   }
 }

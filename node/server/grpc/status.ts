@@ -75,7 +75,7 @@ export class CallStatus extends Error {
 }
 
 /** Translates an error for a client. This is the only mapping from our codes to those of gRPC. */
-export function statusOf(error: unknown): CallStatus {
+export function callStatusOf(error: unknown): CallStatus {
   if (error instanceof CallStatus) return error;
   if (error instanceof Rejection) {
     return new CallStatus(CODE_OF[error.code] ?? status.INVALID_ARGUMENT, `${error.code}: ${error.message}`);

@@ -4,7 +4,7 @@ import type { LiveJob, Placement } from '../../../src/jobs/job.ts';
 import type { AssignCommand } from '../../../src/state/member.ts';
 import { isLive } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
-import { type JobSearch, kindOf } from './job-search.ts';
+import { type HostedJobSearch, runnerKindOf } from './hosted-job-search.ts';
 
 /** The maximum number of assignments in one proposal. */
 const ASSIGNMENTS_PER_ROUND = 256;
@@ -34,12 +34,12 @@ interface Choice {
  */
 export class AssignmentRounds {
   readonly #member: Member;
-  readonly #search: Pick<JobSearch, 'next'>;
+  readonly #search: Pick<HostedJobSearch, 'next'>;
   /** The unanswered requests, in the order of their arrival. */
   readonly #requests = new Set<Request>();
   #isRunning = false;
 
-  constructor(member: Member, search: Pick<JobSearch, 'next'>) {
+  constructor(member: Member, search: Pick<HostedJobSearch, 'next'>) {
     this.#member = member;
     this.#search = search;
   }
@@ -81,7 +81,8 @@ export class AssignmentRounds {
       const left = found.filter(({ job }) => !choices.has(job));
       const commands = left.slice(0, skipped + wanted).slice(-wanted);
       // The search for a runner that counts its resources ends when they are used up, also by jobs that others get.
-      const mayHaveMore = kindOf(replica.state, first.at.runner) === null ? found.length > 0 : left.length >= wanted;
+      const mayHaveMore =
+        runnerKindOf(replica.state, first.at.runner) === null ? found.length > 0 : left.length >= wanted;
       for (const [index, request] of requests.entries()) {
         const command = commands[index];
         if (command !== undefined)
@@ -101,7 +102,7 @@ export class AssignmentRounds {
       if (request.isOver() || state.runners.get(runner)?.incarnation !== incarnation) this.#answer(request, null);
       else if (!first.has(runner)) first.set(runner, request);
     }
-    return Map.groupBy(first.values(), (request) => kindOf(state, request.at.runner) ?? request).values();
+    return Map.groupBy(first.values(), (request) => runnerKindOf(state, request.at.runner) ?? request).values();
   }
 
   async #propose(choices: readonly Choice[]): Promise<void> {

@@ -2,16 +2,16 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import type { Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import type { Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
-import { type JobTrees, reserveOf } from '../../blobs/index.ts';
+import { type JobTreeStore, reserveOf } from '../../blobs/index.ts';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { awaitBucket } from '../../platform/object-storage/await-bucket.ts';
 import { inputParts } from '../../worker/index.ts';
 
 export interface HostedFilesDependencies {
-  readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
+  readonly trees: Pick<JobTreeStore, 'materialise' | 'keep'>;
   readonly findJob: (id: JobId) => Promise<Job | null>;
 }
 
@@ -66,7 +66,7 @@ export class HostedFiles {
   /**
    * Creates a folder with the inputs of a job, whose files must not be changed.
    * @param folder must not exist
-   * @throws as `JobTrees.materialise`, after a wait for the bucket: a runner repeats its request only a few times
+   * @throws as `JobTreeStore.materialise`, after a wait for the bucket: a runner repeats its request only a few times
    */
   async placeInputs({ spec }: LiveJob, folder: string, signal: AbortSignal): Promise<void> {
     const { trees, findJob } = this.#dependencies;
@@ -78,9 +78,14 @@ export class HostedFiles {
    * Stores the outputs of a job durably.
    * @param work a folder with the contents of the job's work folder, of which the spec's `outputs` select what is kept
    * @param outputs a folder of which everything is kept
-   * @throws as `JobTrees.keep`, after a wait for the bucket
+   * @throws as `JobTreeStore.keep`, after a wait for the bucket
    */
-  async keepOutputs(job: LiveJob, work: string, outputs: string, signal: AbortSignal): Promise<Outputs | null> {
+  async keepOutputs(
+    job: LiveJob,
+    work: string,
+    outputs: string,
+    signal: AbortSignal,
+  ): Promise<AttemptOutputTree | null> {
     const { spec, plan } = job;
     const patterns = spec.outputs ?? [];
     patterns.forEach(expectInside);

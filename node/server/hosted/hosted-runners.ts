@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type JobAttempt, SYSTEM } from '../../../src/access/auth.ts';
 import { secretKey } from '../../../src/access/secret.ts';
-import { Condition } from '../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../src/async/wait.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId } from '../../../src/base/ids.ts';
 import { NO_PROJECT } from '../../../src/base/shares.ts';
-import type { AttemptEnd, LiveJob, Outputs, Placement } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, LiveJob, AttemptOutputTree, Placement } from '../../../src/jobs/job.ts';
 import type { HostedRunner } from '../../../src/matching/hosted-runner.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
 import { type ChangeEvent, isLive } from '../../../src/state/index.ts';
 import { type RevealedSecrets, revealSecrets } from '../../worker/index.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
-import { hasEnded, isRunnerToken } from '../identity/token-service.ts';
+import { hasTokenEnded, isRunnerToken } from '../identity/token-service.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import { affectsPlacement } from '../leader/placer.ts';
 import type { DurableEnds } from '../logs/durable-ends.ts';
@@ -23,8 +23,8 @@ import { throwIfRefused } from '../replica/state-access.ts';
 import { revealSecret, type SecretSealer } from '../secrets/sealer.ts';
 import { AssignmentRounds } from './assignment-rounds.ts';
 import type { HostedFiles } from './hosted-files.ts';
-import { JobSearch } from './job-search.ts';
-import { type LogMask, LogMasks, type Output } from './log-masks.ts';
+import { HostedJobSearch } from './hosted-job-search.ts';
+import { type LogMask, LogMasks, type LogPiecesAt } from './log-masks.ts';
 import { RunnerLeases } from './runner-leases.ts';
 
 export interface HostedRunnersDependencies {
@@ -93,9 +93,9 @@ export class HostedRunners {
   readonly #rounds: AssignmentRounds;
   readonly #reports: AttemptReports;
   readonly #leases: RunnerLeases;
-  readonly #search = new JobSearch();
+  readonly #search = new HostedJobSearch();
   readonly #masks = new LogMasks();
-  readonly #change = new Condition();
+  readonly #change = new ConditionVariable();
   #pollers = 0;
   #isWakeScheduled = false;
 
@@ -193,7 +193,7 @@ export class HostedRunners {
    * Records the outputs of an attempt in the state, so that any node can accept its end.
    * @throws Rejection `staleAttempt`
    */
-  async noteOutputs(attempt: HostedAttempt, outputs: Outputs): Promise<void> {
+  async noteOutputs(attempt: HostedAttempt, outputs: AttemptOutputTree): Promise<void> {
     throwIfRefused(await this.#reports.started([{ ...attempt, at: this.#member.now(), outputs }]));
   }
 
@@ -202,7 +202,7 @@ export class HostedRunners {
    * must not overlap. Output that this node cannot mask is dropped, and the end of the attempt says so.
    * @throws Rejection `staleAttempt`
    */
-  async appendLog(attempt: HostedAttempt, ...output: Output): ReturnType<PushedLogs['append']> {
+  async appendLog(attempt: HostedAttempt, ...output: LogPiecesAt): ReturnType<PushedLogs['append']> {
     const mask = this.#masks.get(attempt) ?? this.#recoverMask(attempt);
     if (mask === 'unknownValues') return 'stored';
     const masked = await mask.push(...output);
@@ -285,7 +285,7 @@ export class HostedRunners {
   }
 
   #isOver({ hosted }: HostedRegistration, signal: AbortSignal): boolean {
-    return signal.aborted || hasEnded(this.#member.replica.state, hosted.token);
+    return signal.aborted || hasTokenEnded(this.#member.replica.state, hosted.token);
   }
 
   #reveal(job: LiveJob): RevealedSecrets {

@@ -7,7 +7,7 @@ import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/se
 import type { LogOffsets, LogPiece } from '../../runner/index.ts';
 
 /** Pieces of a log, and the size of each output before them. */
-export type Output = readonly [pieces: readonly LogPiece[], before: LogOffsets];
+export type LogPiecesAt = readonly [pieces: readonly LogPiece[], before: LogOffsets];
 
 /** The number of bytes that are masked before other work has its turn, because this thread also runs consensus. */
 const SLICE_BYTES = 8 * 1024;
@@ -32,7 +32,7 @@ export class LogMask {
    * Masks the next pieces of the log. Calls must not overlap.
    * @returns the masked pieces, or null if the pieces neither begin the log nor continue those of the last call
    */
-  async push(...[pieces, before]: Output): Promise<Output | null> {
+  async push(...[pieces, before]: LogPiecesAt): Promise<LogPiecesAt | null> {
     if (before.stdout + before.stderr === 0) await this.#begin();
     const streams = this.#streams;
     if (streams === null || STREAMS.some((name) => streams[name].received !== before[name])) return null;
@@ -49,7 +49,7 @@ export class LogMask {
   }
 
   /** Returns what was held back because it might have begun a secret, or null if nothing was. */
-  end(at: string): Output | null {
+  end(at: string): LogPiecesAt | null {
     const streams = this.#streams;
     if (streams === null) return null;
     this.#streams = null;

@@ -15,12 +15,12 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import type { Core } from '../service/core.ts';
+import type { CoreServices } from '../service/core.ts';
 import { describeEndpoints, type OpenApi } from './openapi/describe-endpoints.ts';
-import { createGuard, type Guard } from './requests/guard.ts';
+import { createGuard, type HttpGuard } from './requests/guard.ts';
 import { createHttpMetrics } from './requests/http-metrics.ts';
-import { problem } from './requests/problem.ts';
-import type { Route } from './requests/route.ts';
+import { createProblem } from './requests/problem.ts';
+import type { HttpRoute } from './requests/route.ts';
 import type { SecureConnections } from './requests/secure-connections.ts';
 import { Serving } from './requests/serve.ts';
 import { isForWebSocket, routeWebSockets } from './requests/web-socket.ts';
@@ -29,17 +29,17 @@ import type { ServedBlobs } from './routes/blobs.ts';
 import { routeTable } from './table.ts';
 
 export interface HttpDependencies {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly blobs: ServedBlobs;
   readonly metrics: Registry;
   readonly logger: Logger;
   readonly layerApis: readonly ApiLayer[];
   /** The handlers of the endpoints that layers have declared. */
-  readonly layerHandlers: readonly Route[];
+  readonly layerHandlers: readonly HttpRoute[];
   /**
    * Routes for the protocols of other systems. They are checked like API routes, but are not in the OpenAPI document.
    */
-  readonly layerRoutes?: readonly Route[];
+  readonly layerRoutes?: readonly HttpRoute[];
   /** See `GuardOptions.poolUrls`. */
   readonly poolUrls?: () => Iterable<string>;
 }
@@ -58,7 +58,7 @@ export interface AppOptions {
 export interface App {
   /** The HTTP server, which does not listen yet. */
   readonly server: Server;
-  readonly routes: readonly Route[];
+  readonly routes: readonly HttpRoute[];
   /** Sets the bound address once the port is known. Until then, every request is refused. */
   bind(address: Address): void;
   stop(): void;
@@ -92,7 +92,7 @@ const PREFLIGHT_HEADERS = {
 
 const EXPOSED_HEADERS = 'quorate-index, location, retry-after, content-range, etag';
 
-const CLOSED: Guard = {
+const CLOSED: HttpGuard = {
   check() {
     throw new Rejection('forbidden', 'this node is not listening yet');
   },
@@ -107,7 +107,7 @@ export function createApp(dependencies: HttpDependencies, options: AppOptions): 
     events: new SharedLimit('eventFollowers'),
     audit: new SharedLimit('auditFollowers'),
   };
-  let guard: Guard = CLOSED;
+  let guard: HttpGuard = CLOSED;
   const metrics = createHttpMetrics(registry, {
     requestsInFlight: () => serving.inFlight,
     logFollowers: () => followers.logs.count,
@@ -187,10 +187,10 @@ function refuseBrokenHttp(
   }
   const tooBig = error.code === 'HPE_HEADER_OVERFLOW';
   const answer = tooBig
-    ? problem('tooLarge', 'the header is too large', {
+    ? createProblem('tooLarge', 'the header is too large', {
         limit: { name: 'httpHeaderBytes', value: LIMITS.httpHeaderBytes },
       })
-    : problem('badHttp', 'the request is not valid HTTP, or its headers arrived too slowly');
+    : createProblem('badHttp', 'the request is not valid HTTP, or its headers arrived too slowly');
   const body = JSON.stringify(answer);
   socket.end(
     `HTTP/1.1 ${answer.status} ${answer.title}\r\ncontent-type: application/problem+json\r\nconnection: close\r\n` +

@@ -3,8 +3,8 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import findMyWay from 'find-my-way';
 import { Rejection } from '../../../src/base/errors.ts';
 import { HttpError } from './requests/problem.ts';
-import type { Route, RouteProtocol } from './requests/route.ts';
-import type { Exchange, Serving } from './requests/serve.ts';
+import type { HttpRoute, RouteProtocol } from './requests/route.ts';
+import type { HttpExchange, Serving } from './requests/serve.ts';
 import { ConsoleFiles } from './routes/console-files.ts';
 import { consoleRoutes, ENTRANCE, isAtEntrance, refusePathPrefix } from './routes/console.ts';
 
@@ -13,11 +13,11 @@ const MAX_PARAM_LENGTH = 512;
 const MEDIA_TYPE = /^[\w!#$%&'*+.^`|~-]+\/[\w!#$%&'*+.^`|~-]+\s*(;|$)/;
 
 /** Finds the route of each request, also among those of the console. It reads no bodies and sends no answers. */
-export function createRouter(ofApis: readonly Route[], serving: Serving): RequestListener {
+export function createRouter(ofApis: readonly HttpRoute[], serving: Serving): RequestListener {
   const routes = withHead([...ofApis, ...consoleRoutes(new ConsoleFiles())]);
   const session = randomBytes(4).toString('hex');
   let count = 0;
-  function exchangeOf(raw: IncomingMessage, response: ServerResponse, params = {}, query = {}): Exchange {
+  function exchangeOf(raw: IncomingMessage, response: ServerResponse, params = {}, query = {}): HttpExchange {
     count += 1;
     return { raw, response, params, query, requestId: `${session}-${count.toString(36)}` };
   }
@@ -47,14 +47,14 @@ export function createRouter(ofApis: readonly Route[], serving: Serving): Reques
 }
 
 /** Adds a HEAD route for every GET route that has none. It runs the same handler and sends no body. */
-function withHead(routes: readonly Route[]): readonly Route[] {
+function withHead(routes: readonly HttpRoute[]): readonly HttpRoute[] {
   const own = new Set(routes.filter(({ method }) => method === 'HEAD').map(({ path }) => path));
   const readable = routes.filter(({ method, path }) => method === 'GET' && !own.has(path));
-  return [...routes, ...readable.map((route): Route => ({ ...route, method: 'HEAD' }))];
+  return [...routes, ...readable.map((route): HttpRoute => ({ ...route, method: 'HEAD' }))];
 }
 
 /** Returns the protocol whose clients use this path, with any method. */
-function protocolOf(routes: readonly Route[], url: string): RouteProtocol | undefined {
+function protocolOf(routes: readonly HttpRoute[], url: string): RouteProtocol | undefined {
   return routes.find(({ path, protocol }) => protocol !== undefined && matches(path, pathOf(url)))?.protocol;
 }
 
@@ -62,7 +62,7 @@ function pathOf(url: string): string {
   return url.split('?', 1)[0] ?? '';
 }
 
-function unknownPath(routes: readonly Route[], raw: IncomingMessage): Error {
+function unknownPath(routes: readonly HttpRoute[], raw: IncomingMessage): Error {
   const path = pathOf(raw.url ?? '');
   const methods = routes.filter((route) => matches(route.path, path)).map((route) => route.method);
   if (methods.length === 0) return refusePathPrefix(raw) ?? new Rejection('notFound', 'there is no such path');

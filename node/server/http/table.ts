@@ -3,10 +3,10 @@ import type { Endpoint } from '../../../src/api/endpoints/endpoint.ts';
 import type { WholeApi } from '../../../src/api/layer.ts';
 import { assert } from '../../../src/base/errors.ts';
 import type { SharedLimit } from '../../platform/shared-limit.ts';
-import type { Core } from '../service/core.ts';
+import type { CoreServices } from '../service/core.ts';
 import { batchRoutes } from './batch/batch.ts';
 import type { HttpMetrics } from './requests/http-metrics.ts';
-import type { Route } from './requests/route.ts';
+import type { HttpRoute } from './requests/route.ts';
 import type { HttpLogger } from './requests/serve.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { backupRoutes } from './routes/backups.ts';
@@ -20,25 +20,25 @@ import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
-import { type SessionDependencies, sessionRoutes } from './routes/sessions.ts';
+import { type SessionRouteDependencies, sessionRoutes } from './routes/sessions.ts';
 import { projectRoutes, stateRoute } from './routes/state-route.ts';
 import { storageRoutes } from './routes/storage.ts';
 import { tokenRoutes } from './routes/tokens.ts';
 
-export interface TableDependencies extends SessionDependencies {
+export interface TableDependencies extends SessionRouteDependencies {
   readonly api: WholeApi;
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly blobs: ServedBlobs;
   readonly registry: Registry;
   readonly metrics: HttpMetrics;
   readonly logger: HttpLogger;
   readonly followers: { readonly logs: SharedLimit; readonly events: SharedLimit; readonly audit: SharedLimit };
-  readonly layerHandlers: readonly Route[];
+  readonly layerHandlers: readonly HttpRoute[];
   readonly openApi: () => { readonly openapi: string };
 }
 
 /** Returns every endpoint with its handler, or with the generic handler that follows its definition. */
-export function routeTable(dependencies: TableDependencies): readonly Route[] {
+export function routeTable(dependencies: TableDependencies): readonly HttpRoute[] {
   const { api, core } = dependencies;
   const handlers = new Map(handledRoutes(dependencies).map((route) => [methodAndPath(route), route]));
   return api.endpoints.map((endpoint) => {
@@ -54,7 +54,7 @@ function methodAndPath({ method, path }: Endpoint): string {
   return `${method} ${path}`;
 }
 
-function handledRoutes(dependencies: TableDependencies): readonly Route[] {
+function handledRoutes(dependencies: TableDependencies): readonly HttpRoute[] {
   const { api, core, blobs, followers } = dependencies;
   return [
     ...jobRoutes(core),

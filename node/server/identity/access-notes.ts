@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import type { RejectionCode } from '../../../src/base/errors.ts';
-import { type Access, ACCESSES_MAX } from '../../../src/state/member.ts';
+import { type AuditedAccess, ACCESSES_MAX } from '../../../src/state/member.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { Member } from '../member/member.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -27,7 +27,7 @@ export interface RefusedRequest {
 }
 
 /** An action of a client that changes no state. */
-export type NotedAction = Pick<Access, 'action' | 'kind' | 'objects' | 'project'>;
+export type NotedAction = Pick<AuditedAccess, 'action' | 'kind' | 'objects' | 'project'>;
 
 export interface AccessNotesOptions {
   /** How long refusals are collected before they are proposed. */
@@ -47,7 +47,7 @@ const OBJECTS = 10;
 const MISSING = 'refused requests are missing from the audit log';
 const TEXT_LENGTH = 256;
 
-type Waiting = Omit<Access, 'objects' | 'count'> & { readonly objects: Set<string>; count: number };
+type Waiting = Omit<AuditedAccess, 'objects' | 'count'> & { readonly objects: Set<string>; count: number };
 
 /** Writes the audit entries that do not result from commands: access that changes no state, and refused requests. */
 export class AccessNotes {
@@ -123,7 +123,7 @@ export class AccessNotes {
     if (left > 0) this.#logger.warn({ refusals: left }, MISSING);
   }
 
-  async #propose(accesses: readonly Access[]): Promise<void> {
+  async #propose(accesses: readonly AuditedAccess[]): Promise<void> {
     if (!clusterHas(this.#replica.state, 'auditLog')) return;
     throwIfRefused(await this.#replica.propose(SYSTEM, [{ kind: 'noteAccess', accesses }]));
   }

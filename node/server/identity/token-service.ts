@@ -76,7 +76,7 @@ export function plainRunnerToken(text: string): string | null {
 export function isRunnerToken({ tokens }: Pick<ClusterState, 'tokens'>, text: string): boolean {
   const token = parseToken(plainRunnerToken(text) ?? '');
   const record = token === null ? undefined : tokens.get(token.id);
-  if (token === null || record?.runners === undefined || !isSame(token.hash, record.hash)) return false;
+  if (token === null || record?.runners === undefined || !isSameHash(token.hash, record.hash)) return false;
   return !hasExpired(record);
 }
 
@@ -183,7 +183,7 @@ export class TokenService {
     // This node may not have applied yet that the token was created through another one.
     if (token !== null && !tokens.has(token.id)) await this.catchUp();
     const record = token === null ? undefined : this.#replica.state.tokens.get(token.id);
-    if (token === null || record === undefined || !isSame(token.hash, record.hash)) {
+    if (token === null || record === undefined || !isSameHash(token.hash, record.hash)) {
       throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     }
     const identity = identityOf(record);
@@ -286,11 +286,11 @@ export function jobOfToken(state: ClusterState, { id, attempt }: JobAttempt): Li
   const job = state.jobs.get(id);
   if (job === undefined || !isLive(job) || job.current.attempt !== attempt) return null;
   const { hosted } = state.runners.get(job.current.runner) ?? {};
-  return hosted !== undefined && hasEnded(state, hosted.token) ? null : job;
+  return hosted !== undefined && hasTokenEnded(state, hosted.token) ? null : job;
 }
 
 /** Whether a token that this state has known was revoked or has expired. */
-export function hasEnded({ tokens }: Pick<ClusterState, 'tokens'>, id: TokenId): boolean {
+export function hasTokenEnded({ tokens }: Pick<ClusterState, 'tokens'>, id: TokenId): boolean {
   const token = tokens.get(id);
   return token === undefined || hasExpired(token);
 }
@@ -300,6 +300,6 @@ function hasExpired({ expiresAt }: TokenRecord): boolean {
 }
 
 /** Compares two hashes in a time that does not depend on where they differ. */
-export function isSame(a: string, b: string): boolean {
+export function isSameHash(a: string, b: string): boolean {
   return a.length === b.length && timingSafeEqual(Buffer.from(a), Buffer.from(b));
 }

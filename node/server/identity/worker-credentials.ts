@@ -6,12 +6,12 @@ import { Batcher } from '../../../src/async/batcher.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
-import { termsOf } from '../../../src/state/member.ts';
+import { workerTermsOf } from '../../../src/state/member.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
 import { deriveKey, type IssuingKeys, keyAt, keysSince } from '../secrets/cluster-keys.ts';
-import { isSame, parseToken } from './token-service.ts';
+import { isSameHash, parseToken } from './token-service.ts';
 
 /** `qm_` MACHINE `_` MAC. */
 const MACHINE_TOKEN = /^qm_([a-z0-9-]{1,63})_([0-9a-f]{64})$/;
@@ -83,7 +83,7 @@ export class WorkerCredentials {
     }
     if (!this.#replica.state.tokens.has(shown.id)) await this.catchUp();
     const token = this.#replica.state.tokens.get(shown.id);
-    if (token === undefined || !isSame(shown.hash, token.hash)) {
+    if (token === undefined || !isSameHash(shown.hash, token.hash)) {
       throw new Rejection('unauthenticated', 'the token is not known to this cluster');
     }
     if (token.workers === undefined) {
@@ -102,7 +102,7 @@ export class WorkerCredentials {
     const { state } = this.#replica;
     const id = workerIdOf(hash);
     const credential = state.workerCredentials.get(id);
-    const terms = credential && termsOf(state, credential);
+    const terms = credential && workerTermsOf(state, credential);
     if (state.cluster === null || terms === undefined) throw new Rejection('unauthenticated', 'the worker was removed');
     const { pool, projects } = terms;
     return { id, clusterId: state.cluster.clusterId, pool, ...(projects && { projects }) };
@@ -129,7 +129,7 @@ export function findWorker(
   const known = shown === null ? undefined : state.workerCredentials.get(shown.id);
   // The time of this comparison can reveal only the hash, which is of no use without the token.
   if (shown === null || known?.hash !== shown.hash) return null;
-  const terms = termsOf(state, known);
+  const terms = workerTermsOf(state, known);
   if (terms === undefined) return null;
   return { id: shown.id, name: known.name, pool: terms.pool, ...(terms.projects && { projects: terms.projects }) };
 }

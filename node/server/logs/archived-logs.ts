@@ -1,17 +1,17 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
-import type { LogRecord } from '../../../src/state/member.ts';
+import type { LogLocationRecord } from '../../../src/state/member.ts';
 import type { BlobStore } from '../../blobs/index.ts';
 import { parseMarks, type OutputStream } from '../../platform/attempts/output-times.ts';
 import { partsInOrder } from '../../platform/attempts/parts-in-order.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import type { LogOffsets, LogPiece, LogQuery } from '../../runner/index.ts';
+import type { LogOffsets, LogPiece, AttemptLogQuery } from '../../runner/index.ts';
 import { findTail } from '../../worker/index.ts';
 
 const PIECE_BYTES = 64 * 1024;
 
 export interface ArchivedLogQuery {
-  readonly stream: LogQuery['stream'];
+  readonly stream: AttemptLogQuery['stream'];
   readonly from: LogOffsets;
   /** The response may end after this many bytes; null for no limit. */
   readonly maxBytes: number | null;
@@ -29,7 +29,7 @@ export class ArchivedLogs {
    * Yields the same pieces as the machine that ran the job would.
    * @throws Rejection `notFound` if the blob is missing; Fault
    */
-  async *read(log: LogRecord, query: ArchivedLogQuery, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
+  async *read(log: LogLocationRecord, query: ArchivedLogQuery, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
     const { stream: wanted, from, maxBytes } = query;
     const streams: OutputStream[] = wanted === 'both' ? ['stdout', 'stderr'] : [wanted];
     const extents = streams
@@ -65,7 +65,7 @@ export class ArchivedLogs {
    * Returns the offsets at which the last lines of each output begin.
    * @throws as `read`
    */
-  async tail(log: LogRecord, lines: number): Promise<LogOffsets> {
+  async tail(log: LogLocationRecord, lines: number): Promise<LogOffsets> {
     const find = async (stream: OutputStream): Promise<number> => {
       const base = outputOffset(log, stream);
       return await findTail((start, end) => this.#bytes(log, base + start, base + end), log[stream], lines);
@@ -75,7 +75,7 @@ export class ArchivedLogs {
 
   /** Opens the blob of an output when it is needed, and reads at most as much as the response may hold. */
   async *#output(
-    log: LogRecord,
+    log: LogLocationRecord,
     stream: OutputStream,
     from: number,
     maxBytes: number | null,
@@ -85,17 +85,17 @@ export class ArchivedLogs {
     yield* this.#range(log, base + from, base + end);
   }
 
-  async #bytes(log: LogRecord, start: number, end: number): Promise<Uint8Array> {
+  async #bytes(log: LogLocationRecord, start: number, end: number): Promise<Uint8Array> {
     return Buffer.concat(await Array.fromAsync(this.#range(log, start, end)));
   }
 
-  async *#range(log: LogRecord, start: number, end: number): AsyncGenerator<Uint8Array, void> {
+  async *#range(log: LogLocationRecord, start: number, end: number): AsyncGenerator<Uint8Array, void> {
     if ('bytes' in log) yield Uint8Array.fromBase64(log.bytes).subarray(start, end);
     else yield* (await this.#blobs.open(parseName(log.blob), { start, end })).stream;
   }
 }
 
 /** Returns the offset of an output in the archive, where a log is stored as its times, stdout and stderr. */
-function outputOffset({ at, times, stdout }: LogRecord, stream: OutputStream): number {
+function outputOffset({ at, times, stdout }: LogLocationRecord, stream: OutputStream): number {
   return at + times + (stream === 'stdout' ? 0 : stdout);
 }

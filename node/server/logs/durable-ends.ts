@@ -1,14 +1,14 @@
 import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import type { ArchiveLogsCommand, EndedCommand, KeepLogCommand, LogRecord } from '../../../src/state/member.ts';
+import type { ArchiveLogsCommand, EndedCommand, KeepLogCommand, LogLocationRecord } from '../../../src/state/member.ts';
 import type { Command } from '../../../src/state/index.ts';
 import { type LogArchive, type LogArchives, readShortLog } from '../../blobs/index.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import { createLru } from '../../platform/lru.ts';
 import { isMachineFault, isUnavailable, storingWaitMs } from '../../worker/files/file-failures.ts';
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
-import { type LogOwner, termsOf } from './log-terms.ts';
+import { type LogOwner, logTermsOf } from './log-terms.ts';
 
 export interface DurableEndsDependencies {
   readonly archives: LogArchives;
@@ -135,12 +135,12 @@ export class DurableEnds {
     const { archives, ownerOf } = this.#dependencies;
     const attempts = endings.map(({ job, attempt }) => ({ job, attempt }));
     const owners = await Promise.all(attempts.map(ownerOf));
-    return await archives.storeLogs(this.#folder, attempts, termsOf(owners));
+    return await archives.storeLogs(this.#folder, attempts, logTermsOf(owners));
   }
 }
 
 /** Whether the log is stored in the state and is so large that `LogArchiver` should move it to a blob. */
-export function movesToBlob(log: LogRecord | KeepLogCommand): boolean {
+export function movesToBlob(log: LogLocationRecord | KeepLogCommand): boolean {
   return 'bytes' in log && log.times + log.stdout + log.stderr > LOG_ARCHIVE_LIMITS.stayingLogBytes;
 }
 

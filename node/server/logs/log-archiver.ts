@@ -15,7 +15,7 @@ import {
 import type { Member } from '../member/member.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 import { LOG_ARCHIVE_LIMITS, type LogArchiveLimits } from './limits.ts';
-import { type LogOwner, termsOf } from './log-terms.ts';
+import { type LogOwner, logTermsOf } from './log-terms.ts';
 
 const FLUSH_POLL_MS = 10;
 
@@ -140,7 +140,7 @@ export class LogArchiver {
     const groups = Map.groupBy(owned, ({ owner }) => `${owner?.retentionMs} ${owner?.project}`);
     const later = new Set<string>();
     for (const group of groups.values()) {
-      const terms = termsOf(group.map(({ owner }) => owner));
+      const terms = logTermsOf(group.map(({ owner }) => owner));
       const left = await this.#archiveTogether(
         group.map(({ attempt }) => attempt),
         terms,

@@ -6,7 +6,7 @@ import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import type { LogRecord } from '../../../src/state/member.ts';
+import type { LogLocationRecord } from '../../../src/state/member.ts';
 import { BLOB_LIMITS, type Disk } from '../../blobs/bytes/index.ts';
 import { reserveOf } from '../../blobs/index.ts';
 import {
@@ -27,7 +27,7 @@ import type { LogArchiver } from './log-archiver.ts';
 export interface LogMirrorDependencies {
   readonly jobs: {
     find(id: JobId): Promise<Job | null>;
-    findLog(id: JobId, attempt: number): Promise<LogRecord | null>;
+    findLog(id: JobId, attempt: number): Promise<LogLocationRecord | null>;
   };
   /** The archiver for the copies on this node. */
   readonly archiver: Pick<LogArchiver, 'ended' | 'stop'>;

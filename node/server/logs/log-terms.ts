@@ -9,7 +9,7 @@ export type LogOwner = Pick<JobPlan, 'project' | 'retentionMs'> | undefined;
  * Returns the terms on which an archive is stored. It is kept for the longest retention of its jobs, and is charged to
  * their project if they all have the same one.
  */
-export function termsOf(owners: readonly LogOwner[]): LogTerms {
+export function logTermsOf(owners: readonly LogOwner[]): LogTerms {
   const known = owners.filter((owner) => owner !== undefined);
   const [first] = known;
   if (first === undefined) return { retentionMs: LIMITS.retentionMs };

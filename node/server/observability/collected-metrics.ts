@@ -3,14 +3,14 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 type Read = () => number | Promise<number>;
 
 /** The values of the labels, and that of the metric. Samples with equal labels are added. */
-export type Sample = readonly [readonly string[], number];
+export type MetricSample = readonly [readonly string[], number];
 
 /** Registers metrics whose values are read at each scrape. */
 export function collectedMetrics(registry: Registry) {
   const registers = [registry];
   const labelled =
     (kind: typeof Gauge | typeof Counter) =>
-    (name: string, labelNames: readonly string[], help: string, read: () => Iterable<Sample>): void => {
+    (name: string, labelNames: readonly string[], help: string, read: () => Iterable<MetricSample>): void => {
       const collect = (): void => {
         metric.reset();
         for (const [values, value] of read()) metric.labels(...values).inc(value);

@@ -1,6 +1,6 @@
 import { type ELDHistogram, type EventLoopMonitorOptions, monitorEventLoopDelay } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
-import type { Room } from '../../platform/fs/disk-room.ts';
+import type { DiskRoom } from '../../platform/fs/disk-room.ts';
 import { NODE_WARNING_CODES, type NodeWarnings } from '../../platform/node-warnings.ts';
 import { VERSION } from '../../platform/version.ts';
 import { collectedMetrics } from './collected-metrics.ts';
@@ -34,7 +34,7 @@ export interface NodeMetricsDependencies {
    * Returns the space on the file system of the data folder.
    * @throws a system error
    */
-  readonly room: () => Room;
+  readonly room: () => DiskRoom;
 }
 
 /** Creates the registry of the node's metrics, in which each part declares its own. */
@@ -94,7 +94,7 @@ export function registerNodeMetrics(
     const current = warnings.list();
     return NODE_WARNING_CODES.map((code) => [code, current.filter((warning) => warning.code === code).length]);
   });
-  const disk = (figure: keyof Room) => (): number => {
+  const disk = (figure: keyof DiskRoom) => (): number => {
     try {
       return room()[figure];
     } catch {

@@ -3,12 +3,12 @@ import type { Logger } from 'pino';
 import { asError } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 
 export interface CapacityGossipDependencies {
-  readonly host: Host;
+  readonly host: ClusterHost;
   readonly gate: Gate;
   readonly topic: string;
   readonly logger: Logger;

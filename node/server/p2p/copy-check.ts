@@ -11,7 +11,7 @@ import {
   breaksPromises,
   type CopyKind,
   copyKindSchema,
-  type LogPosition,
+  type RaftPosition,
   logPositionSchema,
   type Promises,
 } from './log-position.ts';
@@ -22,7 +22,7 @@ const VERDICT = answerCodec(z.object({ copy: copyKindSchema.nullable() }));
 /** What the network needs to distinguish members from their copies. */
 export interface Witness {
   /** Returns the position of this node. */
-  position(): LogPosition;
+  position(): RaftPosition;
   /** Returns what the member is known to have promised, or null if nothing is known. */
   promisesOf(member: NodeId): Promises | null;
   /** Records promises that the member has shown. */
@@ -126,7 +126,7 @@ export class CopyCheck {
     }
   }
 
-  async #judge(connection: Connection, position: LogPosition, promises: Promises | null): Promise<CopyKind | null> {
+  async #judge(connection: Connection, position: RaftPosition, promises: Promises | null): Promise<CopyKind | null> {
     const { witness } = this.#dependencies;
     const member = memberAt(connection);
     const rivals = [...this.#accepted]
@@ -161,7 +161,7 @@ export class CopyCheck {
   /** Reads the position of the process at the other end, and sends it the verdict. */
   async #ask(
     connection: Connection,
-    judge: (position: LogPosition) => Promise<CopyKind | null>,
+    judge: (position: RaftPosition) => Promise<CopyKind | null>,
   ): Promise<CopyKind | null> {
     const { streamOpenTimeoutMs, copyCheckMs } = this.#limits;
     const answered = { signal: AbortSignal.timeout(streamOpenTimeoutMs) };

@@ -1,7 +1,7 @@
 import type { Connection } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { asError, Fault } from '../../../src/base/errors.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 
 /**
  * The likely cause of a failed handshake. Nothing authenticates such a failure, so it is a reason to warn, and never to
@@ -14,7 +14,11 @@ export const CLOSED_EARLY = 'the remote end closed the connection';
  * Opens a connection to one of the addresses.
  * @throws Fault `peerUnreachable`, whose message is the likely cause
  */
-export async function dial(host: Host, addresses: readonly Multiaddr[], signal: AbortSignal): Promise<Connection> {
+export async function dial(
+  host: ClusterHost,
+  addresses: readonly Multiaddr[],
+  signal: AbortSignal,
+): Promise<Connection> {
   let reached: 'nothing' | 'handshake' = 'nothing';
   try {
     return await host.dial([...addresses], {

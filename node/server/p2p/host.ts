@@ -8,13 +8,13 @@ import type { Registry } from 'prom-client';
 import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { BulkConnections } from '../../blobs/index.ts';
-import { parseAddress, withPeer } from '../../platform/libp2p/addresses.ts';
+import { parseAsMultiaddr, withPeer } from '../../platform/libp2p/addresses.ts';
 import { BytesResponder, type OpenHandler, openStream, readBytes } from '../../platform/libp2p/bytes-channel.ts';
 import type { ClusterKeySource } from '../../platform/libp2p/cluster-key.ts';
 import { DuplexStream, readFirstFrame, writeFirstFrame } from '../../platform/libp2p/duplex-stream.ts';
 import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import { Gate } from '../../platform/libp2p/gate.ts';
-import { type Host, startHost } from '../../platform/libp2p/libp2p-host.ts';
+import { type ClusterHost, startHost } from '../../platform/libp2p/libp2p-host.ts';
 import { type NetworkLimits, withLimits } from '../../platform/libp2p/limits.ts';
 import { type ClusterProtocols, clusterProtocols, type Channel } from '../../platform/libp2p/protocols.ts';
 import { RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';
@@ -63,7 +63,7 @@ export async function createPeerNetwork(
   const logger = dependencies.logger.child({ part: 'p2p' });
   const protocols = clusterProtocols(clusterId);
   const gate = new Gate({ logger, registry }, limits);
-  const announce = options.advertise.map(parseAddress);
+  const announce = options.advertise.map(parseAsMultiaddr);
   const host = await startHost(
     { logger, privateKey, clusterKey, protocols, gate },
     { listen: options.listen, announce, limits },
@@ -78,7 +78,7 @@ export async function createPeerNetwork(
 
 class Libp2pNetwork implements PeerNetwork {
   readonly self: NodeId;
-  readonly #host: Host;
+  readonly #host: ClusterHost;
   readonly #gate: Gate;
   readonly #protocols: ClusterProtocols;
   readonly #logger: Logger;
@@ -103,7 +103,7 @@ class Libp2pNetwork implements PeerNetwork {
 
   constructor(
     dependencies: {
-      readonly host: Host;
+      readonly host: ClusterHost;
       readonly gate: Gate;
       readonly protocols: ClusterProtocols;
       readonly logger: Logger;

@@ -3,10 +3,10 @@ import type { Multiaddr } from '@multiformats/multiaddr';
 import type { Logger } from 'pino';
 import { asError, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { parseAddress } from '../../platform/libp2p/addresses.ts';
+import { parseAsMultiaddr } from '../../platform/libp2p/addresses.ts';
 import { FrameStream } from '../../platform/libp2p/frame-stream.ts';
 import type { Gate } from '../../platform/libp2p/gate.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { RpcCaller, type RpcMetrics, RpcResponder } from '../../platform/libp2p/rpc-channel.ts';
 import type { TrafficMeter } from '../../platform/libp2p/traffic.ts';
@@ -15,7 +15,7 @@ import { dial, KEY_MISMATCH } from './dial.ts';
 export type JoinHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>;
 
 interface JoinParts {
-  readonly host: Host;
+  readonly host: ClusterHost;
   readonly gate: Gate;
   readonly protocol: string;
   readonly meter: TrafficMeter;
@@ -87,7 +87,7 @@ export async function requestJoin(
   body: Uint8Array,
   limits: NetworkLimits,
 ): Promise<Uint8Array> {
-  const targets = addresses.map((text) => ({ text, address: parseAddress(text) }));
+  const targets = addresses.map((text) => ({ text, address: parseAsMultiaddr(text) }));
   const reasons: string[] = [];
   let answered: Fault | null = null;
   for (const { text, address } of targets) {
@@ -139,7 +139,7 @@ async function openCaller(parts: JoinParts, connection: Connection, limits: Netw
       stream,
       meter,
       onFrame: (frame) => rpc.receive(frame) || framed.abort(new Error('a malformed frame')),
-      onClose: (error) => rpc.broke(error ?? new Error('the member closed the stream')),
+      onClose: (error) => rpc.failPending(error ?? new Error('the member closed the stream')),
     },
     joinBuffers(limits),
   );

@@ -3,7 +3,7 @@ import { pack, unpack } from 'msgpackr';
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
-import { parseAddress } from '../../platform/libp2p/addresses.ts';
+import { parseAsMultiaddr } from '../../platform/libp2p/addresses.ts';
 import { CLUSTER_KEY_BYTES } from '../../platform/libp2p/cluster-key.ts';
 
 /** The data that a new node needs to find and join a cluster, including the cluster's key. */
@@ -75,7 +75,7 @@ function readBody(body: Uint8Array): JoinToken {
   }
   const parsed = bodySchema.safeParse(content);
   if (!parsed.success) throw damaged();
-  for (const address of parsed.data.addresses) parseAddress(address);
+  for (const address of parsed.data.addresses) parseAsMultiaddr(address);
   return { ...parsed.data, id: parsed.data.id as TokenId };
 }
 

@@ -16,7 +16,7 @@ export const logPositionSchema = promisesSchema.extend({
   session: text,
   lastIndex: count,
 });
-export type LogPosition = z.output<typeof logPositionSchema>;
+export type RaftPosition = z.output<typeof logPositionSchema>;
 
 /** `twin`: another process runs with the same id. `outdated`: the member had promised more than this process has. */
 export const copyKindSchema = z.enum(['twin', 'outdated']);
@@ -26,7 +26,7 @@ export type CopyKind = z.output<typeof copyKindSchema>;
  * Whether a process lacks what its member has promised. No restart or crash leads to this.
  * @param promises must have been known before the position was requested
  */
-export function breaksPromises({ term, vote, lastIndex }: LogPosition, promises: Promises): boolean {
+export function breaksPromises({ term, vote, lastIndex }: RaftPosition, promises: Promises): boolean {
   if (lastIndex < promises.index || term < promises.term) return true;
   return term === promises.term && promises.vote !== null && vote !== promises.vote;
 }

@@ -1,7 +1,7 @@
 import { pack } from 'msgpackr';
 import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import { FrameDecoder, prefixLength } from '../../platform/libp2p/framing.ts';
+import { PeerFrameDecoder, prefixLength } from '../../platform/libp2p/framing.ts';
 import {
   attemptKey,
   bytes,
@@ -75,7 +75,7 @@ export async function* decodeLogFrames<Fields>(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Fields, void> {
   const frames: Uint8Array[] = [];
-  const decoder = new FrameDecoder((frame) => frames.push(frame), { maxFrameBytes: LOG_PIECE_BYTES_MAX });
+  const decoder = new PeerFrameDecoder((frame) => frames.push(frame), { maxFrameBytes: LOG_PIECE_BYTES_MAX });
   for await (const chunk of chunks) {
     try {
       decoder.push(chunk);

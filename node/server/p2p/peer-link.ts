@@ -2,7 +2,7 @@ import type { Connection, PeerId } from '@libp2p/interface';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
 import type { BulkConnections } from '../../blobs/index.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import type { ClusterProtocols } from '../../platform/libp2p/protocols.ts';
 import type { RpcMetrics } from '../../platform/libp2p/rpc-channel.ts';
@@ -17,7 +17,7 @@ import { type PeerFinder, Redial } from './redial.ts';
 const RETIRE_POLL_MS = 20;
 
 export interface PeerLinkDependencies {
-  readonly host: Host;
+  readonly host: ClusterHost;
   readonly peer: PeerId;
   readonly protocols: ClusterProtocols;
   readonly bulk: BulkConnections;

@@ -102,7 +102,7 @@ export class PeerSession {
     const stream: LongLivedStream = this.#longLived(
       this.#dependencies.protocols.channels[channel],
       (frame) => rpc.receive(frame),
-      { onOpen: () => rpc.ping(), onBreak: (error) => rpc.broke(error) },
+      { onOpen: () => rpc.ping(), onBreak: (error) => rpc.failPending(error) },
     );
     return { stream, rpc };
   }

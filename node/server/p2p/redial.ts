@@ -5,12 +5,12 @@ import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import { asError } from '../../../src/base/errors.ts';
 import { withPeer } from '../../platform/libp2p/addresses.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { CLOSED_EARLY, dial, KEY_MISMATCH } from './dial.ts';
 
 export interface RedialDependencies {
-  readonly host: Host;
+  readonly host: ClusterHost;
   readonly peer: PeerId;
   readonly finder: PeerFinder;
   readonly logger: Logger;
@@ -129,12 +129,12 @@ function readAddress(text: string, peer: PeerId): Multiaddr | null {
 
 /** Looks up new addresses of unreachable members in the DHT, one at a time and with limited frequency. */
 export class PeerFinder {
-  readonly #host: Host;
+  readonly #host: ClusterHost;
   readonly #logger: Logger;
   readonly #limits: NetworkLimits;
   #nextLookupAt = 0;
 
-  constructor(dependencies: { readonly host: Host; readonly logger: Logger }, limits: NetworkLimits) {
+  constructor(dependencies: { readonly host: ClusterHost; readonly logger: Logger }, limits: NetworkLimits) {
     this.#host = dependencies.host;
     this.#logger = dependencies.logger;
     this.#limits = limits;

@@ -2,14 +2,14 @@ import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { asError } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
-import { parseAddress } from '../../platform/libp2p/addresses.ts';
-import type { Host } from '../../platform/libp2p/libp2p-host.ts';
+import { parseAsMultiaddr } from '../../platform/libp2p/addresses.ts';
+import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 import type { NetworkLimits } from '../../platform/libp2p/limits.ts';
 import { dial } from './dial.ts';
 import type { PeerLink } from './peer-link.ts';
 
 export interface SeedDialerDependencies {
-  readonly host: Host;
+  readonly host: ClusterHost;
   /** The links to the other members, as they are at each moment. */
   readonly links: ReadonlyMap<NodeId, Pick<PeerLink, 'session' | 'adopt'>>;
   readonly logger: Logger;
@@ -55,7 +55,7 @@ export class SeedDialer {
       try {
         if (this.#isMissing(found)) {
           const timeout = AbortSignal.timeout(this.#limits.dialTimeoutMs);
-          const connection = await dial(host, [parseAddress(address)], AbortSignal.any([signal, timeout]));
+          const connection = await dial(host, [parseAsMultiaddr(address)], AbortSignal.any([signal, timeout]));
           found = connection.remotePeer.toString() as NodeId;
           if (this.#isMissing(found)) links.get(found)?.adopt(connection);
         }

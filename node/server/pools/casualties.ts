@@ -1,9 +1,9 @@
 import type { JobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { Machine } from '../../../src/pools/machine.ts';
+import type { PoolMachine } from '../../../src/pools/machine.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
 import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
-import type { Failure, WatchedMachine } from './compare-machines.ts';
+import type { PoolFailure, WatchedMachine } from './compare-machines.ts';
 import { MANAGER_LIMITS } from './limits.ts';
 
 /** The machines that have ended under their first jobs since any job finished. */
@@ -31,7 +31,7 @@ export class Casualties {
   }
 
   /** Counts the machines that have ended since the last call, and returns the failure of the pool that they show. */
-  observe(pool: Pool, machines: readonly WatchedMachine[]): Failure | null {
+  observe(pool: Pool, machines: readonly WatchedMachine[]): PoolFailure | null {
     const { revision } = pool;
     const current = machines.filter(({ machine }) => machine.revision === revision);
     const since = this.#series?.since ?? Infinity;
@@ -45,7 +45,7 @@ export class Casualties {
     return failures.find((failure) => failure !== null) ?? null;
   }
 
-  #count({ name, revision, requestedAt, lastEndedAt: since = 0, interrupted }: Machine): Failure | null {
+  #count({ name, revision, requestedAt, lastEndedAt: since = 0, interrupted }: PoolMachine): PoolFailure | null {
     const series = (this.#series ??= { revision, since, suspects: [], said: undefined, hasFailed: false });
     const { suspects, said } = series;
     const jobs = new Set(interrupted);
@@ -64,7 +64,7 @@ export class Casualties {
  * Whether the machine ended unexpectedly under its first jobs. An end in the second half of the lifetime does not
  * count: it may be the planned one, because the time to boot is unknown.
  */
-function isCasualty({ settings: { lifetimeMs = Infinity } }: Pool, machine: Machine): boolean {
+function isCasualty({ settings: { lifetimeMs = Infinity } }: Pool, machine: PoolMachine): boolean {
   const { interrupted, hasWorked, joinedAt = 0, lostAt, leftAt } = machine;
   const ageMs = (lostAt ?? leftAt ?? Infinity) - joinedAt;
   return interrupted !== undefined && hasWorked !== true && ageMs < (lifetimeMs - DEADLINE_MARGIN_MS) / 2;

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import { ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
-import { type Machine, PROVEN_MS } from '../../../src/pools/machine.ts';
+import { type PoolMachine, PROVEN_MS } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/member.ts';
@@ -35,21 +35,21 @@ export interface MachineNotes {
 }
 
 export interface WatchedMachine {
-  readonly machine: Machine;
+  readonly machine: PoolMachine;
   /** The machine's worker, or undefined if it has not joined or has left. */
   readonly runner: RunnerRecord | undefined;
   readonly notes: MachineNotes;
 }
 
 /** The machines that an engine reported in one list call. */
-export interface Listing {
+export interface EngineListing {
   /** When the engine was asked. The state includes all that was committed before its answer. */
   readonly at: Timestamp;
   readonly machines: readonly EngineMachine[];
 }
 
 /** Everything that `compareMachines` reads. */
-export interface Comparison {
+export interface ComparisonInput {
   readonly self: NodeId;
   readonly now: Timestamp;
   readonly pool: Pool;
@@ -57,7 +57,7 @@ export interface Comparison {
   /** The records of the pool, oldest first. */
   readonly machines: readonly WatchedMachine[];
   /** The latest list of the engine, or null if it has not answered yet. */
-  readonly listing: Listing | null;
+  readonly listing: EngineListing | null;
   /** The ids for which this manager has asked for a stop. */
   readonly stopped: Pick<ReadonlySet<string>, 'has'>;
 }
@@ -68,7 +68,7 @@ export interface Comparison {
  */
 type Outcome = 'failed' | 'refused' | 'suspect' | 'ended';
 
-export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
+export interface PoolFailure extends Pick<PoolProblem, 'kind' | 'message'> {
   /**
    * Where the failure comes from. `list`: it is over when a list no longer shows it. `job`: a job may have caused it,
    * so it must not delay other jobs.
@@ -77,7 +77,7 @@ export interface Failure extends Pick<PoolProblem, 'kind' | 'message'> {
 }
 
 /** Something that the manager must do to bring its records and the engine into agreement. */
-export type Step =
+export type MachineStep =
   /** Repeat a request whose outcome is unknown. */
   | { readonly kind: 'start'; readonly name: string }
   /** Start the worker of an anonymous machine that runs and has none yet. */
@@ -85,12 +85,12 @@ export type Step =
   | { readonly kind: 'record'; readonly change: MachineChange }
   /** Drain the machine, and stop it once it is idle. */
   | { readonly kind: 'remove'; readonly name: string; readonly reason: string; readonly outcome: Outcome }
-  | { readonly kind: 'report'; readonly failure: Failure }
+  | { readonly kind: 'report'; readonly failure: PoolFailure }
   /** Ask the engine to stop a machine. `machine` names the record that waits for this stop. */
   | { readonly kind: 'stop'; readonly target: Pick<EngineMachine, 'id' | 'name'>; readonly machine?: string };
 
 /** Compares the records of a pool with its workers and the engine's list, in both directions. */
-export function compareMachines(input: Comparison): readonly Step[] {
+export function compareMachines(input: ComparisonInput): readonly MachineStep[] {
   const listed = input.listing?.machines ?? [];
   const isAnonymous = input.driver.isAnonymous === true;
   const unclaimed = Map.groupBy(listed, ({ id, name }) => (isAnonymous ? id : (name ?? id)));
@@ -124,7 +124,11 @@ function compareClaims(a: WatchedMachine, b: WatchedMachine): number {
   return Number(b.notes.askedAt > a.notes.askedAt) - Number(b.notes.askedAt < a.notes.askedAt);
 }
 
-function machineSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function machineSteps(
+  input: ComparisonInput,
+  watched: WatchedMachine,
+  entries: readonly EngineMachine[],
+): readonly MachineStep[] {
   const { machine } = watched;
   if (machine.state === 'stopping')
     return (
@@ -137,11 +141,15 @@ function machineSteps(input: Comparison, watched: WatchedMachine, entries: reado
   return [...joinedSteps(input, watched, entries), ...surplusCopies(input, watched, entries)];
 }
 
-function startingSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function startingSteps(
+  input: ComparisonInput,
+  watched: WatchedMachine,
+  entries: readonly EngineMachine[],
+): readonly MachineStep[] {
   const { now, pool } = input;
   const { machine, notes } = watched;
   const { name } = machine;
-  const remove = (outcome: Outcome, reason: string): Step[] => [{ kind: 'remove', name, outcome, reason }];
+  const remove = (outcome: Outcome, reason: string): MachineStep[] => [{ kind: 'remove', name, outcome, reason }];
   const alive = entries.find(({ state }) => state === 'running') ?? entries.find(isAlive);
   if (alive === undefined && entries.length > 0)
     return remove('failed', withEngineMessage('ended before it joined', entries));
@@ -161,9 +169,11 @@ function startingSteps(input: Comparison, watched: WatchedMachine, entries: read
   if (alive !== undefined) {
     const { id, state } = alive;
     const needsWorker = input.driver.isAnonymous === true && state === 'running' && machine.worker === undefined;
-    const start: Step[] = needsWorker && machine.id === id ? [{ kind: 'startWorker', name, id }] : [];
+    const start: MachineStep[] = needsWorker && machine.id === id ? [{ kind: 'startWorker', name, id }] : [];
     const message = withEngineMessage(`the machine ${name} cannot start at present`, entries);
-    const report: Step[] = problem ? [{ kind: 'report', failure: { kind: problem, message, source: 'list' } }] : [];
+    const report: MachineStep[] = problem
+      ? [{ kind: 'report', failure: { kind: problem, message, source: 'list' } }]
+      : [];
     return [...changesFromListing(input, machine, alive).map(record), ...start, ...report];
   }
   // A group without capacity lists nothing, and keeps trying.
@@ -178,7 +188,11 @@ function startingSteps(input: Comparison, watched: WatchedMachine, entries: read
   return pool.state === 'active' ? [{ kind: 'start', name }] : remove('ended', 'is no longer needed');
 }
 
-function changesFromListing({ driver }: Comparison, machine: Machine, entry: EngineMachine): readonly MachineChange[] {
+function changesFromListing(
+  { driver }: ComparisonInput,
+  machine: PoolMachine,
+  entry: EngineMachine,
+): readonly MachineChange[] {
   const { name } = machine;
   const { id, message = null } = entry;
   const news: MachineChange[] = [];
@@ -196,7 +210,11 @@ function changesFromListing({ driver }: Comparison, machine: Machine, entry: Eng
  * Returns the steps for a machine whose worker has joined. A worker that keeps its lease proves that its machine runs,
  * whatever the engine says.
  */
-function joinedSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function joinedSteps(
+  input: ComparisonInput,
+  watched: WatchedMachine,
+  entries: readonly EngineMachine[],
+): readonly MachineStep[] {
   const { machine, notes } = watched;
   const { name, lostAt } = machine;
   if (lostAt !== undefined) {
@@ -220,7 +238,10 @@ function joinedSteps(input: Comparison, watched: WatchedMachine, entries: readon
     .map(record);
 }
 
-function findDefect({ now }: Comparison, { machine, runner, notes: { pauses = [] } }: WatchedMachine): string | null {
+function findDefect(
+  { now }: ComparisonInput,
+  { machine, runner, notes: { pauses = [] } }: WatchedMachine,
+): string | null {
   // A machine that lacks what the pool declares is defective. Otherwise the pool would grow to its maximum for jobs
   // that none of its machines accepts.
   if (machine.lacks !== undefined) return describeLack(machine.lacks, runner?.labels);
@@ -244,10 +265,10 @@ function describeLack(lacks: string, labels: RunnerRecord['labels'] = {}): strin
  * machine can be stopped. Interrupted attempts need that reason, and a stop would erase it.
  */
 function recordEndReason(
-  input: Comparison,
+  input: ComparisonInput,
   { machine, notes }: WatchedMachine,
   entries: readonly EngineMachine[],
-): readonly Step[] | null {
+): readonly MachineStep[] | null {
   const { name, leftAt, interrupted, message = '' } = machine;
   const isRecorded = message.startsWith(HAS_LEFT) || message.startsWith(NOT_STOPPED);
   if (leftAt === undefined || interrupted === undefined || isRecorded || isForeign(input, machine)) return null;
@@ -258,7 +279,7 @@ function recordEndReason(
 }
 
 /** Returns the step that counts a failure if the machine's worker left early, before the manager stopped it. */
-function unexpectedEnd(input: Comparison, { machine, notes }: WatchedMachine): readonly Step[] {
+function unexpectedEnd(input: ComparisonInput, { machine, notes }: WatchedMachine): readonly MachineStep[] {
   const { name, leftAt, lostAt, joinedAt } = machine;
   if (leftAt === undefined || notes.isCounted === true || !isEarly(input, machine, lostAt ?? leftAt)) return [];
   const reason = joinedAt === undefined ? 'ended before it joined' : 'ended in its first minute';
@@ -276,12 +297,16 @@ function unexpectedEnd(input: Comparison, { machine, notes }: WatchedMachine): r
  * Returns the outcome of an early end. A job that ends its machine has only a few attempts, so that loop ends without a
  * pause of the pool.
  */
-function earlyOutcome({ attempts = 0 }: Machine): Outcome {
+function earlyOutcome({ attempts = 0 }: PoolMachine): Outcome {
   return attempts > 0 ? 'suspect' : 'failed';
 }
 
 /** Whether an end at this time is a failure, and neither a later reclaim nor what the settings ask for. */
-function isEarly({ pool }: Comparison, { joinedAt, hasWorked, attempts = 0 }: Machine, endedAt: Timestamp): boolean {
+function isEarly(
+  { pool }: ComparisonInput,
+  { joinedAt, hasWorked, attempts = 0 }: PoolMachine,
+  endedAt: Timestamp,
+): boolean {
   if (joinedAt === undefined) return true;
   if (hasWorked === true) return false;
   const { jobsPerMachine = Infinity, lifetimeMs = Infinity } = pool.settings;
@@ -295,16 +320,20 @@ function isEarly({ pool }: Comparison, { joinedAt, hasWorked, attempts = 0 }: Ma
  * when its token is refused.
  */
 function surplusCopies(
-  { listing }: Comparison,
+  { listing }: ComparisonInput,
   { machine }: WatchedMachine,
   entries: readonly EngineMachine[],
-): Step[] {
+): MachineStep[] {
   const isAfterJoin = (listing?.at ?? 0) > (machine.joinedAt ?? Infinity);
   if (!isAfterJoin || !entries.some(({ state }) => state === 'running')) return [];
   return entries.filter(({ state }) => state === 'ended').map(({ id }) => stop({ id, name: null }));
 }
 
-function stoppingSteps(input: Comparison, watched: WatchedMachine, entries: readonly EngineMachine[]): readonly Step[] {
+function stoppingSteps(
+  input: ComparisonInput,
+  watched: WatchedMachine,
+  entries: readonly EngineMachine[],
+): readonly MachineStep[] {
   const { machine, notes } = watched;
   const { name, id } = machine;
   if (input.driver.isAnonymous === true && id === undefined) {
@@ -336,12 +365,12 @@ function lagLeftMs({ machine, notes }: WatchedMachine): number {
  * Returns for how long the lists have lacked a machine. The result is not positive if there is no list since the
  * machine's last request.
  */
-function missingMs({ listing }: Comparison, { askedAt, listedAt = 0 }: MachineNotes): number {
+function missingMs({ listing }: ComparisonInput, { askedAt, listedAt = 0 }: MachineNotes): number {
   return (listing?.at ?? 0) - Math.max(askedAt, listedAt);
 }
 
 /** Whether the machine runs on another member, where this manager's driver cannot reach it. */
-function isForeign({ driver, self }: Comparison, { requestedBy }: Machine): boolean {
+function isForeign({ driver, self }: ComparisonInput, { requestedBy }: PoolMachine): boolean {
   return driver.isOnMember === true && requestedBy !== self;
 }
 
@@ -349,11 +378,11 @@ function isAlive({ state }: EngineMachine): boolean {
   return state === 'pending' || state === 'running';
 }
 
-function stop({ id, name }: Pick<EngineMachine, 'id' | 'name'>, machine?: string): Step {
+function stop({ id, name }: Pick<EngineMachine, 'id' | 'name'>, machine?: string): MachineStep {
   return { kind: 'stop', target: { id, name }, ...(machine !== undefined && { machine }) };
 }
 
-function record(change: MachineChange): Step {
+function record(change: MachineChange): MachineStep {
   return { kind: 'record', change };
 }
 

@@ -2,12 +2,12 @@ import type { Logger } from 'pino';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { Machine } from '../../../src/pools/machine.ts';
+import type { PoolMachine } from '../../../src/pools/machine.ts';
 import { NOT_STOPPED } from '../../../src/pools/problem.ts';
 import type { MachineChange } from '../../../src/state/member.ts';
 import type { RunnerRecord } from '../../../src/state/index.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/index.ts';
-import type { Comparison, Failure, Listing, MachineNotes, Step } from './compare-machines.ts';
+import type { ComparisonInput, PoolFailure, EngineListing, MachineNotes, MachineStep } from './compare-machines.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES, REPEATS } from './limits.ts';
 
@@ -23,7 +23,7 @@ export interface EngineCallsDependencies {
 /** What calls have found out since the last round. */
 export interface Outcomes {
   readonly changes: MachineChange[];
-  readonly failures: Failure[];
+  readonly failures: PoolFailure[];
 }
 
 interface Tries {
@@ -43,20 +43,20 @@ export class EngineCalls {
   readonly #workerStarts = new Map<string, Tries>();
   readonly #running = { starts: 0, workerStarts: 0, stops: 0, lists: 0 };
   #outcomes: Outcomes = { changes: [], failures: [] };
-  #listing: Listing | null = null;
-  #traits: Comparison['driver'] = {};
+  #listing: EngineListing | null = null;
+  #traits: ComparisonInput['driver'] = {};
   #lastList = { endedAt: -Infinity, failures: 0 };
 
   constructor(dependencies: EngineCallsDependencies) {
     this.#dependencies = dependencies;
   }
 
-  get listing(): Listing | null {
+  get listing(): EngineListing | null {
     return this.#listing;
   }
 
   /** The traits of the driver that made the latest list. */
-  get traits(): Comparison['driver'] {
+  get traits(): ComparisonInput['driver'] {
     return this.#traits;
   }
 
@@ -78,7 +78,7 @@ export class EngineCalls {
     return this.#stops.get(id)?.count ?? 0;
   }
 
-  fail(failure: Failure): void {
+  fail(failure: PoolFailure): void {
     this.#outcomes.failures.push(failure);
   }
 
@@ -113,7 +113,7 @@ export class EngineCalls {
    * Lists the engine's machines in the background, unless a list is under way or not due yet.
    * @param machines reads the current records
    */
-  listIfDue(intervalMs: number, machines: () => readonly Machine[]): void {
+  listIfDue(intervalMs: number, machines: () => readonly PoolMachine[]): void {
     const { link, now } = this.#dependencies;
     const { endedAt, failures } = this.#lastList;
     const pauseMs = failures === 0 ? intervalMs : backoffMs(failures - 1, PAUSES.unreachable);
@@ -166,7 +166,7 @@ export class EngineCalls {
    * Stops a machine in the background, if a try is due. A failed stop is shown at its machine. It is no failure of the
    * pool, because it must not delay starts.
    */
-  stop({ target, machine: name }: Extract<Step, { kind: 'stop' }>): void {
+  stop({ target, machine: name }: Extract<MachineStep, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#dependencies;
     const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
     const isDue = now() - endedAt >= backoffMs(count - 1, REPEATS) && (this.#listing?.at ?? Infinity) > endedAt;
@@ -187,7 +187,7 @@ export class EngineCalls {
     });
   }
 
-  async #list(records: () => readonly Machine[]): Promise<void> {
+  async #list(records: () => readonly PoolMachine[]): Promise<void> {
     const { barrier, now } = this.#dependencies;
     const link = this.#dependencies.link();
     const at = now();
@@ -213,7 +213,7 @@ export class EngineCalls {
     this.#noteListed(this.#listing, records());
   }
 
-  #noteListed({ at, machines }: Listing, records: readonly Machine[]): void {
+  #noteListed({ at, machines }: EngineListing, records: readonly PoolMachine[]): void {
     const names = new Map(machines.map((entry) => [entry.name, entry]));
     const ids = new Map(machines.map((entry) => [entry.id, entry]));
     for (const { name, id = '' } of records) {

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { PoolDecision } from '../../../src/pools/decision.ts';
-import { isStarting, type Machine, machineName } from '../../../src/pools/machine.ts';
+import { isStarting, type PoolMachine, machineName } from '../../../src/pools/machine.ts';
 import type { Pool, PoolProblem } from '../../../src/pools/pool.ts';
 import { describeLate, lateToJoinAt } from '../../../src/pools/problem.ts';
 import { hostsWorker, type MachineChange, type WorkerCredentialRecord } from '../../../src/state/member.ts';
@@ -11,7 +11,7 @@ import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { MachineRequest } from '../../pools/index.ts';
 import type { Replica } from '../replica/replica.ts';
 import { Casualties } from './casualties.ts';
-import { compareMachines, type Failure, type Step, type WatchedMachine } from './compare-machines.ts';
+import { compareMachines, type PoolFailure, type MachineStep, type WatchedMachine } from './compare-machines.ts';
 import { EngineCalls } from './engine-calls.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
@@ -65,7 +65,7 @@ export class PoolManager {
    * round is being committed.
    * @param decision the decision for the current state
    */
-  async round(pool: Pool, records: readonly Machine[], decision: PoolDecision): Promise<void> {
+  async round(pool: Pool, records: readonly PoolMachine[], decision: PoolDecision): Promise<void> {
     if (this.#phase === 'behind') return this.#runExclusively(() => this.#dependencies.replica.barrier());
     if (this.#phase !== 'ready' || this.#dependencies.now() < this.#pausedUntil) return;
     const hasNewSecrets = this.#link.hasChangedSecrets();
@@ -111,7 +111,7 @@ export class PoolManager {
     this.#calls.listSoon();
   }
 
-  #watch(records: readonly Machine[]): readonly WatchedMachine[] {
+  #watch(records: readonly PoolMachine[]): readonly WatchedMachine[] {
     const { runners } = this.#dependencies.replica.state;
     const oldestFirst = records.toSorted((a, b) => a.requestedAt - b.requestedAt);
     return oldestFirst.map((machine) => {
@@ -120,7 +120,7 @@ export class PoolManager {
     });
   }
 
-  #compare(machines: readonly WatchedMachine[]): readonly Step[] {
+  #compare(machines: readonly WatchedMachine[]): readonly MachineStep[] {
     const { listing, stopped, traits: driver } = this.#calls;
     return compareMachines({
       self: this.tenure.node,
@@ -133,7 +133,7 @@ export class PoolManager {
     });
   }
 
-  #remove({ name, reason, outcome }: Extract<Step, { kind: 'remove' }>): MachineChange[] {
+  #remove({ name, reason, outcome }: Extract<MachineStep, { kind: 'remove' }>): MachineChange[] {
     const { machines, allocations } = this.#dependencies.replica.state;
     if (outcome !== 'ended' && this.#calls.notesOf(name).isCounted !== true) {
       this.#calls.note(name, { isCounted: true });
@@ -174,7 +174,7 @@ export class PoolManager {
    * Returns how many more machines the pool may have. Machines without a record count for the maximum too, and are
    * reported as a problem if they fill it and outlast their stops.
    */
-  #vacancies(records: readonly Machine[], steps: readonly Step[]): number {
+  #vacancies(records: readonly PoolMachine[], steps: readonly MachineStep[]): number {
     const calls = this.#calls;
     const ids = new Set(
       steps.flatMap((step) => (step.kind === 'stop' && step.machine === undefined ? [step.target.id] : [])),
@@ -189,7 +189,7 @@ export class PoolManager {
     return vacancies;
   }
 
-  #problemAfter(failures: readonly Failure[], machines: readonly WatchedMachine[]): PoolProblem | null {
+  #problemAfter(failures: readonly PoolFailure[], machines: readonly WatchedMachine[]): PoolProblem | null {
     const { problem, settings } = this.#pool;
     const now = this.#dependencies.now();
     const { listedAt } = this.#calls;
@@ -235,8 +235,8 @@ export class PoolManager {
   }
 
   #callEngine(
-    records: readonly Machine[],
-    steps: readonly Step[],
+    records: readonly PoolMachine[],
+    steps: readonly MachineStep[],
     answered: readonly MachineChange[],
     changes: readonly MachineChange[],
   ): void {
@@ -256,10 +256,10 @@ export class PoolManager {
       if (!isChanging) calls.start(requestOf(step.name), 'repeated');
     }
     // An engine may forget a machine, and the reason for its end, as soon as its worker has left.
-    const isLeaving = ({ name }: Machine): boolean =>
+    const isLeaving = ({ name }: PoolMachine): boolean =>
       this.#dependencies.now() - (calls.notesOf(name).leavingAt ?? -Infinity) < MANAGER_TIMES.leavingMs;
     const isBusy = steps.length > 0 || records.some((machine) => isUnsettled(machine) || isLeaving(machine));
-    const read = (): readonly Machine[] => machinesOf(this.#dependencies.replica.state, this.#pool.name);
+    const read = (): readonly PoolMachine[] => machinesOf(this.#dependencies.replica.state, this.#pool.name);
     calls.listIfDue(isBusy ? MANAGER_TIMES.busyListMs : MANAGER_TIMES.quietListMs, read);
   }
 
@@ -352,8 +352,8 @@ export class PoolManager {
  */
 function changesFromDecision(
   { undrain, drain, stop }: PoolDecision,
-  steps: readonly Step[],
-  ending: readonly Machine[],
+  steps: readonly MachineStep[],
+  ending: readonly PoolMachine[],
 ): readonly MachineChange[] {
   const removed = new Set(steps.flatMap((step) => (step.kind === 'remove' ? [step.name] : [])));
   for (const { name } of ending) removed.add(name);
@@ -365,13 +365,13 @@ function changesFromDecision(
 }
 
 /** Whether the machine's worker is lost, or has just interrupted its jobs in order to leave. */
-function isEnding({ state, lostAt, interrupted, lastEndedAt = 0 }: Machine, now: Timestamp): boolean {
+function isEnding({ state, lostAt, interrupted, lastEndedAt = 0 }: PoolMachine, now: Timestamp): boolean {
   return (
     lostAt !== undefined ||
     (state === 'draining' && interrupted !== undefined && now - lastEndedAt < MANAGER_TIMES.lastWordsMs)
   );
 }
 
-function isUnsettled({ state, lostAt }: Machine): boolean {
+function isUnsettled({ state, lostAt }: PoolMachine): boolean {
   return lostAt !== undefined || (state !== 'running' && state !== 'draining');
 }

@@ -1,4 +1,4 @@
-import { decide } from '../../../src/pools/decide.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
 import type { Pool } from '../../../src/pools/pool.ts';
 import { buildPoolInput, PoolHistory } from '../../../src/scheduling/index.ts';
 import type { ChangeEvent } from '../../../src/state/index.ts';
@@ -71,7 +71,7 @@ export class PoolManagers {
       this.#history = new PoolHistory();
       return;
     }
-    const decision = decide(buildPoolInput(state, this.#dependencies.now(), this.#history));
+    const decision = decideScaling(buildPoolInput(state, this.#dependencies.now(), this.#history));
     const machines = Map.groupBy(state.machines.values(), ({ pool }) => pool);
     for (const [name, manager] of this.#managers) {
       const pool = state.pools.get(name);

@@ -2,7 +2,7 @@ import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { PROVEN_MS } from '../../../src/pools/machine.ts';
 import type { PoolProblem } from '../../../src/pools/pool.ts';
-import type { WatchedMachine, Failure } from './compare-machines.ts';
+import type { WatchedMachine, PoolFailure } from './compare-machines.ts';
 import { MANAGER_TIMES, PAUSES } from './limits.ts';
 
 /** The observations from which `isSolved` judges a pool. */
@@ -22,7 +22,7 @@ export interface Evidence {
  */
 export function afterFailure(
   problem: PoolProblem | null,
-  { kind, message, source }: Failure,
+  { kind, message, source }: PoolFailure,
   now: Timestamp,
 ): PoolProblem {
   if (problem !== null && now < problem.retryAt) return problem;

@@ -1,6 +1,6 @@
 import { newId } from '../../platform/new-id.ts';
 import type { Configuration, Index, NodeId, Term } from '../../../raft/index.ts';
-import { ONLY } from '../../../src/backups/backups.ts';
+import { ONLY_RECORD_KEY } from '../../../src/backups/backups.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { readWrongState, type WrongState } from './wrong-state.ts';
@@ -123,7 +123,7 @@ async function readState(
       const node = await store.get('node', id);
       members.push({ id, role: voting.has(id) ? 'voter' : 'learner', http: node?.http ?? null });
     }
-    return { members, bucket: (await store.get('bucket', ONLY))?.address ?? null };
+    return { members, bucket: (await store.get('bucket', ONLY_RECORD_KEY))?.address ?? null };
   } finally {
     await store.close();
   }

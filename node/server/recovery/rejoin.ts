@@ -12,7 +12,7 @@ import { decodeJoinToken, type JoinToken } from '../p2p/join-token.ts';
 import { type DataFolder, openNodeFolder } from '../storage/data-folder.ts';
 import { withRepair } from '../storage/repair-advice.ts';
 import { COPIED_FILE } from './copied-folder.ts';
-import { type Succession, successionText } from './succession.ts';
+import { type SignedSuccession, successionText } from './succession.ts';
 
 /**
  * The contents of `rejoin.json`. A rejoin gives a new id to a node whose log can no longer be trusted. The decision is
@@ -95,7 +95,7 @@ async function decideAgain(folder: DataFolder, before: Rejoining, { clusterId }:
 
 export interface PendingRejoin {
   readonly token: JoinToken;
-  readonly succession: Succession | null;
+  readonly succession: SignedSuccession | null;
 }
 
 /**
@@ -162,7 +162,7 @@ async function readFormerKey(folder: DataFolder): Promise<PrivateKey | null> {
   }
 }
 
-async function signSuccession(formerKey: PrivateKey, clusterId: string, successor: NodeId): Promise<Succession> {
+async function signSuccession(formerKey: PrivateKey, clusterId: string, successor: NodeId): Promise<SignedSuccession> {
   const former = nodeIdOf(formerKey);
   return { former, proof: await signAs(formerKey, successionText(clusterId, former, successor)) };
 }

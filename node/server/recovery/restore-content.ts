@@ -11,7 +11,7 @@ import { BLOB_LIMITS, BlobBatch, concat } from '../../blobs/bytes/index.ts';
 import type { HeldBlob } from '../../blobs/index.ts';
 import { openLocalStore } from '../../blobs/local/open-local-store.ts';
 import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
-import type { Target } from '../../platform/object-storage/target.ts';
+import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { SecretSealer } from '../secrets/sealer.ts';
 import type { StateStore } from '../storage/ports.ts';
 
@@ -27,7 +27,7 @@ export type WriteContent = (put: PutBlob) => Promise<ContentSource>;
 /** The bucket that a restored cluster gets. */
 export interface NewStorage extends Pick<BucketRecord, 'address' | 'spaceBytes'> {
   /** The prefix, as this process reaches it. */
-  readonly target: Target;
+  readonly target: StorageTarget;
   /** The credentials for the bucket. If they are absent, each member uses those of its machine. */
   readonly credentials: StoredCredentials | undefined;
 }

@@ -1,11 +1,11 @@
 import type { Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { ONLY } from '../../../src/backups/backups.ts';
+import { ONLY_RECORD_KEY } from '../../../src/backups/backups.ts';
 import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL, levelHas } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
-import type { Succession } from '../../../src/state/member.ts';
+import type { RestoreTerms } from '../../../src/state/member.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
@@ -42,7 +42,7 @@ export interface RestoreSource {
   readonly writeContent: WriteContent;
 }
 
-export interface RestoreOptions extends Pick<Succession, 'original'> {
+export interface RestoreOptions extends Pick<RestoreTerms, 'original'> {
   readonly layers: readonly StateLayer[];
   /** The bucket for the content. If it is absent, the content goes into the data folder. */
   readonly storage?: NewStorage | undefined;
@@ -232,7 +232,7 @@ async function writeContent(
   const keepUntil = await lastRetentionEnd(store, Date.now());
   if (storage !== undefined)
     return await restoreToBucket(source.writeContent, storage, { clusterId, clusterKey, keepUntil });
-  if ((await store.get('bucket', ONLY)) !== null) await onBucketToDisk?.();
+  if ((await store.get('bucket', ONLY_RECORD_KEY)) !== null) await onBucketToDisk?.();
   return await restoreToDisk(source.writeContent, { folder: folder.parts.blobs, level, keepUntil });
 }
 

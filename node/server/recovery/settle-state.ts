@@ -1,7 +1,12 @@
 import { Readable } from 'node:stream';
 import { type ContentSource, LostContent } from '../../../src/content/cas/lost-content.ts';
 import type { EndedAttempt, Job } from '../../../src/jobs/job.ts';
-import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../../src/projects/stored-bytes.ts';
+import {
+  NOTHING_STORED,
+  addStoredBytes,
+  storedBy,
+  type ProjectStoredBytes,
+} from '../../../src/projects/stored-bytes.ts';
 import {
   ChangeSet,
   contentOf,
@@ -14,7 +19,7 @@ import {
   memoryAfterRaise,
   startBuffered,
   type StateRecord,
-  type Succession,
+  type RestoreTerms,
 } from '../../../src/state/member.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
@@ -39,7 +44,7 @@ const RECORDS_PER_WRITE = 2048;
 export async function settleState(
   store: StateStore,
   content: ContentSource,
-  { level, layers, ...succession }: Succession & { readonly level: number; readonly layers: readonly StateLayer[] },
+  { level, layers, ...succession }: RestoreTerms & { readonly level: number; readonly layers: readonly StateLayer[] },
 ): Promise<Settled> {
   const lost = new LostContent(content);
   const { outputs, logs, freed } = await settleAttempts(store, lost);
@@ -69,7 +74,7 @@ export async function settleState(
  * @returns the counts of these attempts, and the freed bytes by project
  */
 async function settleAttempts(store: StateStore, lost: LostContent) {
-  const total = { outputs: 0, logs: 0, freed: new Map<string, StoredBytes>() };
+  const total = { outputs: 0, logs: 0, freed: new Map<string, ProjectStoredBytes>() };
   let records: StateRecord[] = [];
   const settle = async (job: Job, attempt: EndedAttempt): Promise<EndedAttempt> => {
     const { outputs, outputsLost, logBytes = 0, logLost, silent, startedAt } = attempt;
@@ -102,7 +107,7 @@ async function settleAttempts(store: StateStore, lost: LostContent) {
       const before = storedBy(job.past);
       const after = storedBy(past);
       const freed = { files: before.files - after.files, logs: before.logs - after.logs };
-      total.freed.set(job.plan.project, plus(total.freed.get(job.plan.project) ?? NOTHING_STORED, freed));
+      total.freed.set(job.plan.project, addStoredBytes(total.freed.get(job.plan.project) ?? NOTHING_STORED, freed));
     }
     if (records.length >= RECORDS_PER_WRITE) await write();
   };

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { isSignedBy } from '../../platform/libp2p/identity.ts';
 
 /** The former member that a joining node replaces. `proof` is that member's signature. */
-export interface Succession {
+export interface SignedSuccession {
   readonly former: NodeId;
   readonly proof: string;
 }
@@ -19,7 +19,7 @@ export function successionText(clusterId: string, former: NodeId, successor: Nod
  * @throws Rejection `joinRefused`
  */
 export async function checkSuccession(
-  { former, proof }: Succession,
+  { former, proof }: SignedSuccession,
   clusterId: string,
   successor: NodeId,
 ): Promise<void> {

@@ -9,9 +9,9 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { ReportResult } from '../../worker/index.ts';
 import type { Replica } from './replica.ts';
 
-export type StartReport = Omit<StartedCommand, 'kind'>;
+export type StartedReport = Omit<StartedCommand, 'kind'>;
 
-export interface EndReport extends Omit<EndedCommand, 'kind'> {
+export interface EndedReport extends Omit<EndedCommand, 'kind'> {
   /** The member that has the log, if the state does not name it yet. */
   readonly via?: NodeId;
 }
@@ -44,7 +44,7 @@ export class AttemptReports {
     this.#dependencies = dependencies;
   }
 
-  started(starts: readonly StartReport[]): Promise<readonly CommandResult[]> {
+  started(starts: readonly StartedReport[]): Promise<readonly CommandResult[]> {
     return this.#dependencies.propose(starts.map(startCommand));
   }
 
@@ -53,7 +53,7 @@ export class AttemptReports {
    * @param next the runner that gets its next jobs in the same entry, so that it does not wait for the leader
    */
   async ended(
-    reports: readonly EndReport[],
+    reports: readonly EndedReport[],
     next?: FollowOnOptions & { readonly runner: NodeId },
   ): Promise<readonly ReportResult[]> {
     const { replica, propose, ends } = this.#dependencies;
@@ -88,12 +88,12 @@ export function proposeDirectly(replica: Pick<Replica, 'propose'>): Propose {
   return (commands, placements) => replica.propose(SYSTEM, [...commands, ...(placements?.() ?? [])]);
 }
 
-function startCommand({ job, attempt, incarnation, at, runner, via, outputs }: StartReport): StartedCommand {
+function startCommand({ job, attempt, incarnation, at, runner, via, outputs }: StartedReport): StartedCommand {
   const optional = { ...(runner && { runner }), ...(via && { via }), ...(outputs && { outputs }) };
   return { kind: 'started', job, attempt, incarnation, at, ...optional };
 }
 
-function endCommands(report: EndReport, level: number): readonly Command[] {
+function endCommands(report: EndedReport, level: number): readonly Command[] {
   const { job, attempt, incarnation, startedAt, endedAt, runner, via } = report;
   const end = toStoredEnd(report.end, level);
   const ended: Command = {

@@ -35,10 +35,10 @@ export interface ProposerOptions {
  * knows. Such a proposal is never sent to another leader, so it takes effect before the first entry of the next one, or
  * not at all.
  */
-export type Validity = 'anyTerm' | 'thisTerm';
+export type ProposalValidity = 'anyTerm' | 'thisTerm';
 
 interface Pending {
-  readonly validity: Validity;
+  readonly validity: ProposalValidity;
   readonly bytes: Uint8Array;
   readonly deadline: number;
   /** When the proposal fails if it could not be sent to any leader. */
@@ -104,7 +104,7 @@ export class Proposer {
   propose(
     principal: Principal,
     commands: readonly Command[],
-    validity: Validity = 'anyTerm',
+    validity: ProposalValidity = 'anyTerm',
   ): Promise<readonly CommandResult[]> {
     if (this.#stopped !== null) return Promise.reject(this.#stopped);
     if (validity === 'thisTerm' && !this.#port.isLeader()) return Promise.reject(termIsOver());

@@ -19,7 +19,7 @@ interface Round {
  * Provides linearizable reads (dissertation §6.4). All reads that arrive while one confirmation is in progress share
  * the next one.
  */
-export class Reader {
+export class LinearizableReader {
   readonly #port: ReadPort;
   readonly #runtime: Runtime;
   readonly #limits: ReplicaLimits;

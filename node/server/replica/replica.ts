@@ -20,7 +20,7 @@ import { neededLevel, proposedPrincipal } from '../../../src/state/member.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
 import type { TimingConfig } from '../config/config.ts';
-import type { LogPosition } from '../p2p/log-position.ts';
+import type { RaftPosition } from '../p2p/log-position.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { LogStore, SnapshotInbox, StateStore } from '../storage/ports.ts';
 import { Applier, loadState } from './applier.ts';
@@ -28,9 +28,9 @@ import { Compactor } from './compactor.ts';
 import { CONTROL, type ControlAnswer, type ControlRequest } from './control-messages.ts';
 import { ForwardedPrincipals } from './forwarded-principals.ts';
 import type { ReplicaLimits, ReplicaTimes } from './limits.ts';
-import { Proposer, type Validity } from './proposer.ts';
+import { Proposer, type ProposalValidity } from './proposer.ts';
 import { RaftLoop } from './raft-loop.ts';
-import { Reader } from './reader.ts';
+import { LinearizableReader } from './reader.ts';
 import type { Runtime } from './runtime.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
 import { StateDigests } from './state-digests.ts';
@@ -93,7 +93,7 @@ export class Replica {
   readonly #applier: Applier;
   readonly #loop: RaftLoop;
   readonly #proposer: Proposer;
-  readonly #reader: Reader;
+  readonly #reader: LinearizableReader;
   readonly #compactor: Compactor;
   readonly #snapshots: SnapshotTransfer;
   readonly #changes = new Map<RequestId, PromiseWithResolvers<void>>();
@@ -163,7 +163,7 @@ export class Replica {
       runtime,
       { origin: dependencies.session, limits, times },
     );
-    this.#reader = new Reader(
+    this.#reader = new LinearizableReader(
       {
         nextRequest: () => this.#loop.nextRequest(),
         request: (id) => this.#loop.step({ kind: 'read', id }),
@@ -209,7 +209,7 @@ export class Replica {
    * The position that this node shows to other members. The applied index counts as a promise, because a node applies
    * only entries that are committed and on its own disk.
    */
-  get position(): LogPosition {
+  get position(): RaftPosition {
     const { ballot, core } = this.#loop;
     const { session } = this.#dependencies;
     return { session, term: ballot.term, vote: ballot.vote, index: this.#applier.applied, lastIndex: core.lastIndex };
@@ -231,7 +231,11 @@ export class Replica {
    * Proposes commands as `Proposer.propose` does. A command that older members may not know never reaches the log.
    * @throws Rejection `needsUpgrade`
    */
-  propose(principal: Principal, commands: readonly Command[], validity?: Validity): Promise<readonly CommandResult[]> {
+  propose(
+    principal: Principal,
+    commands: readonly Command[],
+    validity?: ProposalValidity,
+  ): Promise<readonly CommandResult[]> {
     for (const command of commands) {
       const tooNew = refuseBelow(neededLevel(this.state, command), this.state);
       if (tooNew !== null) return Promise.reject(new Rejection(tooNew.code, tooNew.message));

@@ -10,7 +10,7 @@ import {
   type ResealCommand,
   type RotationStep,
   sealedTexts,
-  tagOf,
+  sealedTagOf,
 } from '../../../src/state/member.ts';
 import { createClusterKey } from '../../platform/libp2p/cluster-key.ts';
 import { SigningKeys } from '../identity/signing-keys.ts';
@@ -172,7 +172,7 @@ async function resealAll(replica: Pick<Replica, 'state' | 'propose'>, keys: Clus
     count += 1;
     length += old.length;
     const sealed = name === null ? signingKeys.renew(key, old) : sealer.renew(name, old);
-    if (sealed !== null) commands.push({ kind: 'reseal', table, key, tag: tagOf(old), sealed });
+    if (sealed !== null) commands.push({ kind: 'reseal', table, key, tag: sealedTagOf(old), sealed });
   }
   await flush();
 }

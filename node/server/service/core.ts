@@ -34,7 +34,7 @@ type Methods<Service> = Pick<Service, keyof Service>;
  * The services that HTTP, gRPC and the layers use. Input is validated before it reaches them. Their methods throw a
  * `Rejection` if the caller can act on the error, and otherwise a `Fault`.
  */
-export interface Core {
+export interface CoreServices {
   readonly state: StateAccess;
   readonly submitter: Methods<Submitter>;
   readonly jobs: Methods<JobService>;

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Index } from '../../../raft/index.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import type { Row } from './state-database.ts';
+import type { DatabaseRow } from './state-database.ts';
 
 /**
  * A snapshot's bytes, cut into chunks anywhere. All numbers little endian.
@@ -18,7 +18,7 @@ const FRAME_BYTES = 256 * 1024;
 /** The largest frame that is accepted. One row can be larger than a normal frame. */
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
-export async function* encodeDump(applied: Index, rows: AsyncIterable<Row>): AsyncGenerator<Uint8Array> {
+export async function* encodeDump(applied: Index, rows: AsyncIterable<DatabaseRow>): AsyncGenerator<Uint8Array> {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write(MAGIC, 'latin1');
   header.writeUInt8(DUMP_VERSION, 4);
@@ -37,7 +37,7 @@ export async function* encodeDump(applied: Index, rows: AsyncIterable<Row>): Asy
   yield end;
 }
 
-async function* frames(rows: AsyncIterable<Row>): AsyncGenerator<{ bytes: Uint8Array; rows: number }> {
+async function* frames(rows: AsyncIterable<DatabaseRow>): AsyncGenerator<{ bytes: Uint8Array; rows: number }> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
   let count = 0;
@@ -66,7 +66,7 @@ async function* frames(rows: AsyncIterable<Row>): AsyncGenerator<{ bytes: Uint8A
 export interface DumpReader {
   readonly applied: Index;
   /** The rows, one frame at a time. The dump is verified only once they have ended without an error. */
-  readonly frames: AsyncGenerator<readonly Row[]>;
+  readonly frames: AsyncGenerator<readonly DatabaseRow[]>;
 }
 
 /**
@@ -89,7 +89,7 @@ export async function readDump(chunks: AsyncIterable<Uint8Array>): Promise<DumpR
   return { applied, frames: readFrames(source) };
 }
 
-async function* readFrames(source: DumpSource): AsyncGenerator<readonly Row[]> {
+async function* readFrames(source: DumpSource): AsyncGenerator<readonly DatabaseRow[]> {
   let count = 0;
   for (;;) {
     const length = (await source.read(4)).readUInt32LE();
@@ -106,8 +106,8 @@ async function* readFrames(source: DumpSource): AsyncGenerator<readonly Row[]> {
   await source.expectEnd();
 }
 
-function rowsOf(frame: Buffer): readonly Row[] {
-  const rows: Row[] = [];
+function rowsOf(frame: Buffer): readonly DatabaseRow[] {
+  const rows: DatabaseRow[] = [];
   for (let at = 0; at < frame.length;) {
     if (at + ROW_HEADER_BYTES > frame.length) throw new Fault('corrupt', 'a row of the snapshot is truncated');
     const keyEnd = at + ROW_HEADER_BYTES + frame.readUInt32LE(at);

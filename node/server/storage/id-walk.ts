@@ -1,5 +1,5 @@
 import type { JobId } from '../../../src/base/ids.ts';
-import type { Snapshot, StateDatabase } from './state-database.ts';
+import type { DatabaseSnapshot, StateDatabase } from './state-database.ts';
 
 /** A set of jobs, mostly in terms of the keys of the state database. */
 export type IdSet =
@@ -35,7 +35,7 @@ type Descend = (bound: string) => string | null | Promise<void>;
  * only passed belongs to the last set of an intersection.
  */
 export async function* walkIds(
-  { database, snapshot }: { readonly database: StateDatabase; readonly snapshot: Snapshot },
+  { database, snapshot }: { readonly database: StateDatabase; readonly snapshot: DatabaseSnapshot },
   set: IdSet,
   before: string | null,
 ): AsyncGenerator<WalkedId> {

@@ -3,8 +3,8 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { decodeRecord } from '../../../src/state/member.ts';
 import { type IdSet, type WalkedId, walkIds } from './id-walk.ts';
 import { candidatesOf, ofProperty, type SearchContext } from './job-search.ts';
-import type { Candidate, JobsAmong, JobSearch } from './ports.ts';
-import { readRows, type Row, type Snapshot, type StateDatabase } from './state-database.ts';
+import type { SearchCandidate, JobsAmong, StoredJobSearch } from './ports.ts';
+import { readRows, type DatabaseRow, type DatabaseSnapshot, type StateDatabase } from './state-database.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
 /** The number of rows in the first read. It is small because most lists are short pages of the newest jobs. */
@@ -15,7 +15,7 @@ const LAST_STEP = 256;
 const LOWER_TO_ASCII = ['\u212A', '\u0130'].map((character) => Buffer.from(character).toString('latin1'));
 
 /** Decides how the job of an id is obtained. */
-interface Loading extends Pick<JobSearch, 'live'> {
+interface Loading extends Pick<StoredJobSearch, 'live'> {
   readonly isWorthDecoding: (stored: Uint8Array) => boolean;
 }
 
@@ -51,10 +51,10 @@ export async function* jobsAmong(
 /** Implements `StateStore.candidates`. */
 export function searchJobs(
   database: StateDatabase,
-  search: JobSearch,
+  search: StoredJobSearch,
   context: SearchContext,
   before: string | null,
-): AsyncGenerator<Candidate> {
+): AsyncGenerator<SearchCandidate> {
   const loading = { live: search.live, isWorthDecoding: wordCheck(search.filter.search) };
   return readCandidates(database, candidatesOf(search, context), before, loading);
 }
@@ -77,7 +77,7 @@ async function* readCandidates(
   set: IdSet,
   before: string | null,
   loading: Loading,
-): AsyncGenerator<Candidate> {
+): AsyncGenerator<SearchCandidate> {
   const snapshot = database.snapshot();
   try {
     let step = FIRST_STEP;
@@ -96,10 +96,10 @@ async function* readCandidates(
 
 async function* load(
   database: StateDatabase,
-  snapshot: Snapshot,
+  snapshot: DatabaseSnapshot,
   walked: readonly WalkedId[],
   { live, isWorthDecoding }: Loading,
-): AsyncGenerator<Candidate> {
+): AsyncGenerator<SearchCandidate> {
   const inMemory = new Map(walked.filter(({ isInSet }) => isInSet).map(({ id }) => [id, live.get(id)]));
   const stored = new Map<JobId, Uint8Array>();
   for (const prefix of [FINAL_JOB_PREFIX, TABLE_PREFIXES.job]) {
@@ -121,7 +121,7 @@ function newestFirst(letter: string, before: string | null) {
   return { gte: letter, lt: before === null ? nextLetter : letter + before, reverse: true, step: FIRST_STEP } as const;
 }
 
-async function* merge(left: AsyncGenerator<Row>, right: AsyncGenerator<Row>): AsyncGenerator<Job> {
+async function* merge(left: AsyncGenerator<DatabaseRow>, right: AsyncGenerator<DatabaseRow>): AsyncGenerator<Job> {
   let a = await left.next();
   let b = await right.next();
   while (a.done !== true || b.done !== true) {
@@ -135,10 +135,10 @@ async function* merge(left: AsyncGenerator<Row>, right: AsyncGenerator<Row>): As
   }
 }
 
-function idOf([key]: Row): string {
+function idOf([key]: DatabaseRow): string {
   return key.slice(1);
 }
 
-function jobOf([, value]: Row): Job {
+function jobOf([, value]: DatabaseRow): Job {
   return decodeRecord('job', value);
 }

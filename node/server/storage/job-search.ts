@@ -1,11 +1,11 @@
-import type { JobFilter } from '../../../src/api/endpoints/jobs.ts';
+import type { JobListFilter } from '../../../src/api/endpoints/jobs.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { BUILD_LABEL } from '../../../src/jobs/action-labels.ts';
 import { isFinalState } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { IdSet } from './id-walk.ts';
 import { termPrefix, TERMS } from './job-terms.ts';
-import type { JobsAmong, JobSearch } from './ports.ts';
+import type { JobsAmong, StoredJobSearch } from './ports.ts';
 import { indexPrefix } from './state-index.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
 
@@ -36,7 +36,7 @@ export interface SearchContext {
 }
 
 /** Returns a set that contains all jobs that the search wants, and as few others as the indexes allow. */
-export function candidatesOf({ filter, projects, live }: JobSearch, context: SearchContext): IdSet {
+export function candidatesOf({ filter, projects, live }: StoredJobSearch, context: SearchContext): IdSet {
   const liveJobs: IdSet =
     live.size <= SORTED_JOBS_MAX
       ? { kind: 'listed', ids: [...live.keys(), ...context.unwritten].sort() }
@@ -71,7 +71,7 @@ function ofTerm(term: string): IdSet {
   return { kind: 'keys', prefix: termPrefix(term) };
 }
 
-function propertiesOf({ group, parent, awaitedBy, schedule, label, queue }: JobFilter): JobsAmong[] {
+function propertiesOf({ group, parent, awaitedBy, schedule, label, queue }: JobListFilter): JobsAmong[] {
   const properties: JobsAmong[] = [];
   if (group !== undefined) properties.push({ by: 'group', value: group });
   if (parent !== undefined) properties.push({ by: 'parent', value: parent });
@@ -82,7 +82,7 @@ function propertiesOf({ group, parent, awaitedBy, schedule, label, queue }: JobF
   return properties;
 }
 
-function termsOf({ shortId, name, label = {}, runner, queue }: JobFilter): string[] {
+function termsOf({ shortId, name, label = {}, runner, queue }: JobListFilter): string[] {
   const terms: string[] = [];
   if (shortId !== undefined) terms.push(TERMS.shortId(shortId));
   if (name !== undefined) terms.push(TERMS.name(name));

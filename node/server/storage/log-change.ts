@@ -2,7 +2,7 @@ import { assert } from '../../../src/base/errors.ts';
 import type { Entry, Index, SnapshotMeta } from '../../../raft/index.ts';
 import { decodeBlock, encodeBlock, entryBytes } from './block-codec.ts';
 import type { Database } from '../../platform/fs/database.ts';
-import type { Head } from './log-layout.ts';
+import type { LogHead } from './log-layout.ts';
 import {
   HEAD_KEY,
   SNAPSHOT_KEY,
@@ -12,32 +12,32 @@ import {
   encodeHead,
   encodeSnapshot,
 } from './log-layout.ts';
-import type { Block } from './log-load.ts';
+import type { LogBlock } from './log-load.ts';
 import type { LogPlan } from './log-plan.ts';
 
 /** A summary of the log on disk. `blocks` is modified in place, because it may be long. */
-export interface Log {
-  readonly head: Head;
+export interface LogSummary {
+  readonly head: LogHead;
   readonly snapshot: SnapshotMeta | null;
   /** The blocks in order. The first holds `head.first`. */
-  readonly blocks: Block[];
+  readonly blocks: LogBlock[];
   /** The indexes at which the log holds configurations. */
   readonly configurations: readonly Index[];
 }
 
-export type Operation =
+export type LogOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 export interface LogChange {
   /** The operations, which are written as one batch. */
-  readonly operations: readonly Operation[];
-  readonly head: Head;
+  readonly operations: readonly LogOperation[];
+  readonly head: LogHead;
   readonly snapshot: SnapshotMeta | null;
   readonly configurations: readonly Index[];
   /** The number of leading blocks that are kept, and the new blocks after them. */
   readonly staying: number;
-  readonly written: readonly Block[];
+  readonly written: readonly LogBlock[];
   readonly entries: number;
   readonly bytes: number;
 }
@@ -51,7 +51,7 @@ export const BLOCK_BYTES = 256 * 1024;
  */
 export async function buildChange(
   database: Database<Uint8Array>,
-  log: Log,
+  log: LogSummary,
   plan: LogPlan,
   unpurged: Index | null,
 ): Promise<LogChange | null> {
@@ -62,7 +62,7 @@ export async function buildChange(
   const written = packed.map(({ block }) => block);
   const configurations = configurationChanges(log, plan);
   const head = headOf(log, plan, { staying, written, unpurged });
-  const operations: Operation[] = [
+  const operations: LogOperation[] = [
     ...removedBlocks(log, plan, staying),
     ...configurations.operations,
     ...packed.map(({ block, value }) => ({ type: 'put', key: blockKey(block.first), value }) as const),
@@ -87,7 +87,10 @@ export async function buildChange(
  * Returns the summary after the change is written, and the blocks that are now before the start of the log. Those can
  * be removed in the background.
  */
-export function settle(log: Log, change: LogChange): { readonly log: Log; readonly purged: readonly Block[] } {
+export function applyChangeToSummary(
+  log: LogSummary,
+  change: LogChange,
+): { readonly log: LogSummary; readonly purged: readonly LogBlock[] } {
   const { head, snapshot, configurations } = change;
   const { blocks } = log;
   const purged = blocks.splice(change.staying).filter(({ first }) => first < head.firstBlock);
@@ -97,7 +100,7 @@ export function settle(log: Log, change: LogChange): { readonly log: Log; readon
   return { log: { head, snapshot, blocks, configurations }, purged };
 }
 
-function isNothing({ head, snapshot }: Log, plan: LogPlan): boolean {
+function isNothing({ head, snapshot }: LogSummary, plan: LogPlan): boolean {
   const { term, vote, commit } = plan.hardState;
   return (
     plan.entries.length === 0 &&
@@ -114,7 +117,7 @@ function isNothing({ head, snapshot }: Log, plan: LogPlan): boolean {
  * Returns how many leading blocks stay, and as `cut` the block that contains the truncation point. That block is
  * written again with the same key.
  */
-function divide({ blocks, head }: Log, plan: LogPlan): { staying: number; cut: Block | null } {
+function divide({ blocks, head }: LogSummary, plan: LogPlan): { staying: number; cut: LogBlock | null } {
   if (plan.durable === 'dropped') return { staying: 0, cut: null };
   if (plan.kept >= head.last) return { staying: blocks.length, cut: null };
   const staying = blocks.findLastIndex(({ last }) => last <= plan.kept) + 1;
@@ -126,8 +129,8 @@ function divide({ blocks, head }: Log, plan: LogPlan): { staying: number; cut: B
  * Returns the deletions of the blocks after `kept`, which must be in the same batch. The blocks of a replaced log
  * before its new start can be purged later.
  */
-function removedBlocks({ blocks }: Log, plan: LogPlan, staying: number): readonly Operation[] {
-  const removed: Operation[] = [];
+function removedBlocks({ blocks }: LogSummary, plan: LogPlan, staying: number): readonly LogOperation[] {
+  const removed: LogOperation[] = [];
   for (let at = staying; at < blocks.length; at++) {
     const first = blocks[at]?.first ?? 0;
     if (first > plan.kept) removed.push({ type: 'del', key: blockKey(first) });
@@ -135,14 +138,14 @@ function removedBlocks({ blocks }: Log, plan: LogPlan, staying: number): readonl
   return removed;
 }
 
-async function entriesOf(database: Database<Uint8Array>, block: Block, through: Index): Promise<readonly Entry[]> {
+async function entriesOf(database: Database<Uint8Array>, block: LogBlock, through: Index): Promise<readonly Entry[]> {
   const value = await database.get(blockKey(block.first));
   assert(value !== undefined, 'a block of the log is on disk');
   return decodeBlock(value).entries.filter(({ index }) => index <= through);
 }
 
 interface WrittenBlock {
-  readonly block: Block;
+  readonly block: LogBlock;
   readonly value: Uint8Array;
 }
 
@@ -176,13 +179,13 @@ function endOfBlock(entries: readonly Entry[], start: number): number {
 
 interface Blocks {
   readonly staying: number;
-  readonly written: readonly Block[];
+  readonly written: readonly LogBlock[];
   readonly unpurged: Index | null;
 }
 
-function headOf({ head, blocks }: Log, plan: LogPlan, { staying, written, unpurged }: Blocks): Head {
+function headOf({ head, blocks }: LogSummary, plan: LogPlan, { staying, written, unpurged }: Blocks): LogHead {
   const { term, vote, commit } = plan.hardState;
-  const holdsFirst = ({ last }: Block) => last >= plan.first;
+  const holdsFirst = ({ last }: LogBlock) => last >= plan.first;
   const front = blocks.findIndex(holdsFirst);
   const frontStays = front !== -1 && front < staying;
   const firstBlock = (frontStays ? blocks[front] : written.find(holdsFirst))?.first ?? plan.first;
@@ -202,10 +205,10 @@ function headOf({ head, blocks }: Log, plan: LogPlan, { staying, written, unpurg
 }
 
 function configurationChanges(
-  log: Log,
+  log: LogSummary,
   plan: LogPlan,
-): { indexes: readonly Index[]; operations: readonly Operation[] } {
-  const operations: Operation[] = [];
+): { indexes: readonly Index[]; operations: readonly LogOperation[] } {
+  const operations: LogOperation[] = [];
   const indexes: Index[] = [];
   for (const index of log.configurations) {
     if (plan.durable === 'kept' && index <= plan.kept && index >= plan.first) indexes.push(index);

@@ -40,7 +40,7 @@ function indexKey(letter: number, index: Index): Uint8Array {
 }
 
 /** The record that describes the whole log. It is written in every batch, and the blocks must match it. */
-export interface Head {
+export interface LogHead {
   readonly term: number;
   readonly vote: NodeId | null;
   readonly commit: Index;
@@ -56,7 +56,7 @@ export interface Head {
   readonly nextSequence: number;
 }
 
-export const EMPTY_HEAD: Head = {
+export const EMPTY_HEAD: LogHead = {
   term: 0,
   vote: null,
   commit: 0,
@@ -83,11 +83,11 @@ const headSchema = z.strictObject({
 });
 const snapshotSchema = z.strictObject({ index: count, term: count, configuration: configurationSchema });
 
-export const encodeHead: (head: Head) => Uint8Array = seal;
+export const encodeHead: (head: LogHead) => Uint8Array = seal;
 export const encodeSnapshot: (meta: SnapshotMeta) => Uint8Array = seal;
 export const encodeConfigurationRecord: (configuration: Configuration) => Uint8Array = seal;
 
-export function decodeHead(bytes: Uint8Array): Head {
+export function decodeHead(bytes: Uint8Array): LogHead {
   return unseal(bytes, headSchema, "the log's head");
 }
 

@@ -12,7 +12,7 @@ import {
   decodeSnapshot,
   EMPTY_HEAD,
   encodeConfigurationRecord,
-  type Head,
+  type LogHead,
   HEAD_KEY,
   indexOfKey,
   SNAPSHOT_KEY,
@@ -20,7 +20,7 @@ import {
 import type { Ballot } from './vote-file.ts';
 
 /** The entries and size of one block of the log on disk. */
-export interface Block {
+export interface LogBlock {
   readonly first: Index;
   readonly last: Index;
   readonly sequence: number;
@@ -28,10 +28,10 @@ export interface Block {
 }
 
 export interface LoadedLog {
-  readonly head: Head;
+  readonly head: LogHead;
   readonly snapshot: SnapshotMeta | null;
   readonly entries: readonly Entry[];
-  readonly blocks: Block[];
+  readonly blocks: LogBlock[];
   readonly configurations: readonly Index[];
   /** Blocks before the start of the log that were not removed yet when the node stopped. */
   readonly unpurged: readonly { readonly first: Index; readonly bytes: number }[];
@@ -67,7 +67,7 @@ async function freshLog(database: Database<Uint8Array>, ballot: Ballot | null): 
  * Checks the head against the vote file. That file is written after the database, so it may be older by one write, but
  * never newer.
  */
-function checkBallot(head: Head, ballot: Ballot | null): void {
+function checkBallot(head: LogHead, ballot: Ballot | null): void {
   if (ballot === null) return damaged('its vote file is missing');
   if (ballot.term > head.term) damaged(`it ends in term ${head.term}, but this node has seen term ${ballot.term}`);
   if (ballot.term === head.term && ballot.vote !== null && ballot.vote !== head.vote) {
@@ -75,7 +75,7 @@ function checkBallot(head: Head, ballot: Ballot | null): void {
   }
 }
 
-async function loadSnapshot(database: Database<Uint8Array>, head: Head): Promise<SnapshotMeta | null> {
+async function loadSnapshot(database: Database<Uint8Array>, head: LogHead): Promise<SnapshotMeta | null> {
   const stored = await database.get(SNAPSHOT_KEY);
   const snapshot = stored === undefined ? null : decodeSnapshot(stored);
   if ((snapshot?.index ?? 0) !== head.first - 1)
@@ -83,10 +83,13 @@ async function loadSnapshot(database: Database<Uint8Array>, head: Head): Promise
   return snapshot;
 }
 
-async function loadBlocks(database: Database<Uint8Array>, head: Head): Promise<{ entries: Entry[]; blocks: Block[] }> {
+async function loadBlocks(
+  database: Database<Uint8Array>,
+  head: LogHead,
+): Promise<{ entries: Entry[]; blocks: LogBlock[] }> {
   const entries: Entry[] = [];
-  const blocks: Block[] = [];
-  let before: Block | null = null;
+  const blocks: LogBlock[] = [];
+  let before: LogBlock | null = null;
   for await (const [key, value] of rows(database, blockKey(head.firstBlock), BLOCKS_END)) {
     const block = readBlock(key, value, before);
     for (const entry of block.entries) if (entry.index >= head.first) entries.push(entry);
@@ -101,7 +104,7 @@ async function loadBlocks(database: Database<Uint8Array>, head: Head): Promise<{
   return { entries, blocks };
 }
 
-function readBlock(key: Uint8Array, value: Uint8Array, before: Block | null) {
+function readBlock(key: Uint8Array, value: Uint8Array, before: LogBlock | null) {
   const { entries, sequence, previous } = decodeBlock(value);
   const first = indexOfKey(key);
   const last = first + entries.length - 1;
@@ -115,7 +118,7 @@ function readBlock(key: Uint8Array, value: Uint8Array, before: Block | null) {
   return { entries, first, last, sequence };
 }
 
-function checkEntries(head: Head, entries: readonly Entry[]): void {
+function checkEntries(head: LogHead, entries: readonly Entry[]): void {
   let term = 0;
   for (const entry of entries) {
     if (entry.term < term || entry.term > head.term) damaged(`entry ${entry.index} has term ${entry.term}`);
@@ -139,7 +142,7 @@ async function loadConfigurations(database: Database<Uint8Array>, entries: reado
   return [...expected.keys()];
 }
 
-async function findUnpurged(database: Database<Uint8Array>, head: Head): Promise<LoadedLog['unpurged']> {
+async function findUnpurged(database: Database<Uint8Array>, head: LogHead): Promise<LoadedLog['unpurged']> {
   if (head.purgeFrom >= head.firstBlock) return [];
   const keys = await database.keys({ gte: blockKey(head.purgeFrom), lt: blockKey(head.firstBlock) }).all();
   return keys.map((key) => ({ first: indexOfKey(key), bytes: 0 }));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
 import { errorCode } from '../../../src/base/errors.ts';
-import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
+import { type DiskShare, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 
 const MIB = 1024 * 1024;
@@ -32,7 +32,7 @@ export interface LogRoomDependencies {
    * Returns the total and free space of the disk.
    * @throws a system error, for example when the folder does not exist yet
    */
-  readonly room: () => Room;
+  readonly room: () => DiskRoom;
 }
 
 export interface LogRoomOptions {

@@ -8,7 +8,7 @@ import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { removeTemporaryFiles, syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import { ALL_TABLES, checkBeforeOpening, isCorrupt } from '../../platform/leveldb/check-database.ts';
-import { buildChange, type Log, type LogChange, settle } from './log-change.ts';
+import { buildChange, type LogSummary, type LogChange, applyChangeToSummary } from './log-change.ts';
 import { type LoadedLog, loadLog } from './log-load.ts';
 import { type LogWrite, planWrites, writeBytes } from './log-plan.ts';
 import { createPurge, type Purge } from './log-purge.ts';
@@ -97,7 +97,7 @@ export function createLogStore(
   const listeners: SyncListener[] = [];
   const purge: Purge = createPurge(database, fail);
   const { head, snapshot, blocks, configurations } = loaded;
-  let log: Log = { head, snapshot, blocks, configurations };
+  let log: LogSummary = { head, snapshot, blocks, configurations };
   let { entries } = loaded;
   purge.remove(loaded.unpurged);
   const batcher = new Batcher(writeGroup, { select: oldestWithin({ bytes: options.groupBytes }, writeBytes) });
@@ -125,7 +125,7 @@ export function createLogStore(
     await sync(change);
     // The file is written after the database, so that it is never newer.
     if (change.head.term !== head.term || change.head.vote !== head.vote) await voteFile.write(change.head);
-    const settled = settle(log, change);
+    const settled = applyChangeToSummary(log, change);
     log = settled.log;
     purge.remove(settled.purged);
   }

@@ -1,5 +1,5 @@
 import type { AuditEntry } from '../../../src/access/audit/entry.ts';
-import type { JobFilter } from '../../../src/api/endpoints/jobs.ts';
+import type { JobListFilter } from '../../../src/api/endpoints/jobs.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Entry, HardState, Index, PersistRequest, SnapshotMeta } from '../../../raft/index.ts';
 import type { GroupId, JobId } from '../../../src/base/ids.ts';
@@ -40,8 +40,8 @@ export type JobsAmong =
   /** Any project or queue except the default one. */
   | { readonly by: 'project' | 'queue'; readonly value: string };
 
-export interface JobSearch {
-  readonly filter: JobFilter;
+export interface StoredJobSearch {
+  readonly filter: JobListFilter;
   /** The projects to search, written as in a grant. If this is absent, all are searched. */
   readonly projects?: readonly string[];
   /** The live jobs in memory. They are newer than the stored ones, and need not be decoded. */
@@ -49,7 +49,7 @@ export interface JobSearch {
 }
 
 /** A job that a search has visited, and that may match it. */
-export interface Candidate {
+export interface SearchCandidate {
   readonly id: JobId;
   /** The job, or null if the search has excluded it without decoding it. */
   readonly job: Job | null;
@@ -90,7 +90,7 @@ export interface StateStore {
    * Returns all jobs that a search wants, in the same order, and some that the caller must filter out. Each candidate
    * takes a small amount of work, so the caller can limit the work by counting them.
    */
-  candidates(search: JobSearch, before: string | null): AsyncIterable<Candidate>;
+  candidates(search: StoredJobSearch, before: string | null): AsyncIterable<SearchCandidate>;
   /** Returns the final jobs whose retention time ends first, in that order, or those that follow `after`. */
   firstToExpire(limit: number, after?: KeptJob | null): Promise<readonly KeptJob[]>;
   /** Counts final jobs by reading all their index rows in steps, at some hundred thousand per second. */

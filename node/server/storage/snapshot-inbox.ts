@@ -4,7 +4,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Index } from '../../../raft/index.ts';
 import { readDump } from './dump-codec.ts';
 import { ANY_ROOM } from './log-room.ts';
-import type { Row, StateDatabase } from './state-database.ts';
+import type { DatabaseRow, StateDatabase } from './state-database.ts';
 import { encodeApplied, flushDatabase, openStateDatabase } from './state-database.ts';
 import { findLiveState, nextState, offerState, removeOtherStates, switchState, withdrawState } from './state-folder.ts';
 import { encodeIndexVersion, indexRowsOfAll } from './state-index.ts';
@@ -89,7 +89,7 @@ async function writeState(folder: string, chunks: AsyncIterable<Uint8Array>): Pr
   return applied;
 }
 
-async function writeRows(database: StateDatabase, rows: readonly Row[]): Promise<void> {
+async function writeRows(database: StateDatabase, rows: readonly DatabaseRow[]): Promise<void> {
   // `tableOf` throws if a table is unknown.
   for (const [key] of rows) tableOf(key);
   const records = rows.map(([key, value]) => ({ key, value }));

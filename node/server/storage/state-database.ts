@@ -23,14 +23,14 @@ import {
   FLUSHED_KEY,
   JOB_RECORDS,
   LIVE_RECORDS,
-  placeOf,
+  recordLocationOf,
   TABLE_PREFIXES,
 } from './state-keys.ts';
 import { trimToPrefix } from './wal-prefix.ts';
 
 export type StateDatabase = Database<string>;
-export type Row = [key: string, value: Uint8Array];
-export type Snapshot = ReturnType<StateDatabase['snapshot']>;
+export type DatabaseRow = [key: string, value: Uint8Array];
+export type DatabaseSnapshot = ReturnType<StateDatabase['snapshot']>;
 
 export interface RowRange {
   readonly gte?: string;
@@ -38,10 +38,10 @@ export interface RowRange {
   readonly reverse?: true;
   /** The number of rows of the first read. Later reads are larger, up to the default. */
   readonly step?: number;
-  readonly snapshot?: Snapshot;
+  readonly snapshot?: DatabaseSnapshot;
 }
 
-export type Operation =
+export type StateOperation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string };
 
@@ -83,12 +83,12 @@ export const encodeApplied: (applied: Index) => Uint8Array = seal;
  * Returns the applied index of a database, or 0 for a new one.
  * @throws Fault `corrupt`, Rejection `wrongVersion`
  */
-export async function readApplied(database: StateDatabase, snapshot?: Snapshot): Promise<Index> {
+export async function readApplied(database: StateDatabase, snapshot?: DatabaseSnapshot): Promise<Index> {
   const stored = await database.get(APPLIED_KEY, snapshot === undefined ? {} : { snapshot });
   return stored === undefined ? 0 : unseal(stored, appliedSchema, 'the applied index');
 }
 
-export async function* readJobRows(database: StateDatabase): AsyncGenerator<Row> {
+export async function* readJobRows(database: StateDatabase): AsyncGenerator<DatabaseRow> {
   for (const range of JOB_RECORDS) yield* readRows(database, range);
 }
 
@@ -109,7 +109,7 @@ export async function flushDatabase(database: StateDatabase): Promise<void> {
   throw new Fault('diskFailed', `LevelDB does not remove its write-ahead log in ${database.location}`);
 }
 
-export async function* readRows(database: StateDatabase, range: RowRange): AsyncGenerator<Row> {
+export async function* readRows(database: StateDatabase, range: RowRange): AsyncGenerator<DatabaseRow> {
   const { step = READ_ROWS, ...options } = range;
   const iterator = database.iterator({ ...options, fillCache: false, highWaterMarkBytes: READ_BYTES });
   try {
@@ -124,7 +124,11 @@ export async function* readRows(database: StateDatabase, range: RowRange): Async
 }
 
 /** Returns the rows that are compared between members, from this key on. */
-export async function* readCompared(database: StateDatabase, from: string, snapshot: Snapshot): AsyncGenerator<Row> {
+export async function* readCompared(
+  database: StateDatabase,
+  from: string,
+  snapshot: DatabaseSnapshot,
+): AsyncGenerator<DatabaseRow> {
   for (const { gte, lt } of COMPARED_RECORDS) {
     if (from < lt) yield* readRows(database, { gte: from > gte ? from : gte, lt, snapshot });
   }
@@ -134,9 +138,9 @@ export async function* readCompared(database: StateDatabase, from: string, snaps
 export async function* readParts(
   database: StateDatabase,
   range: Pick<RowRange, 'gte' | 'lt'>,
-): AsyncGenerator<readonly Row[]> {
+): AsyncGenerator<readonly DatabaseRow[]> {
   const iterator = database.iterator({ ...range, fillCache: false, highWaterMarkBytes: READ_BYTES });
-  const read = (): Promise<Row[]> => {
+  const read = (): Promise<DatabaseRow[]> => {
     const rows = iterator.nextv(READ_ROWS);
     // The read may fail before anyone awaits it.
     rows.catch(() => undefined);
@@ -200,12 +204,12 @@ export async function readFormer(
  * @param formerJobs the result of `readFormer`
  */
 export function addOperations(
-  operations: Operation[],
+  operations: StateOperation[],
   record: StateRecord,
   formerJobs: ReadonlyMap<string, Job>,
   format: RecordFormat,
 ): void {
-  const place = placeOf(record);
+  const place = recordLocationOf(record);
   // Records of other tables, such as `revived`, can have the key of a job.
   const former = record.table === 'job' ? formerJobs.get(record.key) : undefined;
   if (former !== undefined) for (const { key } of indexRowsOf(former)) operations.push({ type: 'del', key });

@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { decodeContent, type StateTable, Tables } from '../../../src/state/member.ts';
 import type { StateDigest } from './ports.ts';
-import type { Row } from './state-database.ts';
+import type { DatabaseRow } from './state-database.ts';
 import { tableOf } from './state-keys.ts';
 
 /** Enough for about fifty thousand jobs, which take less than two seconds of processor time. */
@@ -24,7 +24,7 @@ const UPGRADES = new Map<StateTable, ((stored: never) => unknown) | undefined>(
  * @throws Fault `corrupt` for a row of an unknown table
  */
 export async function digestRows(
-  rows: AsyncIterable<Row>,
+  rows: AsyncIterable<DatabaseRow>,
   pause: () => Promise<void>,
   limit = DIGEST_CHARACTERS,
 ): Promise<StateDigest> {

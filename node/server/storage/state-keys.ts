@@ -82,13 +82,13 @@ function prefixOf(key: string): string {
 }
 
 /** Where a record is stored in the database. */
-export interface Place {
+export interface RecordLocation {
   readonly key: string;
   /** The key under which an older version of the record may exist and must be deleted. */
   readonly formerKey: string | null;
 }
 
-export function placeOf(record: StateRecord): Place {
+export function recordLocationOf(record: StateRecord): RecordLocation {
   const key = databaseKey(record.table, record.key);
   if (record.table !== 'job') return { key, formerKey: null };
   const final = FINAL_JOB_PREFIX + record.key;

@@ -20,15 +20,15 @@ import {
   encodeApplied,
   flushDatabase,
   openStateDatabase,
-  type Operation,
+  type StateOperation,
   readApplied,
   readCompared,
   readFormer,
   readJobRows,
   readParts,
   readRows,
-  type Row,
-  type Snapshot,
+  type DatabaseRow,
+  type DatabaseSnapshot,
   type StateDatabase,
   withoutOrphans,
 } from './state-database.ts';
@@ -162,9 +162,9 @@ function createStateStore(
   }
 
   /** Returns the database as it is after the writes requested so far. Later ones are written in another group. */
-  async function freeze(): Promise<Snapshot> {
+  async function freeze(): Promise<DatabaseSnapshot> {
     if (ended !== null) throw ended;
-    const frozen = Promise.withResolvers<Snapshot>();
+    const frozen = Promise.withResolvers<DatabaseSnapshot>();
     const group = gather();
     group.onWritten = () => frozen.resolve(database.snapshot());
     closeGroup();
@@ -218,7 +218,7 @@ function createStateStore(
     const former = await readFormer(database, group.records.values());
     const cluster = group.records.get(CLUSTER_KEY);
     if (cluster?.table === 'cluster') format = formatFor(cluster.value);
-    const operations: Operation[] = [];
+    const operations: StateOperation[] = [];
     for (const record of await withoutOrphans(database, group.records))
       addOperations(operations, record, former, format);
     terms.addOperations(operations, group.records.values(), former, group.applied);
@@ -265,7 +265,7 @@ function createStateStore(
    * Yields the rows of a dump, and holds back its end until all tables are verified. The receiver accepts nothing
    * before that end.
    */
-  async function* verifiedRows(snapshot: Snapshot): AsyncGenerator<Row> {
+  async function* verifiedRows(snapshot: DatabaseSnapshot): AsyncGenerator<DatabaseRow> {
     const verified = watch.checkAll();
     // The check may fail before anyone awaits it.
     verified.catch(() => undefined);

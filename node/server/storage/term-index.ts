@@ -7,7 +7,7 @@ import { decodeRecord, type StateRecord } from '../../../src/state/member.ts';
 import { TERM_ROWS, termKeysOf } from './job-terms.ts';
 import type { EnsureRoom } from './log-room.ts';
 import { seal, unseal } from './sealed.ts';
-import { type Operation, readApplied, type Row, type StateDatabase } from './state-database.ts';
+import { type StateOperation, readApplied, type DatabaseRow, type StateDatabase } from './state-database.ts';
 import { JOB_RECORDS } from './state-keys.ts';
 
 /** This key is the first of the index, so a program that clears the index removes it before any term. */
@@ -86,7 +86,7 @@ export class TermIndex {
    * @param formerJobs the result of `readFormer`
    */
   addOperations(
-    operations: Operation[],
+    operations: StateOperation[],
     records: Iterable<StateRecord>,
     formerJobs: ReadonlyMap<string, Job>,
     applied: Index,
@@ -109,7 +109,7 @@ export class TermIndex {
 
   async #step(): Promise<void> {
     const { database, ensureRoom } = this.#dependencies;
-    const operations: Operation[] = [];
+    const operations: StateOperation[] = [];
     const progress = await advance(database, this.#progress, operations);
     operations.push(putProgress(progress, await readApplied(database)));
     await ensureRoom();
@@ -137,7 +137,7 @@ function tryUnseal(stored: Uint8Array | undefined): z.output<typeof storedSchema
 }
 
 /** Adds the operations of the next step, and returns the progress after them. */
-async function advance(database: StateDatabase, progress: Progress, operations: Operation[]): Promise<Progress> {
+async function advance(database: StateDatabase, progress: Progress, operations: StateOperation[]): Promise<Progress> {
   if (progress.phase === 'complete') return progress;
   if (progress.phase === 'removing') {
     const rows = await readStep(database, { ...TERM_ROWS, gte: progress.from }, STEP_TERMS);
@@ -150,7 +150,7 @@ async function advance(database: StateDatabase, progress: Progress, operations: 
 }
 
 /** Returns null if there are no rows, which ends the phase. */
-function after(rows: readonly Row[], phase: 'removing' | 'adding'): Progress | null {
+function after(rows: readonly DatabaseRow[], phase: 'removing' | 'adding'): Progress | null {
   const last = rows.at(-1);
   return last === undefined ? null : { phase, from: `${last[0]}\0` };
 }
@@ -159,7 +159,7 @@ async function readStep(
   database: StateDatabase,
   range: { readonly gte: string; readonly lt: string },
   limit: number,
-): Promise<Row[]> {
+): Promise<DatabaseRow[]> {
   const rows = database.iterator({ ...range, fillCache: false, highWaterMarkBytes: STEP_BYTES });
   try {
     return await rows.nextv(limit);
@@ -168,10 +168,10 @@ async function readStep(
   }
 }
 
-function addTerms(operations: Operation[], job: Job): void {
+function addTerms(operations: StateOperation[], job: Job): void {
   if (isFinal(job)) for (const key of termKeysOf(job)) operations.push({ type: 'put', key, value: NOTHING });
 }
 
-function putProgress(progress: Progress, applied: Index): Operation {
+function putProgress(progress: Progress, applied: Index): StateOperation {
   return { type: 'put', key: PROGRESS_KEY, value: seal({ applied, progress }) };
 }

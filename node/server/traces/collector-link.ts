@@ -3,7 +3,7 @@ import { gzip } from 'node:zlib';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { HttpClient } from '../../platform/http/http-client.ts';
 import { encodeJson, encodeProtobuf, rejectedInJson, rejectedInProtobuf, retryDelayMs } from './otlp-messages.ts';
-import type { Attributes, Span } from './span.ts';
+import type { SpanAttributes, TraceSpan } from './span.ts';
 import type { Collector } from './trace-settings.ts';
 
 /**
@@ -16,7 +16,7 @@ export type Delivery =
   | { readonly kind: 'unavailable'; readonly problem: string; readonly afterMs?: number };
 
 export interface CollectorLink {
-  send(spans: readonly Span[], signal: AbortSignal): Promise<Delivery>;
+  send(spans: readonly TraceSpan[], signal: AbortSignal): Promise<Delivery>;
   close(): void;
 }
 
@@ -26,11 +26,11 @@ const RETRIED_HTTP: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 const RETRIED_GRPC = /^(CANCELLED|DEADLINE_EXCEEDED|ABORTED|OUT_OF_RANGE|UNAVAILABLE|DATA_LOSS)$/;
 const GRPC_METHOD = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 
-export async function openCollectorLink(collector: Collector, resource: Attributes): Promise<CollectorLink> {
+export async function openCollectorLink(collector: Collector, resource: SpanAttributes): Promise<CollectorLink> {
   return collector.protocol === 'grpc' ? await grpcLink(collector, resource) : httpLink(collector, resource);
 }
 
-function httpLink(collector: Collector, resource: Attributes): CollectorLink {
+function httpLink(collector: Collector, resource: SpanAttributes): CollectorLink {
   const { url, timeoutMs, ca, clientCertificate, compression } = collector;
   const client = new HttpClient({ trusts: () => true, stallMs: timeoutMs, ca, clientCertificate });
   const isJson = collector.protocol === 'http/json';
@@ -64,7 +64,7 @@ function httpLink(collector: Collector, resource: Attributes): CollectorLink {
   };
 }
 
-async function grpcLink(collector: Collector, resource: Attributes): Promise<CollectorLink> {
+async function grpcLink(collector: Collector, resource: SpanAttributes): Promise<CollectorLink> {
   const { Client, compressionAlgorithms, credentials, Metadata, status } = await import('@grpc/grpc-js');
   const { url, timeoutMs, ca, clientCertificate, compression } = collector;
   const isSecure = url.protocol === 'https:';

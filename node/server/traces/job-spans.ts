@@ -1,11 +1,11 @@
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { EndedAttempt, FinalJob, Job } from '../../../src/jobs/job.ts';
 import type { SpanContext } from '../../../src/jobs/traceparent.ts';
-import type { Attributes, Span } from './span.ts';
-import { type AttemptPart, type JobContext, partSpanId } from './trace-ids.ts';
+import type { SpanAttributes, TraceSpan } from './span.ts';
+import { type AttemptPart, type JobSpanContext, partSpanId } from './trace-ids.ts';
 
 /** What a member has seen of a job that its record does not keep. The member knows it only if it was running then. */
-export interface Seen {
+export interface ObservedJob {
   /** When a client retried the job. */
   readonly retriedAt?: Timestamp;
   /** When the attempt ended for which the job had waited at its runner. */
@@ -15,7 +15,12 @@ export interface Seen {
 }
 
 /** Returns the span from a job's submission to its final state. It contains neither the command nor the environment. */
-export function jobSpan(job: FinalJob, context: JobContext, seen: Seen, links: readonly SpanContext[]): Span {
+export function jobSpan(
+  job: FinalJob,
+  context: JobSpanContext,
+  seen: ObservedJob,
+  links: readonly SpanContext[],
+): TraceSpan {
   const { id, spec, plan, state, reason, past, finalAt } = job;
   const labels = Object.entries(spec.labels ?? {}).map(([name, value]) => [`quorate.label.${name}`, value] as const);
   return {
@@ -40,7 +45,7 @@ export function jobSpan(job: FinalJob, context: JobContext, seen: Seen, links: r
 }
 
 /** Returns the span of the last wait of a job that became final while it waited for an attempt. */
-export function lastWaitSpan(job: FinalJob, context: JobContext, seen: Seen): Span {
+export function lastWaitSpan(job: FinalJob, context: JobSpanContext, seen: ObservedJob): TraceSpan {
   const attempt = job.past.length + 1;
   return partSpan(job, context, attempt, 'waiting', [waitingSince(job, attempt, seen), job.finalAt]);
 }
@@ -53,13 +58,13 @@ export function lastWaitSpan(job: FinalJob, context: JobContext, seen: Seen): Sp
 export function attemptSpans(
   job: Job,
   attempt: EndedAttempt,
-  context: JobContext,
-  seen: Seen,
+  context: JobSpanContext,
+  seen: ObservedJob,
   now: Timestamp,
-): readonly Span[] {
+): readonly TraceSpan[] {
   const { assignedAt, startedAt, endedAt, runner, outcome, reason, usage, outputs } = attempt;
   const { inputs, caches, image } = job.spec;
-  const part = (name: AttemptPart, start: Timestamp, end: Timestamp, attributes: Attributes = {}): Span =>
+  const part = (name: AttemptPart, start: Timestamp, end: Timestamp, attributes: SpanAttributes = {}): TraceSpan =>
     partSpan(job, context, attempt.attempt, name, [start, end], { 'quorate.runner': runner, ...attributes });
   const result = { 'quorate.attempt.outcome': outcome };
   const preparedAt = startedAt ?? endedAt;
@@ -70,7 +75,7 @@ export function attemptSpans(
     ...(fetches ? [part('fetching inputs', waitedUntil, preparedAt)] : []),
   ];
   if (startedAt === null) {
-    const last = before.pop() as Span;
+    const last = before.pop() as TraceSpan;
     return [...before, { ...last, attributes: { ...last.attributes, ...result }, ...spanError(outcome, reason) }];
   }
   const running = part('running', startedAt, endedAt, {
@@ -89,24 +94,27 @@ export function attemptSpans(
   ];
 }
 
-function waitingSince({ past, submittedAt }: Job, attempt: number, { retriedAt = 0 }: Seen): Timestamp {
+function waitingSince({ past, submittedAt }: Job, attempt: number, { retriedAt = 0 }: ObservedJob): Timestamp {
   return Math.max(past[attempt - 2]?.endedAt ?? submittedAt, retriedAt);
 }
 
 function partSpan(
   job: Job,
-  { traceId, spanId: parentSpanId }: JobContext,
+  { traceId, spanId: parentSpanId }: JobSpanContext,
   attempt: number,
   name: AttemptPart,
   [start, end]: readonly [Timestamp, Timestamp],
-  more: Attributes = {},
-): Span {
+  more: SpanAttributes = {},
+): TraceSpan {
   const attributes = { 'quorate.job.id': job.id, 'quorate.attempt': attempt, ...more };
   return { traceId, spanId: partSpanId(job, attempt, name), parentSpanId, name, start, end, attributes };
 }
 
 /** Returns the error of a span with this outcome. Cancelling and preempting are decisions, not errors. */
-function spanError(outcome: FinalJob['state'] | EndedAttempt['outcome'], reason: string | null): Pick<Span, 'error'> {
+function spanError(
+  outcome: FinalJob['state'] | EndedAttempt['outcome'],
+  reason: string | null,
+): Pick<TraceSpan, 'error'> {
   const isError = outcome !== 'succeeded' && outcome !== 'cancelled' && outcome !== 'preempted';
   return isError ? { error: reason ?? outcome } : {};
 }

@@ -3,7 +3,7 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 import type { ChangeEvent, ClusterState } from '../../../src/state/index.ts';
-import type { Span } from './span.ts';
+import type { TraceSpan } from './span.ts';
 
 /** Makes the spans of the work of a layer that consists of several jobs. */
 export interface LayerTraces {
@@ -12,11 +12,11 @@ export interface LayerTraces {
   /** Returns the span of the work that a job belongs to, or null. */
   wholeOf(job: Job): SpanContext | null;
   /** Returns the span that has ended with this change, or null. Every member calls it, and one exports the span. */
-  changed(change: ChangeEvent): Span | null;
+  changed(change: ChangeEvent): TraceSpan | null;
   /** Called when a snapshot has replaced the state, or the member has started. */
   restored?(): void;
   /** Called regularly. Returns the spans that have ended without a change of the state. */
-  review?(now: Timestamp): readonly Span[];
+  review?(now: Timestamp): readonly TraceSpan[];
 }
 
 export interface TraceContext {

@@ -1,6 +1,6 @@
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { Attributes, Span } from './span.ts';
+import type { SpanAttributes, TraceSpan } from './span.ts';
 
 // This file encodes `ExportTraceServiceRequest` and reads its response, with the names and numbers of
 // opentelemetry-proto 1.
@@ -9,13 +9,13 @@ const SCOPE = { name: 'quorate' };
 const SPAN_KIND_INTERNAL = 1;
 const STATUS_CODE_ERROR = 2;
 
-export function encodeJson(resource: Attributes, spans: readonly Span[]): Buffer {
-  const attributesOf = (attributes: Attributes = {}) =>
+export function encodeJson(resource: SpanAttributes, spans: readonly TraceSpan[]): Buffer {
+  const attributesOf = (attributes: SpanAttributes = {}) =>
     valuesOf(attributes).map(([key, value]) => ({
       key,
       value: typeof value === 'string' ? { stringValue: value } : { intValue: String(value) },
     }));
-  const spanOf = (span: Span) => ({
+  const spanOf = (span: TraceSpan) => ({
     traceId: span.traceId,
     spanId: span.spanId,
     ...(span.parentSpanId !== null && { parentSpanId: span.parentSpanId }),
@@ -32,7 +32,7 @@ export function encodeJson(resource: Attributes, spans: readonly Span[]): Buffer
   return Buffer.from(JSON.stringify({ resourceSpans }));
 }
 
-export function encodeProtobuf(resource: Attributes, spans: readonly Span[]): Buffer {
+export function encodeProtobuf(resource: SpanAttributes, spans: readonly TraceSpan[]): Buffer {
   const writer = new BinaryWriter();
   const field = (number: number): BinaryWriter => writer.tag(number, WireType.LengthDelimited);
   const id = (number: number, hex: string): BinaryWriter => field(number).bytes(Buffer.from(hex, 'hex'));
@@ -41,7 +41,7 @@ export function encodeProtobuf(resource: Attributes, spans: readonly Span[]): Bu
     write();
     writer.join();
   };
-  const writeAttributes = (number: number, attributes: Attributes = {}): void => {
+  const writeAttributes = (number: number, attributes: SpanAttributes = {}): void => {
     for (const [key, value] of valuesOf(attributes)) {
       message(number, () => {
         field(1).string(key);
@@ -51,7 +51,7 @@ export function encodeProtobuf(resource: Attributes, spans: readonly Span[]): Bu
       });
     }
   };
-  const writeSpan = (span: Span): void => {
+  const writeSpan = (span: TraceSpan): void => {
     const { parentSpanId, links = [], error } = span;
     id(1, span.traceId);
     id(2, span.spanId);
@@ -141,7 +141,7 @@ function* fieldsAt(message: Uint8Array, wanted: number, wantedType: WireType): G
  * Returns the attributes as well-formed strings and safe integers. Workers report some of these values, and one that a
  * collector cannot read would cost the whole batch.
  */
-function valuesOf(attributes: Attributes): readonly (readonly [string, string | number])[] {
+function valuesOf(attributes: SpanAttributes): readonly (readonly [string, string | number])[] {
   return Object.entries(attributes).flatMap<readonly [string, string | number]>(([key, value]) => {
     if (typeof value === 'string') return [[key, value.toWellFormed()]];
     return typeof value === 'number' && Number.isSafeInteger(Math.round(value)) ? [[key, Math.round(value)]] : [];
@@ -149,7 +149,7 @@ function valuesOf(attributes: Attributes): readonly (readonly [string, string | 
 }
 
 /** Returns the start of a span, but no later than its end, because the two times may be from different clocks. */
-function startOf({ start, end }: Span): bigint {
+function startOf({ start, end }: TraceSpan): bigint {
   return nanosOf(Math.min(start, end));
 }
 

@@ -5,8 +5,8 @@ import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import type { Member } from '../member/member.ts';
 import type { CollectorLink, Delivery } from './collector-link.ts';
-import type { Span } from './span.ts';
-import type { Batching } from './trace-settings.ts';
+import type { TraceSpan } from './span.ts';
+import type { SpanBatching } from './trace-settings.ts';
 
 /**
  * The most characters of names and attributes in a batch and in the queue. A batch stays below the 4 MiB that
@@ -34,10 +34,10 @@ export function createSpanCounter(registry: Registry): Counter<'result'> {
 export class SpanQueue {
   readonly #member: Member;
   readonly #link: CollectorLink;
-  readonly #batching: Batching;
+  readonly #batching: SpanBatching;
   readonly #counter: Counter<'result'>;
   /** The queued spans, including those that are being sent. */
-  readonly #spans: { readonly span: Span; readonly characters: number }[] = [];
+  readonly #spans: { readonly span: TraceSpan; readonly characters: number }[] = [];
   readonly #backoff = new Backoff(Math.random, RETRY);
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
@@ -47,7 +47,7 @@ export class SpanQueue {
   #due = new AbortController();
   #sending: Promise<void> | null = null;
 
-  constructor(member: Member, link: CollectorLink, batching: Batching) {
+  constructor(member: Member, link: CollectorLink, batching: SpanBatching) {
     this.#member = member;
     this.#link = link;
     this.#batching = batching;
@@ -58,7 +58,7 @@ export class SpanQueue {
     return this.#spans.length >= this.#batching.queueSpans || this.#characters >= CHARACTERS_MAX.queue;
   }
 
-  add(span: Span): void {
+  add(span: TraceSpan): void {
     if (this.#isFull || this.#stopped.signal.aborted) {
       this.#overflow += 1;
       return this.#counter.inc({ result: 'dropped' });
@@ -139,8 +139,8 @@ export class SpanQueue {
     return null;
   }
 
-  #nextBatch(): readonly Span[] {
-    const batch: Span[] = [];
+  #nextBatch(): readonly TraceSpan[] {
+    const batch: TraceSpan[] = [];
     let room: number = CHARACTERS_MAX.batch;
     for (const { span, characters } of this.#spans) {
       if (batch.length === this.#batching.batchSpans || room <= 0) break;
@@ -151,7 +151,7 @@ export class SpanQueue {
   }
 }
 
-function charactersOf({ name, error = '', attributes = {} }: Span): number {
+function charactersOf({ name, error = '', attributes = {} }: TraceSpan): number {
   let characters = name.length + error.length;
   for (const key in attributes) characters += key.length + String(attributes[key]).length;
   return characters;

@@ -2,9 +2,9 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 
 /** The attributes of a span or resource. Numbers are sent as integers, and attributes without a value are left out. */
-export type Attributes = Readonly<Record<string, string | number | null | undefined>>;
+export type SpanAttributes = Readonly<Record<string, string | number | null | undefined>>;
 
-export interface Span {
+export interface TraceSpan {
   readonly traceId: string;
   readonly spanId: string;
   /** Null for the root of a trace. */
@@ -12,7 +12,7 @@ export interface Span {
   readonly name: string;
   readonly start: Timestamp;
   readonly end: Timestamp;
-  readonly attributes?: Attributes;
+  readonly attributes?: SpanAttributes;
   readonly links?: readonly SpanContext[];
   /** What went wrong, if anything did. */
   readonly error?: string;

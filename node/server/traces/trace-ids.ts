@@ -4,7 +4,7 @@ import { parseTraceparent, type SpanContext } from '../../../src/jobs/traceparen
 import type { Sampler } from './trace-settings.ts';
 
 /** The span of a job itself. */
-export interface JobContext extends SpanContext {
+export interface JobSpanContext extends SpanContext {
   readonly parentSpanId: string | null;
 }
 
@@ -28,7 +28,7 @@ export class TraceIds {
   }
 
   /** Returns the span of a job. Each retry by a client has a span of its own in the same trace. */
-  ofJob(job: Job): JobContext {
+  ofJob(job: Job): JobSpanContext {
     const submitter = parseTraceparent(job.traceparent);
     const parent = submitter ?? this.#wholesOf(job)[0];
     const traceId = parent?.traceId ?? this.rootOf(`job ${job.id}`).traceId;

@@ -27,7 +27,7 @@ export interface Sampler {
   readonly followsParent: boolean;
 }
 
-export interface Batching {
+export interface SpanBatching {
   readonly delayMs: number;
   readonly batchSpans: number;
   readonly queueSpans: number;
@@ -36,7 +36,7 @@ export interface Batching {
 export interface TraceSettings {
   readonly collector: Collector;
   readonly sampler: Sampler;
-  readonly batching: Batching;
+  readonly batching: SpanBatching;
   readonly resource: Readonly<Record<string, string>>;
 }
 

@@ -6,9 +6,9 @@ import { formatTraceparent, parseTraceparent, type SpanContext } from '../../../
 import { type ChangeEvent, type ClusterState, isLive } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { createLru } from '../../platform/lru.ts';
-import { attemptSpans, jobSpan, lastWaitSpan, type Seen } from './job-spans.ts';
+import { attemptSpans, jobSpan, lastWaitSpan, type ObservedJob } from './job-spans.ts';
 import type { LayerTraces, TraceContext, TracesOfLayer } from './layer-traces.ts';
-import type { Span } from './span.ts';
+import type { TraceSpan } from './span.ts';
 import { TraceIds } from './trace-ids.ts';
 import type { Sampler } from './trace-settings.ts';
 
@@ -19,7 +19,7 @@ export interface TracerDependencies {
   readonly replica: { readonly state: ClusterState; readonly isLeader: boolean };
   /** Whether this member appended the entry as the leader. That is true at one member, and only until it restarts. */
   readonly isOwn: (index: number) => boolean;
-  readonly add: (span: Span) => void;
+  readonly add: (span: TraceSpan) => void;
   readonly layers: readonly TracesOfLayer[];
 }
 
@@ -27,7 +27,7 @@ export interface TracerDependencies {
 export class Tracer {
   readonly #dependencies: TracerDependencies;
   readonly #ids: TraceIds;
-  readonly #seen = createLru<JobId, Seen>(SEEN_JOBS_MAX);
+  readonly #seen = createLru<JobId, ObservedJob>(SEEN_JOBS_MAX);
   /** For each job, the job that waits at its runner to take over from it. */
   readonly #successors = createLru<JobId, JobId>(SEEN_JOBS_MAX);
   readonly #ofLayers: readonly LayerTraces[];
@@ -141,7 +141,7 @@ export class Tracer {
     else if (before !== null && isFinalState(before)) this.#note(id, { retriedAt: this.#state.cluster?.clock ?? 0 });
   }
 
-  #note(id: JobId, seen: Seen): void {
+  #note(id: JobId, seen: ObservedJob): void {
     this.#seen.set(id, { ...this.#seen.get(id), ...seen });
   }
 }

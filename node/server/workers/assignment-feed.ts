@@ -2,7 +2,7 @@ import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import { type ChangeEvent, type ClusterState, isLive, liveJobsOn, memoryRuleOf } from '../../../src/state/index.ts';
 import { clusterHas, levelOf } from '../../../src/state/tables/cluster-level.ts';
-import { wantedBy } from '../../worker/index.ts';
+import { imagesWantedBy } from '../../worker/index.ts';
 import type { AssignedJob, AssignmentChange, AssignmentUpdate } from '../../worker/protocol/index.ts';
 import type { JobTokens } from '../identity/job-tokens.ts';
 import { type Runtime, SYSTEM_RUNTIME } from '../replica/runtime.ts';
@@ -167,7 +167,10 @@ export class AssignmentFeed {
     const { replica, jobTokens, sealer } = this.#dependencies;
     const { state } = replica;
     const { project, queue } = job.plan;
-    const names = [...(job.spec.secrets ?? []), ...wantedBy(job.spec).flatMap(({ credentials }) => credentials ?? [])];
+    const names = [
+      ...(job.spec.secrets ?? []),
+      ...imagesWantedBy(job.spec).flatMap(({ credentials }) => credentials ?? []),
+    ];
     const traceparent = this.#dependencies.traceparent?.(job);
     return {
       job,

@@ -2,8 +2,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { clusterImage, type MirroredRepository, mirroredImage } from '../../../src/content/images/image-name.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
-import { fullName, wantedBy } from '../../worker/index.ts';
-import type { Held, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/index.ts';
+import { fullImageName, imagesWantedBy } from '../../worker/index.ts';
+import type { TicketedBlob, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/index.ts';
 import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
 /** The reasons for which a job may read blobs. */
@@ -19,9 +19,9 @@ export const REASONS = {
 /** Returns the reasons for which this job may read blobs. */
 export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): readonly string[] {
   const { inputs: { rootDigest, outputsOf = [] } = {}, caches = [] } = spec;
-  const images = wantedBy(spec).flatMap(({ name, credentials }) => {
+  const images = imagesWantedBy(spec).flatMap(({ name, credentials }) => {
     const pushed = clusterImage(name);
-    const mirrored = mirroredImage(fullName(name));
+    const mirrored = mirroredImage(fullImageName(name));
     return [
       ...(pushed === null ? [] : [REASONS.pushed(pushed.repository.name, pushed.reference)]),
       ...(credentials === undefined ? [REASONS.mirrored(mirrored.repository, mirrored.reference)] : []),
@@ -65,7 +65,7 @@ export class FileMacs {
    * Returns the rights that the genuine tickets of a blob give.
    * @param jobs the worker's jobs; a retired key stays valid while one of them is from before its retirement
    */
-  rightsIn(worker: NodeId, { name, tickets }: Held, jobs: readonly LiveJob[]): readonly Right[] {
+  rightsIn(worker: NodeId, { name, tickets }: TicketedBlob, jobs: readonly LiveJob[]): readonly Right[] {
     const keys = keysSince(this.#keys, Math.min(...jobs.map(({ current }) => current.assignedAt)));
     return tickets.flatMap((ticket) => {
       const [kind, , ...words] = ticket.split(' ');

@@ -77,7 +77,7 @@ export class GatewayMetrics {
 
   throttled(worker: NodeId): void {
     this.#pauses.inc();
-    if (this.#pauseLines.take(worker) > 0 || !this.#mayLog(worker)) return;
+    if (this.#pauseLines.tryAcquire(worker) > 0 || !this.#mayLog(worker)) return;
     this.#logger.warn({ worker }, 'a worker sends too much and is read more slowly');
   }
 
@@ -87,7 +87,7 @@ export class GatewayMetrics {
   }
 
   #mayLog(worker: NodeId | null): boolean {
-    return this.#each.take(worker ?? '') === 0 && this.#all.take() === 0;
+    return this.#each.tryAcquire(worker ?? '') === 0 && this.#all.tryAcquire() === 0;
   }
 }
 

@@ -7,8 +7,8 @@ import { LEVEL_LABEL } from '../../../src/resources/constraint.ts';
 import type { ChangeEvent } from '../../../src/state/index.ts';
 import { LATEST_LEVEL, levelOfVersion } from '../../../src/state/tables/cluster-level.ts';
 import { every } from '../../platform/every.ts';
-import type { Call } from '../../platform/messages/declarations.ts';
-import { appendLogs, Connection, Handlers } from '../../worker/protocol/index.ts';
+import type { CallDeclaration } from '../../platform/messages/declarations.ts';
+import { appendLogs, Connection, SessionHandlers } from '../../worker/protocol/index.ts';
 import * as core from '../../worker/protocol/core.ts';
 import type { WorkerCredentials } from '../identity/worker-credentials.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
@@ -72,7 +72,7 @@ export type WorkerSession = Readonly<Pick<Session, 'version' | 'place' | 'connec
 
 /** The sessions of the workers that are connected to this member. Nothing here has to move with a worker. */
 export class Gateway {
-  readonly #handlers = new Handlers<Session>();
+  readonly #handlers = new SessionHandlers<Session>();
   readonly #member: Member;
   readonly #dependencies: GatewayDependencies;
   readonly #leaseMs: number;
@@ -196,7 +196,7 @@ export class Gateway {
   }
 
   #serve<Request, Answer>(
-    call: Call<Request, Answer>,
+    call: CallDeclaration<Request, Answer>,
     handler: (request: Request, session: Session) => Promise<NoInfer<Answer>>,
   ): void {
     this.#handlers.onCall(call, async (request, session) => {
@@ -209,7 +209,7 @@ export class Gateway {
   async #hello(
     hello: { readonly protocol: number; readonly version: string; readonly now: number },
     session: Session,
-  ): Promise<core.Welcome> {
+  ): Promise<core.MemberWelcome> {
     const { self, replica, now } = this.#member;
     const { credentials } = this.#dependencies;
     const { id, connection } = session;

@@ -35,9 +35,9 @@ export class SessionAdmission {
 
   /** @throws NotAdmitted */
   admit(worker: NodeId): void {
-    const waitMs = this.#each.take(worker);
+    const waitMs = this.#each.tryAcquire(worker);
     if (waitMs > 0) throw new NotAdmitted('this worker connects too often', waitMs);
-    if (this.#all.take() === 0) return;
+    if (this.#all.tryAcquire() === 0) return;
     const now = this.#now();
     this.#returnAt = Math.max(this.#returnAt, now) + OF_ALL.everyMs;
     if (this.#returnAt > now + RETURN_MS_MAX) this.#returnAt = now + OF_ALL.everyMs;

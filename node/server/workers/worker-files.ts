@@ -5,7 +5,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { parseDuration } from '../../../src/base/units.ts';
 import { formatDigest, formatName, parseFileName, parseName } from '../../../src/content/cas/digest.ts';
 import { CACHE_TTL } from '../../../src/content/content-name.ts';
-import { type Manifest, parseManifest } from '../../../src/content/images/manifest.ts';
+import { type OciManifest, parseManifest } from '../../../src/content/images/manifest.ts';
 import { repositoryOf } from '../../../src/content/images/repository.ts';
 import { type JobCache, UNNAMED_MS } from '../../../src/jobs/caches.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
@@ -16,7 +16,7 @@ import {
   type BlobPart,
   type BlobStore,
   type CheckedTree,
-  macOf,
+  receiptFor,
   NO_RECEIPT,
   type PartResult,
   tooLargeForNode,
@@ -28,8 +28,8 @@ import { type Control, readImageMetadata } from '../../worker/index.ts';
 import type {
   FileAnswer,
   FileCall,
-  FileRequest,
-  Held,
+  FileCallRequest,
+  TicketedBlob,
   readRequest,
   Sealed,
   UploadOwner,
@@ -50,8 +50,8 @@ export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'image
   readonly macs: FileMacs;
 }
 
-export type FileCalls = {
-  readonly [Name in FileCall]: (worker: NodeId, request: FileRequest<Name>) => Promise<FileAnswer<Name>>;
+export type FileCallHandlers = {
+  readonly [Name in FileCall]: (worker: NodeId, request: FileCallRequest<Name>) => Promise<FileAnswer<Name>>;
 };
 
 /** The most attempts whose uploads are counted. */
@@ -88,7 +88,7 @@ export class WorkerFiles {
   }
 
   /** Calls `WorkerBlobs.locateTree` for a tree to which the worker has a right. */
-  async locate(worker: NodeId, root: Held): Promise<Uint8Array> {
+  async locate(worker: NodeId, root: TicketedBlob): Promise<Uint8Array> {
     await this.#rightTo(worker, root, ({ kind }) => kind === 'tree');
     return await this.#dependencies.blobs.locateTree(parseName(root.name));
   }
@@ -149,7 +149,7 @@ export class WorkerFiles {
       added.bytes += Math.max(part.digest.size, LIMITS.batchedBlobBytes);
     }
     await this.#expectInCluster();
-    return { ...result, receipt: result.stored ? macOf(key, formatDigest(part.digest)) : NO_RECEIPT };
+    return { ...result, receipt: result.stored ? receiptFor(key, formatDigest(part.digest)) : NO_RECEIPT };
   }
 
   /** Returns how the blobs of an attempt are stored, and how many bytes it has added and may add. */
@@ -169,7 +169,7 @@ export class WorkerFiles {
     return { job, owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };
   }
 
-  readonly calls: FileCalls = {
+  readonly calls: FileCallHandlers = {
     ping: async () => ({ value: null }),
 
     placement: async () => ({ value: await this.#dependencies.blobs.placement() }),
@@ -274,7 +274,7 @@ export class WorkerFiles {
   #manifest(
     worker: NodeId,
     rights: readonly Right[],
-    { name, bytes, manifest }: { readonly name: string; readonly bytes: Uint8Array; readonly manifest: Manifest },
+    { name, bytes, manifest }: { readonly name: string; readonly bytes: Uint8Array; readonly manifest: OciManifest },
   ): FileAnswer<'readManifest'> & FileAnswer<'mirrorManifest'> {
     const [kind, parts] =
       manifest.kind === 'index'
@@ -291,17 +291,21 @@ export class WorkerFiles {
     return [name, this.#dependencies.macs.ticket(worker, name, right)];
   }
 
-  #rightsIn(worker: NodeId, blob: Held): readonly Right[] {
+  #rightsIn(worker: NodeId, blob: TicketedBlob): readonly Right[] {
     const { macs, jobsOf } = this.#dependencies;
     return macs.rightsIn(worker, blob, jobsOf(worker));
   }
 
-  async #rightTo(worker: NodeId, blob: Held, fits: (right: Right) => boolean): Promise<Right> {
+  async #rightTo(worker: NodeId, blob: TicketedBlob, fits: (right: Right) => boolean): Promise<Right> {
     return (await this.#rightsTo(worker, blob, fits))[0];
   }
 
   /** Returns the worker's current rights to a blob that pass `fits`. The inputs that a spec names need no ticket. */
-  #rightsTo(worker: NodeId, blob: Held, fits: (right: Right) => boolean): Promise<readonly [Right, ...Right[]]> {
+  #rightsTo(
+    worker: NodeId,
+    blob: TicketedBlob,
+    fits: (right: Right) => boolean,
+  ): Promise<readonly [Right, ...Right[]]> {
     const inputs = { kind: 'tree', reason: REASONS.inputs(blob.name) } as const;
     return this.#currentRights(worker, [inputs, ...this.#rightsIn(worker, blob)].filter(fits));
   }

@@ -4,7 +4,7 @@ import type { LogOffsets, LogPiece } from '../../runner/index.ts';
 import type { LogReceipt, SentLog } from '../../worker/protocol/index.ts';
 import { type PushedLogs, withCuts } from '../logs/pushed-logs.ts';
 import type { Member } from '../member/member.ts';
-import { AttemptReports, type EndReport, proposeDirectly, type StartReport } from '../replica/attempt-reports.ts';
+import { AttemptReports, type EndedReport, proposeDirectly, type StartedReport } from '../replica/attempt-reports.ts';
 import { currentJob, type Reporter } from './worker-reports.ts';
 
 /** The session of a worker. */
@@ -49,7 +49,7 @@ export class WorkerLogs {
    * Adds to the end of a current attempt what this member has of its log.
    * @throws Fault `logUnavailable` if this member has less than the worker has delivered, which then sends the rest
    */
-  complete({ current }: LiveJob, report: EndReport): EndReport {
+  complete({ current }: LiveJob, report: EndedReport): EndedReport {
     const { silent, logBytes: delivered = 0, ...end } = report.end;
     if (report.startedAt === null) return { ...report, end };
     if (silent === true && current.via === undefined) return { ...report, end: { ...end, silent } };
@@ -79,7 +79,7 @@ export class WorkerLogs {
     }
   }
 
-  #announcement(session: Sender, { job, attempt, readableAt }: SentLog): readonly StartReport[] {
+  #announcement(session: Sender, { job, attempt, readableAt }: SentLog): readonly StartedReport[] {
     const { replica } = this.#member;
     const current = currentJob(replica.state, session.id, { job, attempt })?.current;
     if (readableAt === undefined || current?.state !== 'running' || current.via === this.#logs.self) return [];

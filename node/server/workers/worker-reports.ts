@@ -3,7 +3,7 @@ import { assert, Fault } from '../../../src/base/errors.ts';
 import type { Incarnation, JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse, toRejection } from '../../../src/base/refusal.ts';
-import type { AttemptEnd, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { spellAsPool } from '../../../src/state/member.ts';
 import { type ClusterState, type Command, isLive } from '../../../src/state/index.ts';
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
@@ -16,8 +16,8 @@ import type { ReportBatcher } from './report-batcher.ts';
 import {
   AttemptReports,
   type AttemptReportsDependencies,
-  type EndReport,
-  type StartReport,
+  type EndedReport,
+  type StartedReport,
 } from '../replica/attempt-reports.ts';
 import { type LeaseTiming, silenceUntilLost } from './worker-lease.ts';
 
@@ -41,9 +41,9 @@ export interface WorkerReportsDependencies extends Omit<AttemptReportsDependenci
   readonly batcher: Pick<ReportBatcher, 'propose'>;
   readonly now: () => number;
   /** Adds the log to an end, as `WorkerLogs` does. If it is absent, the attempts have no logs. */
-  readonly logs?: { complete(job: LiveJob, report: EndReport): EndReport };
+  readonly logs?: { complete(job: LiveJob, report: EndedReport): EndedReport };
   /** Whether a member has stored these outputs for the current attempt. If this is absent, no outputs are accepted. */
-  readonly checkOutputs?: (job: LiveJob, outputs: Outputs, seal: string) => boolean;
+  readonly checkOutputs?: (job: LiveJob, outputs: AttemptOutputTree, seal: string) => boolean;
   readonly refused: (worker: NodeId, call: string, refusal: Refusal) => void;
 }
 
@@ -80,7 +80,7 @@ export class WorkerReports {
   }
 
   async register({ id }: Reporter, request: RequestOf<typeof core.register>): Promise<ReportResult> {
-    if (this.#registrations.take(id) > 0) throw new Fault('overloaded', 'this worker registers too often');
+    if (this.#registrations.tryAcquire(id) > 0) throw new Fault('overloaded', 'this worker registers too often');
     const { incarnation, total, labels, ended, remainingMs, maxJobs } = request;
     return await this.#proposeOne(id, 'register', {
       kind: 'registerWorker',
@@ -96,7 +96,7 @@ export class WorkerReports {
   }
 
   async started(worker: Reporter, starts: RequestOf<typeof core.started>): Promise<readonly ReportResult[]> {
-    const checked = starts.map((start): StartReport | ReportResult => {
+    const checked = starts.map((start): StartedReport | ReportResult => {
       const job = this.#findJob(worker.id, start);
       if (job === null) return notItsAttempt(start);
       if (job.state === 'running') return OK;
@@ -107,7 +107,7 @@ export class WorkerReports {
   }
 
   async ended(worker: Reporter, { ends, ahead }: RequestOf<typeof core.ended>): Promise<readonly ReportResult[]> {
-    const checked = ends.map((report): EndReport | ReportResult => {
+    const checked = ends.map((report): EndedReport | ReportResult => {
       const job = this.#findJob(worker.id, report);
       if (job === null) return notItsAttempt(report);
       const { attempt, incarnation } = report;

@@ -22,7 +22,7 @@ interface AssignmentSources {
 }
 
 /** The settings of this machine that go into the assignment of an attempt. */
-export type MachineSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> &
+export type AssignmentSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> &
   Pick<RunnerConfig, 'devices' | 'gpus' | 'gpuVariables' | 'variables'> & {
     /** Returns the devices that the adb server has now, or undefined if the machine follows no adb server. */
     readonly androidDevices?: () => readonly Device[] | undefined;
@@ -34,7 +34,7 @@ export type MachineSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths'> 
  */
 export function createAssignment(
   { assignments, secrets }: AssignmentSources,
-  machine: MachineSettings,
+  machine: AssignmentSettings,
   job: LiveJob,
   isolation: Isolation,
 ): Assignment {
@@ -59,7 +59,7 @@ export function createAssignment(
 }
 
 function requestDevices(
-  { devices, gpus, androidDevices }: MachineSettings,
+  { devices, gpus, androidDevices }: AssignmentSettings,
   { plan: { demand }, current }: LiveJob,
 ): readonly DeviceRequest[] {
   const requests = [...deviceRequests(demand.custom, devices)];
@@ -76,7 +76,7 @@ function requestDevices(
 /**
  * Adds the variables of this machine to the spec. A job in an image gets none, because they do not describe its files.
  */
-function addMachineVariables(machine: MachineSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
+function addMachineVariables(machine: AssignmentSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
   const { variables, gpuVariables } = machine;
   if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
   // A job may choose among the GPUs that it shares. A variable that names other GPUs is overridden.

@@ -1,5 +1,5 @@
 import type { Incarnation } from '../../../src/base/ids.ts';
-import type { Lease } from '../control/control.ts';
+import type { LeaseClient } from '../control/control.ts';
 
 const RENEWALS_PER_LEASE = 5;
 
@@ -16,12 +16,12 @@ export interface LeaseRenewalOptions {
 
 /** Renews the lease of this machine's runner. The lease begins when the request is sent. */
 export class LeaseRenewal {
-  readonly #lease: Lease;
+  readonly #lease: LeaseClient;
   readonly #options: LeaseRenewalOptions;
   #timer: NodeJS.Timeout | null = null;
   #incarnation: Incarnation | null = null;
 
-  constructor({ lease }: { readonly lease: Lease }, options: LeaseRenewalOptions) {
+  constructor({ lease }: { readonly lease: LeaseClient }, options: LeaseRenewalOptions) {
     this.#lease = lease;
     this.#options = options;
   }

@@ -13,7 +13,7 @@ import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { OfferedIsolations, RunnerEvent, RunnerSupervisor } from '../../runner/index.ts';
 import type { Control } from '../control/control.ts';
 import {
-  defaultOf,
+  defaultIsolationOf,
   enclosureOf,
   findObstacle,
   isolationHere,
@@ -22,7 +22,7 @@ import {
   levelObstacle,
   privilegedLabel,
   privilegeObstacle,
-  type Obstacle,
+  type MachineObstacle,
   type WantedIsolation,
 } from '../machine/isolation-here.ts';
 import { MachineCheck } from '../machine/machine-check.ts';
@@ -120,7 +120,7 @@ export class RunnerHost {
       unknown: () => void this.#register(),
     });
     this.#machineCheck = new MachineCheck(dependencies, {
-      enclosure: enclosureOf(defaultOf(options.isolations) ?? 'process', options),
+      enclosure: enclosureOf(defaultIsolationOf(options.isolations) ?? 'process', options),
       canStore: async () => this.obstacle === null && (await dependencies.files.canStore()),
       incarnation: () => this.#session?.incarnation ?? null,
       succeeded: (incarnation) => void this.#tryToRegister(incarnation),
@@ -149,7 +149,7 @@ export class RunnerHost {
   }
 
   /** Why the connected runner process cannot run every job that it may get; null if it can or there is none. */
-  get obstacle(): Obstacle | null {
+  get obstacle(): MachineObstacle | null {
     return this.#session === null ? null : findObstacle(this.#options, this.#session.abilities);
   }
 
@@ -286,7 +286,7 @@ export class RunnerHost {
   }
 
   /** Returns the isolation with which a job runs on this machine, or why it cannot run. */
-  #chooseIsolation(spec: JobSpec): Isolation | Obstacle {
+  #chooseIsolation(spec: JobSpec): Isolation | MachineObstacle {
     const { obstacle, level } = this;
     const jobObstacle =
       privilegeObstacle(spec, this.#options) ??

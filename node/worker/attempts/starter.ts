@@ -8,7 +8,7 @@ import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-la
 import {
   type Assignment,
   type ContainerImage,
-  failed,
+  jobFaultEnd,
   findJobAccount,
   findSandboxAccount,
   machineUnable,
@@ -17,12 +17,12 @@ import {
 } from '../../runner/index.ts';
 import { type Assignments, attemptOf, revealSecrets, type Secrets } from '../control/control.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
-import type { JobFiles, Prepared } from '../files/job-files.ts';
+import type { JobFiles, PreparedInputs } from '../files/job-files.ts';
 import type { OverlayPlan } from '../files/kept-inputs.ts';
 import type { HelperImage } from '../images/helper-image.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
-import type { Obstacle } from '../machine/isolation-here.ts';
-import { createAssignment, type MachineSettings, needsNoFiles } from './assignment.ts';
+import type { MachineObstacle } from '../machine/isolation-here.ts';
+import { createAssignment, type AssignmentSettings, needsNoFiles } from './assignment.ts';
 
 export interface StarterDependencies {
   readonly assignments: Pick<Assignments, 'job' | 'memoryRule' | 'level'>;
@@ -34,9 +34,9 @@ export interface StarterDependencies {
   readonly helperImage: Pick<HelperImage, 'prepare'>;
 }
 
-export interface StarterOptions extends MachineSettings {
+export interface StarterOptions extends AssignmentSettings {
   /** Returns the isolation with which a job runs on this machine, or why it cannot run. */
-  readonly isolation: (spec: JobSpec) => Isolation | Obstacle;
+  readonly isolation: (spec: JobSpec) => Isolation | MachineObstacle;
   /** Whether the connected runner process can mount kept inputs for this isolation. */
   readonly hasOverlay: (isolation: Isolation) => boolean;
   /** Returns the incarnation of the connected runner process, or null if there is none or the node is stopping. */
@@ -84,7 +84,7 @@ export class Starter {
     else void this.#prepare(job, isolation);
   }
 
-  async #prepare(job: LiveJob, isolation: Isolation | Obstacle): Promise<void> {
+  async #prepare(job: LiveJob, isolation: Isolation | MachineObstacle): Promise<void> {
     const { files, images, commandLine, helperImage } = this.#dependencies;
     const { spec } = job;
     const chosen = typeof isolation === 'string' ? isolation : 'process';
@@ -136,11 +136,12 @@ export class Starter {
     }
   }
 
-  #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | Obstacle): void {
+  #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | MachineObstacle): void {
     if (typeof isolation !== 'string') return this.#fail(job, machineUnable(isolation.reason), prepared);
     const secrets = revealSecrets(this.#dependencies.secrets.reveal, job);
     // The job is not retried, because the secrets are missing on every machine.
-    if (secrets.kind === 'missing') return this.#fail(job, failed(null, `its secrets: ${secrets.reason}`), prepared);
+    if (secrets.kind === 'missing')
+      return this.#fail(job, jobFaultEnd(null, `its secrets: ${secrets.reason}`), prepared);
     this.#dependencies.supervisor.start({
       ...createAssignment(this.#dependencies, this.#options, job, isolation),
       ...(job.spec.secrets !== undefined && { secrets: secrets.values }),
@@ -190,7 +191,7 @@ export class Starter {
   }
 
   /** Awaits the preparation of the inputs or of the image. If it fails, the other one is aborted. */
-  async #stopIfFailed<Result extends Prepared | PreparedImages>(
+  async #stopIfFailed<Result extends PreparedInputs | PreparedImages>(
     job: LiveJob,
     preparing: Promise<Result>,
   ): Promise<Result> {

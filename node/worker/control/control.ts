@@ -5,8 +5,8 @@ import type { Refusal } from '../../../src/base/refusal.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { ContentName, WantedName } from '../../../src/content/content-name.ts';
 import type { MirroredRepository } from '../../../src/content/images/image-name.ts';
-import type { Manifest } from '../../../src/content/images/manifest.ts';
-import type { Repository } from '../../../src/content/images/repository.ts';
+import type { OciManifest } from '../../../src/content/images/manifest.ts';
+import type { ImageRepository } from '../../../src/content/images/repository.ts';
 import type { LiveJob, UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { QueueSettings } from '../../../src/jobs/queue-settings.ts';
 import type { Resources } from '../../../src/resources/resources.ts';
@@ -22,7 +22,7 @@ export interface Control {
   readonly self: NodeId;
   readonly assignments: Assignments;
   readonly reports: ReportSink;
-  readonly lease: Lease;
+  readonly lease: LeaseClient;
   readonly secrets: Secrets;
   readonly caches: CacheNames;
   readonly images: ImageNames;
@@ -100,7 +100,7 @@ export interface ReportSink {
   handBack(jobs: readonly LiveJob[]): Promise<void>;
 }
 
-export interface Lease {
+export interface LeaseClient {
   /** Renews the lease, and never throws. `unknown` means that the cluster does not consider this incarnation alive. */
   renew(incarnation: Incarnation, timeoutMs: number): Promise<'renewed' | 'unknown' | 'unreachable'>;
   /** Returns false if this machine is the whole cluster, so that no other could declare it lost. */
@@ -143,7 +143,7 @@ export interface ImageNames {
    * @throws Fault
    */
   find(
-    repository: Repository,
+    repository: ImageRepository,
     reference: string,
   ): Promise<{ readonly manifest: BlobName | null; readonly hasRepository: boolean }>;
 }
@@ -155,7 +155,7 @@ export interface ImageMirror {
   manifest(
     repository: MirroredRepository,
     reference: string,
-  ): Promise<{ readonly name: BlobName; readonly bytes: Uint8Array; readonly manifest: Manifest }>;
+  ): Promise<{ readonly name: BlobName; readonly bytes: Uint8Array; readonly manifest: OciManifest }>;
   /** Resolves once the cluster has the content. */
   provide(repository: MirroredRepository, kind: 'manifest' | 'blob', name: BlobName): Promise<void>;
 }

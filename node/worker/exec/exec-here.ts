@@ -6,7 +6,7 @@ import { commandWords, tcpPort } from '../../../src/base/fields.ts';
 import { count, defineStream, jobId, text } from '../../platform/messages/declarations.ts';
 import { MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
-import { encodeFrame, refusal, type RunnerSupervisor } from '../../runner/index.ts';
+import { encodeFrame, execRefusalMessage, type RunnerSupervisor } from '../../runner/index.ts';
 import { ResumableExec } from './resumable-exec.ts';
 
 const inAttempt = {
@@ -79,7 +79,7 @@ export class ExecHere {
       if (known !== undefined) return known.attach();
       throw new Rejection('wrongState', 'the connection to the command was lost, and its machine no longer has it');
     }
-    this.#count.take(resumable.project);
+    this.#count.acquire(resumable.project);
     const done = (): void => {
       this.#resumable.delete(keyOf(exec.id));
       this.#count.release(resumable.project);
@@ -135,7 +135,7 @@ export function relayExec(client: Duplex, open: () => Duplex): void {
   try {
     process = open();
   } catch (error) {
-    client.end(encodeFrame(refusal(error)));
+    client.end(encodeFrame(execRefusalMessage(error)));
     return;
   }
   process.on('error', () => client.destroy());

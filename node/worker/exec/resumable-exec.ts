@@ -1,10 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { type Duplex, duplexPair } from 'node:stream';
-import { Condition } from '../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../src/async/wait.ts';
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../../src/base/replay.ts';
-import { createFrameDecoder, encodeFrame, type FromProcess, refusal, type ToProcess } from '../../runner/index.ts';
+import {
+  createFrameDecoder,
+  encodeFrame,
+  type FromProcess,
+  execRefusalMessage,
+  type ToProcess,
+} from '../../runner/index.ts';
 import { type FromMachine, processChannel, type ToMachine } from './process-channel.ts';
 
 export interface ResumableExecDependencies {
@@ -32,7 +38,7 @@ export class ResumableExec {
   #hasOutputEnded = false;
   #exit: FromProcess | null = null;
   #expiry: NodeJS.Timeout | undefined;
-  readonly #outputRoom = new Condition();
+  readonly #outputRoom = new ConditionVariable();
   #isOver = false;
 
   constructor(
@@ -150,7 +156,7 @@ export class ResumableExec {
     if (this.#isOver) return;
     this.#isOver = true;
     clearTimeout(this.#expiry);
-    this.#send(refusal(reason));
+    this.#send(execRefusalMessage(reason));
     this.#client?.end();
     this.#client = null;
     this.#process?.destroy();

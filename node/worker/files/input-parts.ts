@@ -3,7 +3,7 @@ import { EMPTY_BLOB, parseName } from '../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import type { Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { TreePart } from '../../blobs/index.ts';
 
@@ -14,7 +14,7 @@ import type { TreePart } from '../../blobs/index.ts';
 export const PARTS_AT_ONCE = 8;
 
 export interface JobWithOutputs {
-  readonly past: readonly { readonly outputs?: Pick<Outputs, 'rootDigest'> }[];
+  readonly past: readonly { readonly outputs?: Pick<AttemptOutputTree, 'rootDigest'> }[];
 }
 
 /**

@@ -8,7 +8,7 @@ import { errorMessage } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import type { AttemptEnd, Job, LiveJob, Outputs } from '../../../src/jobs/job.ts';
+import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
 import {
@@ -33,10 +33,10 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
-import type { InputSharing, JobTrees, OutputPlaces } from '../../blobs/index.ts';
+import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
 
 export interface JobFilesDependencies {
-  readonly trees: JobTrees;
+  readonly trees: JobTreeStore;
   /** Finds a job, unfinished or final. Returns null if there is none with this id. */
   readonly findJob: (id: JobId) => Promise<JobWithOutputs | null>;
   readonly caches: Pick<JobCaches, 'restore' | 'store'>;
@@ -49,7 +49,7 @@ export interface JobFilesDependencies {
 }
 
 /** The result of preparing inputs. `stopped`: the attempt no longer needs them. */
-export type Prepared =
+export type PreparedInputs =
   | { readonly kind: 'ready'; readonly folder: string; readonly keptInputs?: string }
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
@@ -99,7 +99,11 @@ export class JobFiles {
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
    * @param overlay lets large inputs be in a folder of their own, which `release` takes back
    */
-  async prepare(job: LiveJob, sharing: InputSharing = 'shared', overlay: OverlayPlan | null = null): Promise<Prepared> {
+  async prepare(
+    job: LiveJob,
+    sharing: InputSharing = 'shared',
+    overlay: OverlayPlan | null = null,
+  ): Promise<PreparedInputs> {
     const key = attemptOf(job);
     const name = attemptName(key);
     const folder = join(this.#staging, name);
@@ -168,10 +172,10 @@ export class JobFiles {
     const keepUntil = keepOutputsUntil({ spec, plan, ...(shared && { shared }) }, Date.now());
     // A shared job is run again when its outputs are gone, so they need not be durable.
     const acknowledge = shared === undefined ? 'durable' : 'written';
-    let kept: Outputs | null;
+    let kept: AttemptOutputTree | null;
     try {
       patterns.forEach(expectInside);
-      const places: OutputPlaces = {
+      const places: OutputLocations = {
         work,
         outputs,
         patterns,
@@ -216,7 +220,7 @@ export class JobFiles {
    * Stores the outputs, and retries while too few members are reachable or their disks wait for the bucket.
    * @throws the error of the last try
    */
-  async #keepWithCopies(attempt: AttemptKey, places: OutputPlaces): Promise<Outputs | null> {
+  async #keepWithCopies(attempt: AttemptKey, places: OutputLocations): Promise<AttemptOutputTree | null> {
     const { waits, logger } = this.#dependencies;
     const began = performance.now();
     const stopped = new AbortController();
@@ -249,7 +253,7 @@ export class JobFiles {
    * Stores the outputs, and retries for up to `waitMs` while this machine is at fault.
    * @throws the error of the last try
    */
-  async #keep(places: OutputPlaces, waitMs: number): Promise<Outputs | null> {
+  async #keep(places: OutputLocations, waitMs: number): Promise<AttemptOutputTree | null> {
     const { trees, logger } = this.#dependencies;
     const giveUpAt = performance.now() + waitMs;
     for (;;) {
@@ -334,6 +338,6 @@ function inputDelays(
 /**
  * Returns the digest function for the outputs. It is that of the inputs, because the client looks the outputs up by it.
  */
-function digestFunctionOf({ inputs }: JobSpec): Pick<OutputPlaces, 'digestFunction'> {
+function digestFunctionOf({ inputs }: JobSpec): Pick<OutputLocations, 'digestFunction'> {
   return inputs?.rootDigest === undefined ? {} : { digestFunction: parseName(inputs.rootDigest).function };
 }

@@ -2,7 +2,7 @@ import { existsSync, lstatSync, mkdirSync, renameSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { namesOfPath } from '../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { FileOwner, InputSharing, JobTrees, OverlayFolders, TreePart } from '../../blobs/index.ts';
+import type { FileOwner, InputSharing, JobTreeStore, OverlayFolders, TreePart } from '../../blobs/index.ts';
 import { ifExists } from '../../blobs/job-files.ts';
 import {
   type AttemptKey,
@@ -12,7 +12,7 @@ import {
 } from '../../platform/attempts/attempt-layout.ts';
 
 export interface KeptInputsDependencies {
-  readonly trees: Pick<JobTrees, 'lendInputs' | 'takeBackInputs' | 'detachFolders'>;
+  readonly trees: Pick<JobTreeStore, 'lendInputs' | 'takeBackInputs' | 'detachFolders'>;
   readonly logger: Logger;
 }
 
@@ -51,7 +51,7 @@ export class KeptInputs {
 
   /**
    * Creates the work folder with the inputs in it.
-   * @throws as `JobTrees.materialise`
+   * @throws as `JobTreeStore.materialise`
    */
   async borrow(
     attempt: AttemptKey,
@@ -96,7 +96,7 @@ export class KeptInputs {
   /**
    * Completes the caches of an attempt that has ended. Under root, inputs that the job has moved into a cache still
    * refer to the lower layer.
-   * @throws as `JobTrees.detachFolders`
+   * @throws as `JobTreeStore.detachFolders`
    */
   async completeCaches(attempt: AttemptKey, { caches = [] }: JobSpec): Promise<void> {
     const layers = caches.length > 0 && process.getuid?.() === 0 ? this.layersOf(attempt) : null;

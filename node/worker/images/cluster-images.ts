@@ -14,7 +14,7 @@ import {
   type ImageIndex,
   isForeign,
   type ImageManifest,
-  type Manifest,
+  type OciManifest,
   parseManifest,
 } from '../../../src/content/images/manifest.ts';
 import {
@@ -26,7 +26,7 @@ import {
 } from '../../../src/content/images/platform.ts';
 import { canonicalName, isDigest } from '../../../src/content/images/repository.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
-import { fullName, readImageMetadata } from './image-engine.ts';
+import { fullImageName, readImageMetadata } from './image-engine.ts';
 import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
 
 export interface ClusterImagesDependencies {
@@ -52,7 +52,7 @@ export interface MirroredImage extends MirroredReference {
 }
 
 interface ReadManifest extends Omit<LayoutImage, 'storedAs' | 'manifest'> {
-  readonly manifest: Manifest;
+  readonly manifest: OciManifest;
 }
 
 /** The number of layers that are fetched at once, which is what docker uses. */
@@ -90,7 +90,7 @@ export class ClusterImages {
 
   /** Returns an image of another registry, or null if this node does not mirror that registry. */
   async findMirrored(image: string): Promise<MirroredImage | null> {
-    const full = fullName(image);
+    const full = fullImageName(image);
     const { repository, reference } = mirroredImage(full);
     const { registry, path } = repository;
     if (!(await this.#dependencies.mirror.has(registry))) return null;

@@ -51,7 +51,7 @@ export class EngineCheck {
   }
 
   /** Tries a working engine again. Call it when a job did not get its image, which may be the fault of the engine. */
-  doubt(): void {
+  recheck(): void {
     if (this.#isStarted && this.#state.kind === 'working') void this.#try();
   }
 

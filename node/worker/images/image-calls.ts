@@ -30,7 +30,7 @@ type CallOptions = Pick<ToolOptions, 'cwd' | 'env' | 'signal' | 'timeoutMs'>;
  * Runs podman or docker with these arguments, and returns its standard output.
  * @throws the reason of the signal; a Rejection if every machine would fail in the same way, otherwise a Fault
  */
-export type Call = (args: readonly string[], options?: CallOptions) => Promise<string>;
+export type ImageEngineCall = (args: readonly string[], options?: CallOptions) => Promise<string>;
 
 /** Returns a function that calls the engine, with the arguments `first` before those of each call. */
 export function bindEngineCall(
@@ -41,7 +41,7 @@ export function bindEngineCall(
     timeoutMs = CALL_TIMEOUT_MS,
   }: Pick<EngineOptions, 'executable' | 'within' | 'env' | 'timeoutMs'>,
   first: readonly string[],
-): Call {
+): ImageEngineCall {
   const defaults = { env, timeoutMs, outputBytes: OUTPUT_BYTES_MAX };
   return async (args, options = {}) => {
     const result = await runTool([...within, executable, ...first, ...args], { ...defaults, ...options });
@@ -79,7 +79,7 @@ function classifyFailure({ end, error, stderr }: ToolResult): Rejection | Fault 
 }
 
 /** Returns the engine's description of an image, or null if there is no such image on this machine. */
-export async function inspectImage(call: Call, name: string): Promise<InspectedImage | null> {
+export async function inspectImage(call: ImageEngineCall, name: string): Promise<InspectedImage | null> {
   try {
     const [found] = JSON.parse(await call(['image', 'inspect', name])) as readonly InspectedImage[];
     return found ?? null;

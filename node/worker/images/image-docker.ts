@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { readTool } from '../../platform/run-tool.ts';
 import {
-  type Call,
+  type ImageEngineCall,
   bindEngineCall,
   type EngineOptions,
   fileVersion,
@@ -13,7 +13,7 @@ import {
   PULL_TIMEOUT_MS,
   withLogin,
 } from './image-calls.ts';
-import { DEFAULT_REGISTRY, fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
+import { DEFAULT_REGISTRY, fullImageName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
 
 /** The name of Docker Hub in docker's configuration files. */
@@ -39,7 +39,7 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
   return {
     folders,
     async inspect(name) {
-      const found = await inspectImage(call, fullName(name));
+      const found = await inspectImage(call, fullImageName(name));
       if (found === null) return null;
       const id = found.Id.replace(/^sha256:/, '');
       await records.checkLocal(id);
@@ -108,12 +108,15 @@ class DockerRecords {
  * containerd since version 29.
  */
 export class UnpackedImages {
-  readonly #call: Call;
+  readonly #call: ImageEngineCall;
   readonly #folder: string;
   readonly #temporary: string;
   readonly #unpacking = new SharedTasks();
 
-  constructor({ call }: { readonly call: Call }, folders: { readonly folder: string; readonly temporary: string }) {
+  constructor(
+    { call }: { readonly call: ImageEngineCall },
+    folders: { readonly folder: string; readonly temporary: string },
+  ) {
     this.#call = call;
     this.#folder = join(folders.folder, 'unpacked');
     this.#temporary = folders.temporary;

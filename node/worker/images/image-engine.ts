@@ -12,7 +12,7 @@ export interface StoredImage extends ContainerImage {
   readonly platform: Platform;
 }
 
-export interface Pull {
+export interface ImagePullOptions {
   /** `USER:PASSWORD` for the registry; null for none. */
   readonly credentials: string | null;
   readonly signal: AbortSignal;
@@ -28,7 +28,7 @@ export interface ImageEngine {
   /** Returns an image, or null if there is no such image on this machine. */
   inspect(name: string): Promise<StoredImage | null>;
   /** Pulls an image from its registry. Leaves nothing behind if it fails. */
-  pull(name: string, pull: Pull): Promise<void>;
+  pull(name: string, pull: ImagePullOptions): Promise<void>;
   /**
    * Adds the image of a folder in the layout of `writeImageLayout` under a name. Leaves nothing if it fails.
    * @param name with its registry and a tag
@@ -52,7 +52,7 @@ const LOCAL = 'localhost/';
  * Completes a short name as docker does: `debian` is `docker.io/library/debian`. Podman would take any stored image
  * whose name ends like a short one, even one from another registry.
  */
-export function fullName(name: string): string {
+export function fullImageName(name: string): string {
   const [first = '', ...rest] = name.split('/');
   if (rest.length > 0 && (isRegistry(first) || first === 'localhost')) return name;
   return `${DEFAULT_REGISTRY}/${rest.length > 0 ? '' : 'library/'}${name}`;
@@ -64,7 +64,7 @@ export function fullName(name: string): string {
  */
 export function nameInRegistry(name: string): string {
   if (name.startsWith(LOCAL)) throw new Rejection('notFound', `there is no image ${name} on this machine`);
-  return fullName(name);
+  return fullImageName(name);
 }
 
 /** Returns the folder for images and what belongs to them, which no other process uses. */

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
-import { type DiskShare, isFreeBelow, type Room } from '../../platform/fs/disk-room.ts';
+import { type DiskShare, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import type { ImageEngine } from './image-engine.ts';
 import type { ImageRecords } from './image-records.ts';
 
@@ -16,7 +16,7 @@ export interface ImageEvictionDependencies {
   /** Returns the ids of the images of jobs that have not started yet. */
   readonly reserved: () => Iterable<string>;
   /** Returns the space on each disk with images. */
-  readonly rooms: () => readonly Room[];
+  readonly rooms: () => readonly DiskRoom[];
   readonly logger: Logger;
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
 import { type Descriptor, type ImageManifest, isForeign, mediaTypeOf } from '../../../src/content/images/manifest.ts';
-import type { BlobStore, JobTrees, TreePart } from '../../blobs/index.ts';
+import type { BlobStore, JobTreeStore, TreePart } from '../../blobs/index.ts';
 import { digester } from '../../blobs/bytes/index.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { readImageMetadata } from './image-engine.ts';
@@ -19,13 +19,13 @@ export interface LayoutImage {
   readonly storedAs: string;
 }
 
-export type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'> & Pick<JobTrees, 'materialise'>;
+export type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'> & Pick<JobTreeStore, 'materialise'>;
 
 /**
  * Writes an image as both podman and docker read it: a folder in the OCI image layout with the additional file
  * `manifest.json` of docker's archives. The blobs are placed as the inputs of a job are, by the thread of the blobs.
  * @param folder does not exist yet
- * @throws as `JobTrees.materialise`
+ * @throws as `JobTreeStore.materialise`
  */
 export async function writeImageLayout(
   blobs: LayoutBlobs,

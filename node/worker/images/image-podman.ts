@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import {
-  type Call,
+  type ImageEngineCall,
   bindEngineCall,
   type EngineOptions,
   fileVersion,
@@ -11,7 +11,7 @@ import {
   PULL_TIMEOUT_MS,
   withLogin,
 } from './image-calls.ts';
-import { fullName, type ImageEngine, nameInRegistry } from './image-engine.ts';
+import { fullImageName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
 import { LeftoverLayers, LOADING } from './leftover-layers.ts';
 
@@ -49,7 +49,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const own = join(folder, STORAGE);
   const [callOwn, usual] = await Promise.all([openStorage(options), defaultStorage(options)]);
   const shared = usual === null ? [] : ['--storage-opt', `overlay.imagestore=${usual}`];
-  const call: Call = (args, more) => callOwn([...shared, ...args], more);
+  const call: ImageEngineCall = (args, more) => callOwn([...shared, ...args], more);
   const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
   await leftoverLayers.remove();
   const roots = usual === null ? [own] : [own, usual];
@@ -57,7 +57,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   return {
     folders: [folder],
     async inspect(name) {
-      const found = await inspectImage(call, fullName(name));
+      const found = await inspectImage(call, fullImageName(name));
       if (found === null) return null;
       const layers = layersOf(found);
       if (layers === null) throw new Fault('diskFailed', `podman has no layers of ${name}`);
@@ -66,7 +66,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
     async pull(name, { credentials, signal }) {
       const full = nameInRegistry(name);
       const pull = (more: readonly string[]) =>
-        leftoverLayers.after(() =>
+        leftoverLayers.runPull(() =>
           call(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
         );
       if (credentials === null) return void (await pull([]));
@@ -80,7 +80,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const path = join(dirname(folder), LOADING);
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
-      await leftoverLayers.after(async () => {
+      await leftoverLayers.runPull(async () => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
         await call(['tag', id, name]);
         // From version 5 on, the image does not have this name.
@@ -97,9 +97,9 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
  *
  * Podman 4 refuses a run root of more than 50 characters, and then gets a relative path. It records the path in the
  * storage as it was given and refuses any other, also after an upgrade. So the absolute path must stay where it works.
- * @throws as `Call`
+ * @throws as `ImageEngineCall`
  */
-export async function openStorage(options: EngineOptions): Promise<Call> {
+export async function openStorage(options: EngineOptions): Promise<ImageEngineCall> {
   const { folder } = options;
   const runRoot = join(folder, RUN_ROOT);
   const absolute = storageCalls(options, runRoot);
@@ -110,7 +110,7 @@ export async function openStorage(options: EngineOptions): Promise<Call> {
     if (!(error instanceof Fault) || !/run ?root/i.test(error.message)) throw error;
   }
   const relative = storageCalls(options, RUN_ROOT);
-  const call: Call = async (args, { cwd, ...more } = {}) => {
+  const call: ImageEngineCall = async (args, { cwd, ...more } = {}) => {
     // Any other working directory is a temporary folder, in which a link makes the relative path valid.
     if (cwd !== undefined) await symlink(runRoot, join(cwd, RUN_ROOT)).catch(ignoreExisting);
     return await relative(args, { ...more, cwd: cwd ?? folder });
@@ -119,13 +119,13 @@ export async function openStorage(options: EngineOptions): Promise<Call> {
   return call;
 }
 
-function storageCalls(options: EngineOptions, runRoot: string): Call {
+function storageCalls(options: EngineOptions, runRoot: string): ImageEngineCall {
   const storage = ['--root', join(options.folder, STORAGE), '--runroot', runRoot, '--storage-driver', 'overlay'];
   // Without this option, podman leaves a mount that keeps the folder from being removed.
   return podmanCalls(options, [...storage, '--storage-opt', 'overlay.skip_mount_home=true']);
 }
 
-function podmanCalls(options: EngineOptions, first: readonly string[]): Call {
+function podmanCalls(options: EngineOptions, first: readonly string[]): ImageEngineCall {
   return bindEngineCall({ ...options, env: { ...options.env, TMPDIR: options.temporary } }, first);
 }
 

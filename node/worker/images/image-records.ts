@@ -43,7 +43,7 @@ export class ImageRecords {
   }
 
   /** Records a use of an image. Returns false if the image has no record. */
-  async used(id: string): Promise<boolean> {
+  async recordUse(id: string): Promise<boolean> {
     const now = new Date();
     try {
       await utimes(join(this.#folder, id), now, now);

@@ -20,7 +20,7 @@ export interface ImageSource {
  * Returns the sources of an image in order of preference.
  * @throws as `ClusterImages.find`
  */
-export async function sourcesOf(
+export async function imageSourcesOf(
   { name, credentials }: WantedImage,
   registry: Pick<ClusterImages, 'find' | 'findMirrored'>,
 ): Promise<readonly ImageSource[]> {
@@ -34,7 +34,7 @@ export async function sourcesOf(
 }
 
 /** Returns the images of the job and of its services, with the names of the secrets for their registries. */
-export function wantedBy({ image, services = [] }: JobSpec): { name: string; credentials: string | undefined }[] {
+export function imagesWantedBy({ image, services = [] }: JobSpec): { name: string; credentials: string | undefined }[] {
   const own = typeof image === 'string' ? { name: image } : image;
   const all = [
     ...(own === undefined ? [] : [own]),

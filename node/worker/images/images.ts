@@ -6,9 +6,15 @@ import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
-import type { Room } from '../../platform/fs/disk-room.ts';
+import type { DiskRoom } from '../../platform/fs/disk-room.ts';
 import { awaitBucket } from '../../platform/object-storage/await-bucket.ts';
-import { type ContainerImages, failed, machineFailed, machineUnable, preparationFailed } from '../../runner/index.ts';
+import {
+  type ContainerImages,
+  jobFaultEnd,
+  machineFailed,
+  machineUnable,
+  preparationFailed,
+} from '../../runner/index.ts';
 import { attemptOf, type Secrets } from '../control/control.ts';
 import type { InputWaits } from '../files/input-waits.ts';
 import type { ClusterImages } from './cluster-images.ts';
@@ -16,19 +22,19 @@ import type { EngineCheck } from './engine-check.ts';
 import { type ImageEngine, imagesFolder, type StoredImage, temporaryImages } from './image-engine.ts';
 import { ImageEviction } from './image-eviction.ts';
 import { ImageRecords } from './image-records.ts';
-import { type ImageSource, sourcesOf, type WantedImage, wantedBy } from './image-sources.ts';
+import { type ImageSource, imageSourcesOf, type WantedImage, imagesWantedBy } from './image-sources.ts';
 import { PendingPulls } from './pending-pulls.ts';
 
 export interface JobImagesDependencies {
   /** Called once, for the first job with an image. */
   readonly openEngine: (folder: string) => Promise<ImageEngine>;
-  readonly engineCheck: Pick<EngineCheck, 'doubt'>;
+  readonly engineCheck: Pick<EngineCheck, 'recheck'>;
   /** The registry of this cluster. */
   readonly registry: Pick<ClusterImages, 'find' | 'findMirrored' | 'withLayout'>;
   readonly secret: Secrets['reveal'];
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** Returns the space on the disk of a folder. */
-  readonly room: (folder: string) => Room;
+  readonly room: (folder: string) => DiskRoom;
   readonly logger: Logger;
 }
 
@@ -81,7 +87,7 @@ export class JobImages {
     this.#preparing.set(attemptName(key), stopped);
     const { signal } = stopped;
     try {
-      const wanted = wantedBy(job.spec).map(({ name, credentials }) => ({
+      const wanted = imagesWantedBy(job.spec).map(({ name, credentials }) => ({
         name,
         credentials: credentials === undefined ? null : this.#credentials(job, credentials),
       }));
@@ -135,7 +141,7 @@ export class JobImages {
   async #prepareImage(wanted: WantedImage, key: AttemptKey, signal: AbortSignal): Promise<StoredImage> {
     const { name } = wanted;
     const engine = await this.#openEngine();
-    const sources = await sourcesOf(wanted, this.#dependencies.registry);
+    const sources = await imageSourcesOf(wanted, this.#dependencies.registry);
     let image = await this.#findUsable(engine, sources);
     if (image === null) {
       const { waits } = this.#dependencies;
@@ -152,7 +158,7 @@ export class JobImages {
     const before = this.#reserved.get(attemptName(key)) ?? [];
     this.#reserved.set(attemptName(key), [...before, image.id]);
     const isCopy = image.layers.some((path) => path.startsWith(`${this.#folder}/`));
-    if (!(await this.#records.used(image.id)) && isCopy) {
+    if (!(await this.#records.recordUse(image.id)) && isCopy) {
       await this.#records.add(image.id, { access: 'everyone', names: [] });
     }
     return image;
@@ -288,8 +294,8 @@ export class JobImages {
     const reason = `its image: ${errorMessage(error)}`;
     this.#dependencies.logger.info({ reason }, 'the image of a job could not be prepared');
     if (isDiskFull(error)) return machineUnable(reason);
-    if (error instanceof Rejection) return failed(null, reason);
-    this.#dependencies.engineCheck.doubt();
+    if (error instanceof Rejection) return jobFaultEnd(null, reason);
+    this.#dependencies.engineCheck.recheck();
     // A pull that timed out took so long that it must count against the job's few retries.
     return isTimeout(error) ? machineFailed(reason) : preparationFailed(reason);
   }

@@ -3,7 +3,7 @@ import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
 import { architectureOf } from '../../../src/content/images/platform.ts';
-import type { Call } from './image-calls.ts';
+import type { ImageEngineCall } from './image-calls.ts';
 
 const NAME = 'quorate-left';
 /** The path, and so the name, of an image while it is loaded from a folder. */
@@ -28,14 +28,17 @@ interface Image {
  * them, even on a full disk. It removes layers only together with an image, so an image is created from them first.
  */
 export class LeftoverLayers {
-  readonly #call: Call;
+  readonly #call: ImageEngineCall;
   readonly #storage: string;
   readonly #temporary: string;
   #pulling = 0;
   #mayBeLeft = false;
   #removing: Promise<void> = Promise.resolve();
 
-  constructor({ call }: { readonly call: Call }, folders: { readonly storage: string; readonly temporary: string }) {
+  constructor(
+    { call }: { readonly call: ImageEngineCall },
+    folders: { readonly storage: string; readonly temporary: string },
+  ) {
     this.#call = call;
     this.#storage = folders.storage;
     this.#temporary = folders.temporary;
@@ -45,7 +48,7 @@ export class LeftoverLayers {
    * Runs a pull, and removes what it leaves if it fails. The removal waits for concurrent pulls, which may use the same
    * layers.
    */
-  async after<Result>(pull: () => Promise<Result>): Promise<Result> {
+  async runPull<Result>(pull: () => Promise<Result>): Promise<Result> {
     await this.#removing;
     this.#pulling += 1;
     try {

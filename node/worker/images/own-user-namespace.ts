@@ -4,9 +4,9 @@ import { rm } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { errorCode } from '../../../src/base/errors.ts';
 import { readTool } from '../../platform/run-tool.ts';
-import { DEFAULT_PATH, type Hold, openUserNamespace, removeReadOnly } from '../../runner/index.ts';
+import { DEFAULT_PATH, type StartNamespaceHolder, openUserNamespace, removeReadOnly } from '../../runner/index.ts';
 
-const hold: Hold = async ([program = '', ...args]) => {
+const hold: StartNamespaceHolder = async ([program = '', ...args]) => {
   const child = spawn(program, args, { env: { PATH: DEFAULT_PATH }, stdio: 'pipe' });
   const errors = text(child.stderr);
   const pid = await new Promise<number | null>((resolve) => {

@@ -15,7 +15,13 @@ import {
 } from '../../platform/attempts/attempt-layout.ts';
 import { readMarks, type OutputStream } from '../../platform/attempts/output-times.ts';
 import { type OutputExtent, type OutputPart, partsInOrder } from '../../platform/attempts/parts-in-order.ts';
-import { isInSilentList, type LogOffsets, type LogPiece, type LogQuery, type LogReader } from '../../runner/index.ts';
+import {
+  isInSilentList,
+  type LogOffsets,
+  type LogPiece,
+  type AttemptLogQuery,
+  type LogReader,
+} from '../../runner/index.ts';
 
 const CHUNK_BYTES = 64 * 1024;
 /** Poll interval on systems that do not report file changes. */
@@ -81,7 +87,11 @@ interface ReadOptions {
  * Yields the output of an attempt. With both streams, `tail` counts the lines of each stream, because their order is
  * known only approximately.
  */
-async function* readLog(layout: AttemptLayout, query: LogQuery, options: ReadOptions): AsyncGenerator<LogPiece, void> {
+async function* readLog(
+  layout: AttemptLayout,
+  query: AttemptLogQuery,
+  options: ReadOptions,
+): AsyncGenerator<LogPiece, void> {
   const { signal, logBytes: limit } = options;
   const { tail, from = BEGINNING } = query;
   const streams: OutputStream[] = query.stream === 'both' ? ['stdout', 'stderr'] : [query.stream];

@@ -43,7 +43,7 @@ export function privilegedLabel(abilities: RunnerAbilities): Readonly<Record<str
  * Returns why a job with privileged services cannot run here, or null if nothing prevents it. The label is not enough,
  * because a job may have been assigned before a restart.
  */
-export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation): Obstacle | null {
+export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation): MachineObstacle | null {
   if (privileged || !isPrivileged(spec)) return null;
   return { kind: 'missing', reason: 'this machine was started without --privileged, which a service of the job needs' };
 }
@@ -52,8 +52,8 @@ export function privilegeObstacle(spec: JobSpec, { privileged }: WantedIsolation
  * Returns the isolation with which a job runs on this machine, or why it cannot run. The default does not depend on
  * what the machine supports: a job that specifies none must not run with weaker isolation because a program is missing.
  */
-export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Isolation | Obstacle {
-  const isolation = isolationOf(spec) ?? defaultOf(allowed);
+export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Isolation | MachineObstacle {
+  const isolation = isolationOf(spec) ?? defaultIsolationOf(allowed);
   if (isolation !== null && allowed.includes(isolation)) return isolation;
   return { kind: 'missing', reason: `this machine allows only the isolation ${allowed.join(', ')}` };
 }
@@ -64,7 +64,7 @@ export function isolationHere(spec: JobSpec, allowed: readonly Isolation[]): Iso
  * - `outdated`: they can run once the runner process is replaced.
  * - `missing`: the machine or its configuration lacks something.
  */
-export interface Obstacle {
+export interface MachineObstacle {
   readonly kind: 'probing' | 'outdated' | 'missing';
   readonly reason: string;
 }
@@ -73,15 +73,15 @@ export interface Obstacle {
  * Holds back a job with fields of level 3 or higher that the runner process would ignore.
  * @param level that of the runner process
  */
-export function levelObstacle(spec: JobSpec, level: number): Obstacle | null {
+export function levelObstacle(spec: JobSpec, level: number): MachineObstacle | null {
   if (level >= LATEST_LEVEL) return null;
   if (machineLevelFor(spec) <= Math.max(level, FEATURES.runnerIsolation)) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 
 /** Returns why jobs with the default isolation, which any runner may get, cannot run, or null if they can. */
-export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): Obstacle | null {
-  const isolation = defaultOf(wanted.isolations);
+export function findObstacle(wanted: WantedIsolation, runner: RunnerAbilities): MachineObstacle | null {
+  const isolation = defaultIsolationOf(wanted.isolations);
   if (isolation === null) return { kind: 'missing', reason: '--isolation allows only jobs with an image' };
   if (!levelHas(runner.level, 'runnerIsolation') && (isolation !== 'process' || wanted.jobUser !== null)) {
     const reason = 'jobs that an earlier version has started still run, and its runner process cannot isolate others';
@@ -119,6 +119,6 @@ export function enclosureOf(
 }
 
 /** Returns the isolation of jobs that do not choose one, or null if only images are allowed. */
-export function defaultOf(allowed: readonly Isolation[]): Isolation | null {
+export function defaultIsolationOf(allowed: readonly Isolation[]): Isolation | null {
   return allowed.find((isolation) => isolation !== 'image') ?? null;
 }

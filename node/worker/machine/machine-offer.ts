@@ -18,7 +18,7 @@ import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { hasRemoteServer, isRemoteDevice, type OfferedIsolations } from '../../runner/index.ts';
 import type { EngineCheck } from '../images/engine-check.ts';
 import type { AdbWatch } from './adb-watch.ts';
-import { defaultOf, isolationsHere, type Obstacle, type RunnerAbilities } from './isolation-here.ts';
+import { defaultIsolationOf, isolationsHere, type MachineObstacle, type RunnerAbilities } from './isolation-here.ts';
 import type { KeptDevices } from './kept-devices.ts';
 import type { RunnerConfig } from './machine.ts';
 
@@ -130,7 +130,7 @@ export class MachineOffer {
     const { adb, kept } = this.#dependencies;
     if (adb === undefined) return {};
     const isExposed = exposure !== undefined;
-    const devices = isExposed && defaultOf(this.#options.isolations) !== 'process' ? [] : adb.devices;
+    const devices = isExposed && defaultIsolationOf(this.#options.isolations) !== 'process' ? [] : adb.devices;
     const { size } = new Set([...devices.map(hardwareOf), ...heldAndroid]);
     const custom = size === 0 ? {} : { [ANDROID_KIND]: toMilli(size) };
     void kept?.follow(devices, heldAndroid);
@@ -178,7 +178,7 @@ export function resourceObstacle(
   { resources }: JobSpec,
   { total, devices, adbServer }: DeclaredResources,
   level: number,
-): Obstacle | null {
+): MachineObstacle | null {
   if ((resources?.gpu ?? 0) > total.gpu)
     return { kind: 'missing', reason: 'this machine no longer has the GPUs that the job requests' };
   if (resources?.custom === undefined) return null;

@@ -3,11 +3,15 @@ import type { WebSocket } from 'ws';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { decodeError, encodeError } from '../../platform/libp2p/error-codec.ts';
-import type { Call, Notification, StreamKind } from '../../platform/messages/declarations.ts';
+import type {
+  CallDeclaration,
+  NotificationDeclaration,
+  StreamDeclaration,
+} from '../../platform/messages/declarations.ts';
 import { RateLimiter } from '../../platform/rate-limiter.ts';
 import { ByteStream, type StreamLink } from './byte-stream.ts';
-import { decodeFrame, encodeFrame, type Frame } from './frames.ts';
-import { checked, type Handlers } from './handlers.ts';
+import { decodeFrame, encodeFrame, type SessionFrame } from './frames.ts';
+import { checkSessionMessage, type SessionHandlers } from './handlers.ts';
 
 export const SESSION_PATH = '/v1/workers/session';
 /** The subprotocol of the WebSocket. It names the format of frames; `hello` carries the version of the messages. */
@@ -34,12 +38,12 @@ const CALL_MS = 30_000;
 /** How long the other side has to read why the connection ends. */
 const CLOSE_MS = 2_000;
 
-export type Failure = Rejection | Fault;
+export type SessionFailure = Rejection | Fault;
 
 export interface ConnectionDependencies<Peer> {
   /** A WebSocket that is already open. */
   readonly socket: WebSocket;
-  readonly handlers: Handlers<Peer>;
+  readonly handlers: SessionHandlers<Peer>;
   /** The value that is passed to each handler. */
   readonly peer: Peer;
   /**
@@ -56,13 +60,13 @@ export interface ConnectionDependencies<Peer> {
 /** Calls, notifications and byte streams in both directions over one WebSocket. It has no timer while it is idle. */
 export class Connection<Peer = unknown> {
   /** Resolves with the reason once the connection has ended. A `Rejection` is a decision of one side. */
-  readonly closed: Promise<Failure>;
+  readonly closed: Promise<SessionFailure>;
   readonly #dependencies: Omit<ConnectionDependencies<never>, 'peer' | 'handlers'>;
-  readonly #handlers: Handlers<unknown>;
+  readonly #handlers: SessionHandlers<unknown>;
   readonly #peer: unknown;
   readonly #side: 'member' | 'worker';
   readonly #ended = new AbortController();
-  readonly #resolveClosed: (reason: Failure) => void;
+  readonly #resolveClosed: (reason: SessionFailure) => void;
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   readonly #streams = new Map<number, ByteStream>();
   readonly #link: StreamLink = {
@@ -79,11 +83,11 @@ export class Connection<Peer = unknown> {
   #pinged: 'no' | 'waiting' = 'no';
 
   constructor(dependencies: ConnectionDependencies<Peer>, { side }: { readonly side: 'member' | 'worker' }) {
-    const { promise, resolve } = Promise.withResolvers<Failure>();
+    const { promise, resolve } = Promise.withResolvers<SessionFailure>();
     this.closed = promise;
     this.#resolveClosed = resolve;
     this.#dependencies = dependencies;
-    this.#handlers = dependencies.handlers as Handlers<unknown>;
+    this.#handlers = dependencies.handlers as SessionHandlers<unknown>;
     this.#peer = dependencies.peer;
     this.#side = side;
     this.#nextId = side === 'member' ? 0 : 1;
@@ -119,7 +123,7 @@ export class Connection<Peer = unknown> {
    * or `peerUnreachable` if the outcome is unknown
    */
   async call<Request, Answer>(
-    { name, answer }: Call<Request, Answer>,
+    { name, answer }: CallDeclaration<Request, Answer>,
     body: NoInfer<Request>,
     { timeoutMs = CALL_MS }: { readonly timeoutMs?: number } = {},
   ): Promise<Answer> {
@@ -131,14 +135,14 @@ export class Connection<Peer = unknown> {
       this.#send({ kind: 'call', id, name, body });
       const value = await withTimeout(waiting.promise, timeoutMs);
       if (value === TIMED_OUT) throw new Fault('timedOut', `the call ${name} was not answered in time`);
-      return checked(name, answer, value);
+      return checkSessionMessage(name, answer, value);
     } finally {
       this.#waiting.delete(id);
     }
   }
 
   /** Sends a notification. It is lost if the connection has ended, and ignored by a version that does not know it. */
-  notify<Body>({ name }: Notification<Body>, body: NoInfer<Body>): void {
+  notify<Body>({ name }: NotificationDeclaration<Body>, body: NoInfer<Body>): void {
     this.#send({ kind: 'notify', name, body });
   }
 
@@ -146,7 +150,7 @@ export class Connection<Peer = unknown> {
    * Opens a stream, without waiting for the other side. The boundaries of writes are not kept. A refusal, or the end of
    * the connection, destroys the stream with a `Rejection` or `Fault`.
    */
-  open<Request>({ name }: StreamKind<Request>, body: NoInfer<Request>): Duplex {
+  open<Request>({ name }: StreamDeclaration<Request>, body: NoInfer<Request>): Duplex {
     const id = this.#newId();
     const stream = new ByteStream(this.#link, id);
     if (this.signal.aborted) stream.abandon(this.#endedFault());
@@ -167,13 +171,13 @@ export class Connection<Peer = unknown> {
   }
 
   /** Ends the connection. The other side's `closed` resolves with the same reason, if it still reads. */
-  close(reason: Failure): void {
+  close(reason: SessionFailure): void {
     if (this.signal.aborted) return;
     this.#dependencies.socket.send(encodeFrame({ kind: 'close', error: encodeError(reason) }), () => {});
     this.#end(reason);
   }
 
-  #end(reason: Failure): void {
+  #end(reason: SessionFailure): void {
     if (this.signal.aborted) return;
     const { socket } = this.#dependencies;
     this.#ended.abort(reason);
@@ -187,14 +191,14 @@ export class Connection<Peer = unknown> {
   }
 
   #endedFault(): Fault {
-    return new Fault('peerUnreachable', `the session has ended: ${(this.signal.reason as Failure).message}`);
+    return new Fault('peerUnreachable', `the session has ended: ${(this.signal.reason as SessionFailure).message}`);
   }
 
   #newId(): number {
     return (this.#nextId += 2);
   }
 
-  #send(frame: Frame, written?: () => void): void {
+  #send(frame: SessionFrame, written?: () => void): void {
     if (this.signal.aborted) return;
     const { socket } = this.#dependencies;
     if (socket.bufferedAmount > UNSENT_BYTES_MAX) return this.#endAsStalled();
@@ -249,7 +253,7 @@ export class Connection<Peer = unknown> {
     this.#noteReceived(message.length, performance.now() - began);
   }
 
-  #dispatch(frame: Frame): void {
+  #dispatch(frame: SessionFrame): void {
     switch (frame.kind) {
       case 'call':
         return void this.#answer(frame);
@@ -275,7 +279,7 @@ export class Connection<Peer = unknown> {
     }
   }
 
-  async #answer({ id, name, body }: Extract<Frame, { kind: 'call' }>): Promise<void> {
+  async #answer({ id, name, body }: Extract<SessionFrame, { kind: 'call' }>): Promise<void> {
     const handler = this.#handlers.calls.get(name);
     this.#activeCalls++;
     try {
@@ -291,7 +295,7 @@ export class Connection<Peer = unknown> {
     }
   }
 
-  async #accept({ id, name, body }: Extract<Frame, { kind: 'open' }>): Promise<void> {
+  async #accept({ id, name, body }: Extract<SessionFrame, { kind: 'open' }>): Promise<void> {
     const handler = this.#handlers.streams.get(name);
     const stream = new ByteStream(this.#link, id);
     try {

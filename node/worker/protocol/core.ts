@@ -37,7 +37,7 @@ const namesTo = <Value>(value: z.ZodType<Value>) =>
     .readonly();
 
 /** A member's answer to `hello`. */
-export interface Welcome {
+export interface MemberWelcome {
   readonly protocol: number;
   readonly member: NodeId;
   /** How long jobs may go on after a renewal was sent. */
@@ -53,7 +53,7 @@ export interface Welcome {
 export const hello = defineCall(
   'hello',
   z.object({ protocol: count, version: shortText, index: count, now: time }),
-  fromMember<Welcome>(),
+  fromMember<MemberWelcome>(),
 );
 
 /** A job of this worker, with what the synchronous methods of `Control` need. */

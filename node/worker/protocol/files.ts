@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type ContentName, contentName } from '../../../src/content/content-name.ts';
-import { BATCH, type Placement, type Step } from '../../blobs/index.ts';
-import { count, defineCall, type Received } from '../../platform/messages/declarations.ts';
+import { BATCH, type BlobPlacement, type ProofStep } from '../../blobs/index.ts';
+import { count, defineCall, type ReceivedPart } from '../../platform/messages/declarations.ts';
 
 /** The requests of a worker for files and images. Each is a POST to `FILES_PATH/NAME`. */
 export const FILES_PATH = '/v1/workers/files';
@@ -16,7 +16,7 @@ export const REQUESTS_MAX = 32;
 const text = z.string().max(4096);
 /** A blob, with the tickets that the worker has for it. */
 const held = z.object({ name: text, tickets: z.array(text).max(TICKETS_MAX).readonly() });
-export type Held = z.output<typeof held>;
+export type TicketedBlob = z.output<typeof held>;
 
 const repository = z.object({ registry: text, path: text });
 export const uploadOwner = z.object({ job: text, kind: z.enum(['outputs', 'cache']) });
@@ -38,7 +38,7 @@ function isStep(step: unknown): boolean {
 
 export const readRequest = z.object({
   root: held,
-  steps: listOf<Step>(isStep, 0, STEPS_MAX),
+  steps: listOf<ProofStep>(isStep, 0, STEPS_MAX),
   wanted: listOf<number>(Number.isInteger, 1, BATCH.blobs),
   offset: count,
   /** `ahead` and `direct` are as in `ProvenRead`. Versions before 0.5 ignore them. */
@@ -69,7 +69,7 @@ const manifest = z.object({ name: text, base64: z.string() });
 /** The calls whose request and answer are JSON. A worker trusts its members, so it does not check the answers. */
 export const FILE_CALLS = [
   defineCall('ping', z.object({}), z.null()),
-  defineCall('placement', z.object({}), z.custom<Placement>()),
+  defineCall('placement', z.object({}), z.custom<BlobPlacement>()),
   /** The answer is null if the job is no longer kept. */
   defineCall('findOutputs', z.object({ job: text }), z.object({ rootDigest: text.nullable() }).nullable()),
   defineCall(
@@ -104,8 +104,8 @@ export const FILE_CALLS = [
 ] as const;
 
 export type FileCall = (typeof FILE_CALLS)[number]['name'];
-export type FileRequest<Name extends FileCall> = Received<typeof FILE_CALLS, Name, 'request'>;
-export type FileValues = { readonly [Name in FileCall]: Received<typeof FILE_CALLS, Name, 'answer'> };
+export type FileCallRequest<Name extends FileCall> = ReceivedPart<typeof FILE_CALLS, Name, 'request'>;
+export type FileValues = { readonly [Name in FileCall]: ReceivedPart<typeof FILE_CALLS, Name, 'answer'> };
 
 export interface FileAnswer<Name extends FileCall> {
   readonly value: FileValues[Name];

@@ -21,13 +21,13 @@ const frame = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('close'), error: bytes }),
 ]);
 
-export type Frame = z.output<typeof frame>;
-export type StreamFrame = Extract<Frame, { kind: 'data' | 'credit' | 'end' | 'reset' }>;
+export type SessionFrame = z.output<typeof frame>;
+export type StreamFrame = Extract<SessionFrame, { kind: 'data' | 'credit' | 'end' | 'reset' }>;
 
 const KINDS: ReadonlySet<unknown> = new Set(frame.options.map(({ shape }) => shape.kind.value));
 const packr = new Packr({ useRecords: false, structuredClone: false, encodeUndefinedAsNil: false });
 
-export function encodeFrame(value: Frame): Uint8Array {
+export function encodeFrame(value: SessionFrame): Uint8Array {
   return packr.pack(value);
 }
 
@@ -36,7 +36,7 @@ export function encodeFrame(value: Frame): Uint8Array {
  * @param valuesMax limits the work of decoding and checking, which a size in bytes does not
  * @throws Rejection `invalidRequest`
  */
-export function decodeFrame(message: Uint8Array, valuesMax: number): Frame | null {
+export function decodeFrame(message: Uint8Array, valuesMax: number): SessionFrame | null {
   if (!isPlainPack(message, valuesMax))
     throw new Rejection('invalidRequest', 'a message of the session is not plain MessagePack, or has too many values');
   try {

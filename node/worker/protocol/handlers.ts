@@ -2,7 +2,11 @@ import type { Duplex } from 'node:stream';
 import type { z } from 'zod';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import { fieldPath } from '../../../src/base/fields.ts';
-import type { Call, Notification, StreamKind } from '../../platform/messages/declarations.ts';
+import type {
+  CallDeclaration,
+  NotificationDeclaration,
+  StreamDeclaration,
+} from '../../platform/messages/declarations.ts';
 
 /** Answers a call. `signal` is aborted when the connection ends. */
 type CallHandler<Peer, Request, Answer> = (
@@ -21,26 +25,32 @@ type StreamHandler<Peer, Request> = (request: Request, stream: Duplex, peer: Pee
  * What one side does with the messages of the other. One table serves all its connections. A `Rejection` or `Fault` that
  * a handler throws reaches the caller.
  */
-export class Handlers<Peer> {
+export class SessionHandlers<Peer> {
   readonly calls = new Map<string, CallHandler<Peer, unknown, unknown>>();
   readonly notifications = new Map<string, (body: unknown, peer: Peer) => void>();
   readonly streams = new Map<string, StreamHandler<Peer, unknown>>();
 
-  onCall<Request, Answer>(call: Call<Request, Answer>, handler: CallHandler<Peer, Request, NoInfer<Answer>>): void {
+  onCall<Request, Answer>(
+    call: CallDeclaration<Request, Answer>,
+    handler: CallHandler<Peer, Request, NoInfer<Answer>>,
+  ): void {
     const { name, request } = call;
-    add(this.calls, name, (value, peer, signal) => handler(checked(name, request, value), peer, signal));
+    add(this.calls, name, (value, peer, signal) => handler(checkSessionMessage(name, request, value), peer, signal));
   }
 
   /**
    * Adds the handler of a notification. Its errors end the connection, because the sender would not learn of them
    * otherwise.
    */
-  onNotification<Body>({ name, request }: Notification<Body>, handler: (body: Body, peer: Peer) => void): void {
-    add(this.notifications, name, (value, peer) => handler(checked(name, request, value), peer));
+  onNotification<Body>(
+    { name, request }: NotificationDeclaration<Body>,
+    handler: (body: Body, peer: Peer) => void,
+  ): void {
+    add(this.notifications, name, (value, peer) => handler(checkSessionMessage(name, request, value), peer));
   }
 
-  onStream<Request>({ name, request }: StreamKind<Request>, handler: StreamHandler<Peer, Request>): void {
-    add(this.streams, name, (value, stream, peer) => handler(checked(name, request, value), stream, peer));
+  onStream<Request>({ name, request }: StreamDeclaration<Request>, handler: StreamHandler<Peer, Request>): void {
+    add(this.streams, name, (value, stream, peer) => handler(checkSessionMessage(name, request, value), stream, peer));
   }
 }
 
@@ -53,7 +63,7 @@ function add<Handler>(table: Map<string, Handler>, name: string, handler: Handle
  * Returns the value of the message with this name if it matches the schema.
  * @throws Rejection `invalidRequest`
  */
-export function checked<Value>(name: string, schema: z.ZodType<Value>, value: unknown): Value {
+export function checkSessionMessage<Value>(name: string, schema: z.ZodType<Value>, value: unknown): Value {
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const [issue] = result.error.issues;

@@ -5,9 +5,9 @@ export {
   FILE_CALLS,
   type FileAnswer,
   type FileCall,
-  type FileRequest,
+  type FileCallRequest,
   FILES_PATH,
-  type Held,
+  type TicketedBlob,
   locateRequest,
   readRequest,
   REQUESTS_MAX,
@@ -18,6 +18,6 @@ export {
   type WriteAnswer,
   writeQuery,
 } from './files.ts';
-export { Handlers } from './handlers.ts';
+export { SessionHandlers } from './handlers.ts';
 export { parsePlaces, PLACES_HEADER } from './places.ts';
 export { appendLogs, attemptWait, exec, type LogReceipt, type SentLog } from './streams.ts';

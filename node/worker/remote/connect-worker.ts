@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { Fault } from '../../../src/base/errors.ts';
-import type { Lease } from '../control/control.ts';
+import type { LeaseClient } from '../control/control.ts';
 import type { Connection } from '../protocol/connection.ts';
 import { renew } from '../protocol/core.ts';
 import * as core from '../protocol/core.ts';
@@ -15,7 +15,7 @@ export interface ConnectedWorker {
   readonly session: MemberSession;
   readonly assignments: RemoteAssignments;
   readonly reports: RemoteReports;
-  readonly lease: Lease;
+  readonly lease: LeaseClient;
   readonly leaseMs: number;
 }
 
@@ -64,7 +64,7 @@ const ANSWER_INTERVALS = 4;
  * Renews a worker's lease. A connection over which that keeps failing is given up before the lease ends: it may be dead
  * without having been closed, or its member may be cut off from the leader.
  */
-export function remoteLease(link: Pick<MemberSession, 'connection' | 'current'>): Lease {
+export function remoteLease(link: Pick<MemberSession, 'connection' | 'current'>): LeaseClient {
   /** The renewals that were sent since the last one that the leader has answered. */
   const unanswered = new WeakMap<Pick<Connection, 'call'>, number>();
   return {

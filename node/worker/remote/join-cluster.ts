@@ -13,7 +13,7 @@ import type { MemberAddresses } from './link/member-addresses.ts';
 import type { WorkerLimits } from './remote-reports.ts';
 import type { WorkerFolder } from './worker-folder.ts';
 
-export interface JoinDependencies {
+export interface WorkerJoinDependencies {
   readonly addresses: MemberAddresses;
   readonly folder: Pick<WorkerFolder, 'found' | 'place' | 'store' | 'forget'>;
   readonly logger: Logger;
@@ -42,7 +42,7 @@ export interface JoinedWorker extends ConnectedWorker {
  * Connects as the worker that the folder names, or else as a new one.
  * @throws as `admit` and `connectWorker`; Rejection `unauthenticated` without any credential
  */
-export async function joinCluster(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
+export async function joinCluster(dependencies: WorkerJoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
   const { folder, logger } = dependencies;
   const { found } = folder;
   const credential = parseWorkerCredential(found?.token ?? '');
@@ -72,7 +72,7 @@ export async function joinCluster(dependencies: JoinDependencies, options: JoinO
   });
 }
 
-function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
+function joinAsNew(dependencies: WorkerJoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
   const identity = { credential: makeWorkerCredential(randomBytes(32)), places: [dependencies.folder.place] };
   return joinAs(identity, dependencies, options);
 }
@@ -81,7 +81,11 @@ function joinAsNew(dependencies: JoinDependencies, options: JoinOptions): Promis
  * Has a credential admitted, and connects with it. The credential is stored first, so that a crash does not use up a
  * pool's token.
  */
-async function joinAs(identity: Identity, dependencies: JoinDependencies, options: JoinOptions): Promise<JoinedWorker> {
+async function joinAs(
+  identity: Identity,
+  dependencies: WorkerJoinDependencies,
+  options: JoinOptions,
+): Promise<JoinedWorker> {
   const { folder, logger } = dependencies;
   const { poolToken, apiPort } = options;
   const { credential, places } = identity;
@@ -97,7 +101,7 @@ async function joinAs(identity: Identity, dependencies: JoinDependencies, option
 
 async function connectAs(
   { credential, places }: Identity,
-  dependencies: JoinDependencies,
+  dependencies: WorkerJoinDependencies,
   { signal, unreachableMs, remainingMs, maxJobs }: JoinOptions,
 ): Promise<JoinedWorker> {
   const options = { token: credential.token, places, unreachableMs, remainingMs, maxJobs };

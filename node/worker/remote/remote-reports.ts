@@ -1,7 +1,7 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
-import type { Call } from '../../platform/messages/declarations.ts';
+import type { CallDeclaration } from '../../platform/messages/declarations.ts';
 import type { AttemptStart, EndedEvent, Registration, ReportResult, ReportSink } from '../control/control.ts';
 import * as core from '../protocol/core.ts';
 import type { MemberSession } from './link/member-session.ts';
@@ -98,7 +98,7 @@ export class RemoteReports implements ReportSink {
     await this.#call(core.leave, {});
   }
 
-  async #call<Request, Answer>(call: Call<Request, Answer>, body: NoInfer<Request>): Promise<Answer> {
+  async #call<Request, Answer>(call: CallDeclaration<Request, Answer>, body: NoInfer<Request>): Promise<Answer> {
     return (await this.#link.connection()).call(call, body);
   }
 }

@@ -11,7 +11,7 @@ import {
   type ToRunner,
 } from '../../runner/index.ts';
 
-export type Welcome = Extract<FromRunner, { kind: 'welcome' }>;
+export type RunnerWelcome = Extract<FromRunner, { kind: 'welcome' }>;
 
 export interface LinkListener {
   event(event: AttemptEvent): void;
@@ -25,7 +25,7 @@ export interface LinkListener {
 
 /** A connection to a runner process that has answered. */
 export interface RunnerLink {
-  readonly welcome: Welcome;
+  readonly welcome: RunnerWelcome;
   send(message: ToRunner): void;
   /**
    * Sets the listener. Events that arrived earlier are buffered and delivered first, so that no event comes before the
@@ -89,7 +89,7 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
     await closed;
   }
 
-  function welcomed(message: Welcome): void {
+  function welcomed(message: RunnerWelcome): void {
     if (!isLinked) {
       isLinked = true;
       clearTimeout(timer);
@@ -147,7 +147,7 @@ export function offeredBy({
   overlays,
   unenforced,
   heldAndroid,
-}: Welcome): OfferedIsolations {
+}: RunnerWelcome): OfferedIsolations {
   return {
     isolations,
     missing,

@@ -21,7 +21,7 @@ import {
   killLeftBehind,
   type PortRequest,
   readRunnerFile,
-  renewal,
+  leaseRenewalMessage,
   type RunnerEvent,
   type RunnerFile,
   type RunnerOptions,
@@ -162,7 +162,7 @@ class Supervisor implements RunnerSupervisor {
 
   renew(ms: number | null): void {
     this.#lease = { ms, at: performance.now() };
-    this.#link?.send(renewal(ms));
+    this.#link?.send(leaseRenewalMessage(ms));
   }
 
   openExec(request: Omit<ExecRequest, 'kind'> | Omit<PortRequest, 'kind'>): Duplex {
@@ -261,7 +261,7 @@ class Supervisor implements RunnerSupervisor {
   #resendUnconfirmed(link: RunnerLink): void {
     if (this.#lease !== null) {
       const { ms, at } = this.#lease;
-      link.send(renewal(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
+      link.send(leaseRenewalMessage(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
     }
     for (const [name, message] of this.#starts) {
       // A stopped successor would start if its predecessor has ended meanwhile.

@@ -4,7 +4,7 @@ import type { Timestamp } from '../../base/time.ts';
 import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';
 
 /** Conditions on entries of the audit log. An entry must meet all conditions that are given. */
-export interface AuditFilter {
+export interface AuditEntryFilter {
   /** The name of the principal, as `token:ci` or `ci`, or the id of its token. */
   readonly principal?: string | undefined;
   readonly action?: string | undefined;
@@ -17,7 +17,7 @@ export interface AuditFilter {
   readonly until?: Timestamp | undefined;
 }
 
-export function matchesAudit(entry: AuditEntry, filter: AuditFilter): boolean {
+export function matchesAudit(entry: AuditEntry, filter: AuditEntryFilter): boolean {
   const { principal, action, kind, object, project, outcome, since, until } = filter;
   return (
     (principal === undefined || isBy(entry, principal)) &&

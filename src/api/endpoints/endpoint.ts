@@ -56,7 +56,7 @@ export interface EndpointInput<Params, Query, Body> {
 }
 
 /** What a command needs besides the request. */
-export interface CommandContext {
+export interface EndpointCommandContext {
   readonly clusterHas: (feature: Feature) => boolean;
   /** A new UUID, which sorts by its creation time. */
   readonly newId: () => string;
@@ -135,7 +135,7 @@ export interface Endpoint<
    */
   readonly responses: Answers;
   /** Returns the log command that the server proposes for the request. */
-  command?(input: CheckedInput<Params, Query, Body>, context: CommandContext): Command;
+  command?(input: CheckedInput<Params, Query, Body>, context: EndpointCommandContext): Command;
   /**
    * Reads the body of the response from the state.
    * @throws Rejection if the object does not exist

@@ -7,7 +7,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { formatDuration } from '../../base/units.ts';
 import type { Group } from '../../jobs/group.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { type ClusterState, type Listing, matchesId, withSimilarId } from '../../state/index.ts';
+import { type ClusterState, type RecordListing, matchesId, withSimilarId } from '../../state/index.ts';
 import {
   consistency,
   durationMs,
@@ -89,7 +89,7 @@ export function groupListing(
   { groups: { by } }: ClusterState,
   { cursor, search }: z.output<NonNullable<typeof listGroups.query>>,
   sees: Sees,
-): Listing<Group> {
+): RecordListing<Group> {
   // Ids come from the clocks of different nodes, so the order of creation may differ from the order of ids.
   return {
     by,

@@ -99,7 +99,7 @@ const jobQuery = z.strictObject({
 export type JobListQuery = z.output<typeof jobQuery>;
 
 /** The filters of a list. A job must match all that are given. */
-export type JobFilter = Omit<JobListQuery, 'limit' | 'cursor' | 'consistency'>;
+export type JobListFilter = Omit<JobListQuery, 'limit' | 'cursor' | 'consistency'>;
 
 export const listJobs = endpoint({
   method: 'GET',

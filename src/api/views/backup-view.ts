@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { ONLY } from '../../backups/backups.ts';
+import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
 import { activeBackupSchedule, type ClusterState, lastBackupsOf } from '../../state/index.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
@@ -48,7 +48,7 @@ export function toBackupsView(state: ClusterState): BackupsView {
 }
 
 export function toBackupScheduleView(state: ClusterState): BackupScheduleView | null {
-  const schedule = state.backupSchedules.get(ONLY);
+  const schedule = state.backupSchedules.get(ONLY_RECORD_KEY);
   if (schedule === undefined) return null;
   const { cron, timeZone, target, keep, hasPassphrase, hasCredentials, run, dueAt, last } = schedule;
   const settings = { cron, timeZone, target, keep, hasPassphrase, hasCredentials };

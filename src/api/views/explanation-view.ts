@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Timestamp } from '../../base/time.ts';
 import { FINAL_STATES, isFinal, type Job, JOB_STATES } from '../../jobs/job.ts';
 import { PROBLEM_KINDS } from '../../pools/pool.ts';
-import { explain, PLAIN_OBSTACLES, POOL_OUTLOOKS, type PoolOutlook } from '../../scheduling/index.ts';
+import { explainJobState, PLAIN_OBSTACLES, POOL_OUTLOOKS, type PoolExplanation } from '../../scheduling/index.ts';
 import type { ClusterState } from '../../state/index.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime, waitView } from './job-view.ts';
@@ -193,7 +193,7 @@ export type ExplanationView = Wire<typeof explanationView>;
  */
 export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp): ExplanationView | null {
   if (isFinal(job)) return { state: job.state, reason: job.reason };
-  const explanation = explain(state, job.id, now);
+  const explanation = explainJobState(state, job.id, now);
   switch (explanation?.state) {
     case undefined:
       return null;
@@ -209,7 +209,7 @@ export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp
   }
 }
 
-function toOutlookView({ starting, problem, ...rest }: PoolOutlook): Wire<typeof poolOutlook> {
+function toOutlookView({ starting, problem, ...rest }: PoolExplanation): Wire<typeof poolOutlook> {
   return {
     ...rest,
     ...(starting && { starting: { ...starting, since: toTime(starting.since) } }),

@@ -3,7 +3,7 @@
 
 import type { JobResources, JobRetry } from '../fields/job-spec.ts';
 
-/** A build, or another run of a build tool. What the tool has not reported is null. */
+/** A build, or another run of a build tool. A field is null if the tool has not reported its value. */
 export interface InvocationView {
   readonly id: string;
   readonly project: string;
@@ -31,7 +31,7 @@ export interface InvocationView {
       readonly hash: string;
       readonly size: number;
     }[];
-    /** They were not in the restored backup. */
+    /** The events were not in the restored backup. */
     readonly lost?: true;
   };
 }
@@ -40,15 +40,15 @@ export interface InvocationView {
 export interface BuildResultView {
   /** Bazel usually reports an `action` only if it fails. `output` is what Bazel printed. */
   readonly kind: 'target' | 'test' | 'action' | 'output';
-  /** Of the target, or a target pattern. Absent for `output`. */
+  /** The label of the target, or a target pattern. Absent for `output`. */
   readonly label?: string;
   /** Absent for `output`. */
   readonly state?: 'failed' | 'timedOut' | 'incomplete' | 'flaky' | 'succeeded' | 'skipped';
   /** The reason for its state, or those lines of the output that cannot contain credentials. */
   readonly text?: string;
-  /** Of all runs of a test. */
+  /** The total duration of all runs of a test. */
   readonly durationMs?: number;
-  /** Of a test, with its shards and attempts. */
+  /** The number of runs of a test, including its shards and attempts. */
   readonly runs?: number;
   readonly cachedRuns?: number;
 }
@@ -61,7 +61,7 @@ export interface GitlabConnectionView {
   readonly ca?: string;
   /** The image of jobs that name none. Needs level 5. */
   readonly defaultImage?: string;
-  /** Its jobs may use `docker:dind`, which makes them root on their machines. */
+  /** The jobs of this server may use `docker:dind`, which makes them root on their machines. */
   readonly privileged?: true;
   readonly maxJobs: number;
   /** Fields for all jobs from this server. Jobs without an image run in a sandbox. */
@@ -111,7 +111,7 @@ export interface PipelineView {
   readonly name: string | null;
   /** Counts the pipelines of its project from 1. Absent below level 4. */
   readonly number?: number;
-  /** Its `workflow:name`, or else the title of its commit. */
+  /** The `workflow:name` of the pipeline, or else the title of its commit. */
   readonly title?: string;
   /** The digest of the blob with its plan. */
   readonly record: string;
@@ -132,7 +132,7 @@ export interface PipelineView {
   /** Why it cannot advance. */
   readonly problem: string | null;
   readonly createdBy: string;
-  /** Its jobs are submitted with the rights of this principal. */
+  /** The principal with whose rights the jobs are submitted. */
   readonly owner: string;
   readonly createdAt: string;
   readonly finishedAt: string | null;
@@ -158,7 +158,7 @@ export interface PipelineJobView {
   /** Others continue although it failed, or although it waits to be played. */
   readonly allowFailure: boolean;
   readonly environment: string | null;
-  /** Its `manual_confirmation`, to show before it is played. */
+  /** The `manual_confirmation` to show before the job is played. */
   readonly confirmation?: string;
   /** The id of its job in the cluster. Null: it was not submitted. */
   readonly job: string | null;
@@ -183,7 +183,7 @@ export interface CommitView {
   readonly sha: string;
   /** As `NAME <EMAIL>`. */
   readonly author: string | null;
-  /** Its page at the server of the repository, with http or https. Null: no server is known. */
+  /** The http or https URL of the page of the commit, or null if no server is known. */
   readonly url: string | null;
 }
 
@@ -206,7 +206,7 @@ export interface JobDefinitionView {
 }
 
 export interface PipelineJobsView {
-  /** Of the whole pipeline, computed from the same jobs. */
+  /** The status of the whole pipeline, computed from the same jobs. */
   readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
   /** In their order. */
   readonly stages: readonly {
@@ -293,7 +293,7 @@ export interface TestRunView {
 
 /** A case of a test run, with its attempts in the order of their ends. */
 export interface TestCaseView {
-  /** Its class or file, as in JUnit XML. */
+  /** The class or file of the case, as in JUnit XML. */
   readonly suite: string;
   readonly name: string;
   /** Empty without pools. */
@@ -304,7 +304,7 @@ export interface TestCaseView {
     readonly status: 'passed' | 'failed' | 'skipped';
     readonly ms: number;
     readonly machine?: string;
-    /** It ran again only together with other tests. */
+    /** The case ran again only because other tests were retried. */
     readonly repeat?: true;
     readonly message?: string;
     readonly output?: string;
@@ -641,7 +641,7 @@ export interface LayerEndpoints {
       readonly origin?: string | undefined;
       /** The running job that starts it. One that has ended is ignored. Default: the calling job. */
       readonly job?: string | undefined;
-      /** Its private variables, by the names that its plan uses. They are removed with the pipeline. */
+      /** The private variables, by the names that the plan uses. They are removed with the pipeline. */
       readonly secrets?: Readonly<Record<string, string>> | undefined;
     };
     readonly answer: PipelineView;
@@ -798,7 +798,7 @@ export interface LayerEndpoints {
       readonly ca?: string | undefined;
       /** The image of jobs that name none. Needs level 5. */
       readonly defaultImage?: string | undefined;
-      /** Its jobs may use `docker:dind`, which makes them root on their machines. */
+      /** The jobs of this server may use `docker:dind`, which makes them root on their machines. */
       readonly privileged?: true | undefined;
       /** The runner token from the server (`glrt-…`). */
       readonly token: string;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { allows, allowsIn, type Rights } from '../../access/grants.ts';
-import { type ClusterState, oldestQueued, settingsOf } from '../../state/index.ts';
+import { type ClusterState, oldestQueued, queueSettingsOf } from '../../state/index.ts';
 import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { toTime } from './job-view.ts';
@@ -78,7 +78,7 @@ export function toLoadView(state: ClusterState, rights: Rights): LoadView {
     running += lane.running;
     queued += lane.queued;
     cpuMilli += lane.cpuMilli;
-    if (lane.queued > 0 && settingsOf(state, lane.queue).state === 'paused') {
+    if (lane.queued > 0 && queueSettingsOf(state, lane.queue).state === 'paused') {
       paused.set(lane.queue, (paused.get(lane.queue) ?? 0) + lane.queued);
     }
   }

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { allows, allowsIn, isAmong, type Rights } from '../../access/grants.ts';
-import { type Machine, MACHINE_STATES } from '../../pools/machine.ts';
+import { type PoolMachine, MACHINE_STATES } from '../../pools/machine.ts';
 import { machineAgeMs, DRIVER_KINDS, indexOfPool, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
-import { problemOf } from '../../pools/problem.ts';
+import { currentPoolProblem } from '../../pools/problem.ts';
 import { poolFileSchema, toPoolFile } from '../../pools/settings.ts';
 import type { ClusterState } from '../../state/index.ts';
 import { count, time } from '../fields/fields.ts';
@@ -110,14 +110,14 @@ export function toPoolStatusView({ name, state, revision, manager, problem, mism
  * Returns the view of a pool. Only administrators see the options of its driver, its URL and its CA.
  * @param machines all machines of the pool
  */
-export function toPoolView(pool: Pool, machines: readonly Machine[], rights: Rights, now: number): PoolView {
+export function toPoolView(pool: Pool, machines: readonly PoolMachine[], rights: Rights, now: number): PoolView {
   const file = toPoolFile(pool.settings);
   const { driver: _, url: __, ca: ___, projects, ...open } = file;
   const { kind, engine } = pool.settings.driver;
   const counts = { requested: 0, starting: 0, running: 0, draining: 0, stopping: 0 };
   for (const { state } of machines) counts[state] += 1;
   return {
-    ...toPoolStatusView({ ...pool, problem: problemOf(pool, machines, now) }),
+    ...toPoolStatusView({ ...pool, problem: currentPoolProblem(pool, machines, now) }),
     settings: allows(rights.scopes, 'admin')
       ? (file as PoolView['settings'])
       : { driver: { kind, engine }, ...open, ...(projects && { projects: visibleOf(rights, projects) }) },
@@ -140,7 +140,7 @@ export function projectHoursOf({ poolUse }: ClusterState, name: string, rights: 
     .map(({ project, machineMs }) => ({ project, hours: machineMs / HOUR_MS }));
 }
 
-export function toMachineStatusView(machine: Machine): MachineStatusView {
+export function toMachineStatusView(machine: PoolMachine): MachineStatusView {
   const {
     name,
     pool,
@@ -170,7 +170,7 @@ export function toMachineStatusView(machine: Machine): MachineStatusView {
   };
 }
 
-export function toMachineView({ allocations }: ClusterState, machine: Machine): MachineView {
+export function toMachineView({ allocations }: ClusterState, machine: PoolMachine): MachineView {
   const held = machine.worker && allocations.get(machine.worker)?.jobs.size;
   return { ...toMachineStatusView(machine), jobs: held ?? 0 };
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Wire } from '../fields/wire.ts';
 
-export const problem = z
+export const problemSchema = z
   .object({
     type: z.string(),
     title: z.string(),
@@ -13,10 +13,10 @@ export const problem = z
   })
   .meta({ id: 'Problem' });
 /** RFC 9457 problem details. */
-export type Problem = Wire<typeof problem>;
+export type Problem = Wire<typeof problemSchema>;
 
 export const batchLine = z
-  .union([z.object({ id: z.string() }), z.object({ error: problem })])
+  .union([z.object({ id: z.string() }), z.object({ error: problemSchema })])
   .meta({ title: 'BatchLine' });
 /** One line of the answer to a batch, in the order of the request. */
 export type BatchLine = Wire<typeof batchLine>;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
 import { dominantShare } from '../../queue/use.ts';
-import { type ClusterState, memoryRuleOf, settingsOf } from '../../state/index.ts';
+import { type ClusterState, memoryRuleOf, queueSettingsOf } from '../../state/index.ts';
 import { count } from '../fields/fields.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
 import type { Wire } from '../fields/wire.ts';
@@ -51,7 +51,7 @@ export const queueView = z
 export type QueueView = Wire<typeof queueView>;
 
 export function toQueueView(state: ClusterState, name: string): QueueView {
-  const { weight, state: mode, strategy, preemption, limits, projectLimits, isolation } = settingsOf(state, name);
+  const { weight, state: mode, strategy, preemption, limits, projectLimits, isolation } = queueSettingsOf(state, name);
   const use = state.use.useOf(name);
   const { running, taken } = use;
   return {

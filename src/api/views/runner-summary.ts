@@ -6,7 +6,7 @@ import type { Wire } from '../fields/wire.ts';
 import { runnerName } from '../../base/object-names.ts';
 
 export const CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
-export type Condition = (typeof CONDITIONS)[number];
+export type RunnerCondition = (typeof CONDITIONS)[number];
 
 export const runnerSummary = z.object({
   id: z.string(),
@@ -39,7 +39,7 @@ export function toRunnerSummary(state: ClusterState, runner: RunnerRecord): Runn
 }
 
 /** Returns the condition that keeps jobs from a runner, or null if it can get jobs. */
-function unavailableCondition({ state, paused, stopped }: RunnerRecord): Condition | null {
+function unavailableCondition({ state, paused, stopped }: RunnerRecord): RunnerCondition | null {
   if (state === 'lost') return 'lost';
   if (paused !== undefined) return 'paused';
   if (stopped !== undefined) return 'stopped';

@@ -52,7 +52,7 @@ export function keptChange(event: ChangeEvent): KeptChange | null {
   }
 }
 
-export function kindOf({ kind }: KeptChange): EventKind {
+export function eventKindOf({ kind }: KeptChange): EventKind {
   return kind === 'node' ? 'member' : kind;
 }
 

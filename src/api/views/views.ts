@@ -30,13 +30,13 @@ export interface LogEvent {
   readonly at: string;
   readonly data: Uint8Array;
   /** The position at which the log continues after this event. */
-  readonly next?: LogPosition;
+  readonly next?: LogReadPosition;
   /** Marks an event without data, which follows the whole attempt if this stream was longer than what is kept. */
   readonly truncated?: true;
 }
 
 /** The position of a reader: the attempt, and how many bytes of each output it has read. */
-export interface LogPosition {
+export interface LogReadPosition {
   readonly attempt: number;
   readonly stdout: number;
   readonly stderr: number;

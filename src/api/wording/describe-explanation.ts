@@ -12,13 +12,13 @@ import {
 import { formatCount, formatShare } from './format.ts';
 import { shortenIds } from '../../base/object-names.ts';
 import {
-  type Cause,
+  type WaitCause,
   causeOf,
-  type Hold,
+  type QueueHold,
   holdsOf,
   isBlocked,
   obstaclesOf,
-  type PoolOutlook,
+  type QueuedPoolView,
   type Queued,
   unmetRequirements,
 } from './wait-cause.ts';
@@ -26,7 +26,7 @@ import {
 /** The number of awaited jobs that a message names before it only counts the rest. */
 const JOBS_NAMED = 10;
 
-const OUTLOOKS: Readonly<Record<PoolOutlook['outlook'], string>> = {
+const OUTLOOKS: Readonly<Record<QueuedPoolView['outlook'], string>> = {
   unsuitable: 'does not suit it',
   held: 'starts no machine for a job that is held back',
   paused: 'is paused',
@@ -147,7 +147,7 @@ function describeQueued(queued: Queued): readonly string[] {
   ];
 }
 
-function describeCause(cause: Cause, { runners, fitting, pools = [] }: Queued): string {
+function describeCause(cause: WaitCause, { runners, fitting, pools = [] }: Queued): string {
   switch (cause.kind) {
     case 'paused':
     case 'limit':
@@ -192,13 +192,13 @@ function describeCompetition({ ahead, lower, turn }: Queued): readonly string[] 
   ];
 }
 
-function describeStuckPool({ name, outlook, problem }: PoolOutlook): string {
+function describeStuckPool({ name, outlook, problem }: QueuedPoolView): string {
   if (outlook === 'unmanaged') return `no live member has the engine of pool ${name}`;
   if (problem === undefined || outlook === 'paused') return `pool ${name} ${OUTLOOKS[outlook]}`;
   return `pool ${name} has a problem (${problem.message})`;
 }
 
-function describePool({ name, outlook, reason, starting, problem }: PoolOutlook): readonly string[] {
+function describePool({ name, outlook, reason, starting, problem }: QueuedPoolView): readonly string[] {
   const until = outlook === 'backingOff' ? ` until ${problem?.retryAt}` : '';
   const lines = [`  pool ${name} ${OUTLOOKS[outlook]}${until}${reason === undefined ? '' : `: ${reason}`}`];
   if (starting !== undefined) {
@@ -231,7 +231,7 @@ function describeShares({ queue, weight, queueShare, project, projectWeight, pro
   return `queue ${queue} (weight ${weight}) uses ${formatShare(queueShare)} of the cluster, and project ${project} in it uses ${formatShare(projectShare)}${weightNote}`;
 }
 
-function describeHold(hold: Hold): string {
+function describeHold(hold: QueueHold): string {
   if (hold.kind === 'paused') return `queue ${hold.queue} is paused`;
   const { of, name, limit, wanted, used, most } = hold;
   const isRoundedUp =

@@ -1,6 +1,6 @@
 import { LEVEL_LABEL } from '../../resources/constraint.ts';
 import { formatCount, formatSize } from './format.ts';
-import type { Lack, Obstacle } from './wait-cause.ts';
+import type { RunnerLack, WaitObstacle } from './wait-cause.ts';
 
 const NAMES = new Map<string, readonly [one: string, many: string]>([
   ['running', ['job', 'jobs']],
@@ -25,7 +25,7 @@ const STATES = {
 } as const;
 
 /** Says why no runner takes a job, in one sentence that is true of all runners of the cluster. */
-export function describeLack({ kind, obstacles }: Lack, runners: number): string {
+export function describeLack({ kind, obstacles }: RunnerLack, runners: number): string {
   if (runners === 0) return 'the cluster has no runners';
   const only = obstacles.length === 1 ? obstacles[0] : undefined;
   switch (kind) {
@@ -47,7 +47,7 @@ export function describeLack({ kind, obstacles }: Lack, runners: number): string
  * Says which requirement of the job no runner meets, or returns null if the obstacle is not such a requirement.
  * @param runner the noun for the runners in question, such as "ready runner"
  */
-export function describeUnmet(obstacle: Obstacle | undefined, runner: string): string | null {
+export function describeUnmet(obstacle: WaitObstacle | undefined, runner: string): string | null {
   if (obstacle !== undefined && isTooOld(obstacle)) return `every ${runner} is a worker that is too old for it`;
   if (obstacle?.kind === 'constraint')
     return `no ${runner} ${isolationIn(obstacle) === undefined ? 'matches' : 'offers'} ${nameRequirement(obstacle)}`;
@@ -56,13 +56,13 @@ export function describeUnmet(obstacle: Obstacle | undefined, runner: string): s
   return `it requests ${nameRequirement(obstacle)}, and no ${runner} has ${most}`;
 }
 
-function listUnmet(obstacles: readonly Obstacle[]): string {
+function listUnmet(obstacles: readonly WaitObstacle[]): string {
   const names = obstacles.map(nameRequirement).filter((name) => name !== null);
   return names.length === 0 ? 'no runner accepts such jobs' : `no runner that it may use has ${names.join(' and ')}`;
 }
 
 /** Returns the name of the job's requirement that an obstacle concerns, or null if it concerns none. */
-export function nameRequirement(obstacle: Obstacle): string | null {
+export function nameRequirement(obstacle: WaitObstacle): string | null {
   if ('resource' in obstacle) {
     const amount = nameAmount(obstacle.resource, obstacle.wanted, 'up');
     return 'condition' in obstacle ? `${amount} ${obstacle.condition}` : amount;
@@ -82,15 +82,15 @@ export function isolationIn({ constraint }: { readonly constraint: string }): st
 }
 
 /** Returns whether the obstacle is that the runners are workers that do not know all fields of the job. */
-export function isTooOld(obstacle: Obstacle): boolean {
+export function isTooOld(obstacle: WaitObstacle): boolean {
   return obstacle.kind === 'constraint' && obstacle.constraint.startsWith(`${LEVEL_LABEL} not in `);
 }
 
-export function describeObstacle(obstacle: Obstacle): string {
+export function describeObstacle(obstacle: WaitObstacle): string {
   return `${formatCount(obstacle.runners, 'runner')} ${stateOf(obstacle)}`;
 }
 
-function stateOf(obstacle: Obstacle): string {
+function stateOf(obstacle: WaitObstacle): string {
   switch (obstacle.kind) {
     case 'constraint':
       if (isTooOld(obstacle)) return 'too old for the job';

@@ -16,7 +16,7 @@ export function formatSize(bytes: number): string {
 }
 
 /** Formats a duration with at most two units: `850ms`, `12.5s`, `3m 5s`, `2h 10m`, `4d 2h`. */
-export function formatDuration(ms: number): string {
+export function formatShortDuration(ms: number): string {
   if (ms < SECOND) return `${Math.max(0, Math.round(ms))}ms`;
   if (ms < MINUTE) return `${trimZero(ms / SECOND)}s`;
   if (ms < HOUR) return inTwoUnits(ms, MINUTE, 'm', SECOND, 's');
@@ -32,7 +32,7 @@ function inTwoUnits(ms: number, large: number, largeName: string, small: number,
 
 /** Formats a duration in whole seconds, for a display that keeps growing, in which fractions would flicker. */
 export function formatSeconds(ms: number): string {
-  return ms < SECOND / 2 ? '0s' : formatDuration(Math.round(ms / SECOND) * SECOND);
+  return ms < SECOND / 2 ? '0s' : formatShortDuration(Math.round(ms / SECOND) * SECOND);
 }
 
 /** Formats the distance of a time from now in its largest unit: `3m ago`, `now`, `in 2h`. */
@@ -40,7 +40,7 @@ export function formatRelativeTime(time: string, now: number): string {
   const ms = now - Date.parse(time);
   const unit = [DAY, HOUR, MINUTE, SECOND].find((length) => Math.abs(ms) >= length);
   if (unit === undefined) return 'now';
-  const amount = formatDuration(Math.abs(ms - (ms % unit)));
+  const amount = formatShortDuration(Math.abs(ms - (ms % unit)));
   return ms > 0 ? `${amount} ago` : `in ${amount}`;
 }
 

@@ -2,10 +2,17 @@ import { DEVICE_SET_UP, NOT_EXPOSED, WITHOUT_LEFTOVERS } from '../../resources/d
 import type { ExplanationView } from '../views/views.ts';
 import { isolationIn, isTooOld, nameAmount, nameRequirement } from './describe-obstacles.ts';
 import { formatCommand } from './format.ts';
-import { causeOf, type Hold, isProviding, type Lack, type PoolOutlook, type Queued } from './wait-cause.ts';
+import {
+  causeOf,
+  type QueueHold,
+  isProviding,
+  type RunnerLack,
+  type QueuedPoolView,
+  type Queued,
+} from './wait-cause.ts';
 
 /** The one change that would do most to start a job. */
-export interface Remedy {
+export interface WaitRemedy {
   /** The advice in the imperative, without a capital letter or a full stop. */
   readonly text: string;
   /** The words after `quorate` that make the change, or show what it needs. */
@@ -18,7 +25,7 @@ const RUNNERS = { command: ['runner', 'list'], subject: { kind: 'runner', name: 
 const MEBIBYTE = 2 ** 20;
 
 /** Returns the remedy for a waiting job, or null if the job does not wait or nothing has to change for it to start. */
-export function remedyFor(explanation: ExplanationView): Remedy | null {
+export function remedyFor(explanation: ExplanationView): WaitRemedy | null {
   if (explanation.state !== 'waiting' && explanation.state !== 'queued') return null;
   if (explanation.deadlock !== undefined) return { text: 'cancel one of the jobs that wait for their nested jobs' };
   if (explanation.state === 'queued') return remedyForQueued(explanation);
@@ -27,14 +34,14 @@ export function remedyFor(explanation: ExplanationView): Remedy | null {
   return { text: 'check the job that it depends on', command: ['explain', name], subject: { kind: 'job', name } };
 }
 
-export function describeRemedy({ text, command, subject }: Remedy): string {
+export function describeRemedy({ text, command, subject }: WaitRemedy): string {
   // The command for runners is omitted, because the token of a team may not be allowed to list them.
   return command === undefined || subject?.kind === 'runner'
     ? text
     : `${text}: ${formatCommand(['quorate', ...command])}`;
 }
 
-function remedyForQueued(queued: Queued): Remedy | null {
+function remedyForQueued(queued: Queued): WaitRemedy | null {
   const cause = causeOf(queued);
   switch (cause.kind) {
     case 'paused': {
@@ -56,9 +63,9 @@ function remedyForQueued(queued: Queued): Remedy | null {
 }
 
 function raiseLimit(
-  { of, name, queues, limit, used, wanted }: Extract<Hold, { kind: 'limit' }>,
+  { of, name, queues, limit, used, wanted }: Extract<QueueHold, { kind: 'limit' }>,
   queue: string,
-): Remedy {
+): WaitRemedy {
   const needed = used + wanted;
   const [flag, value] = {
     running: ['max-running', String(needed)] as const,
@@ -74,8 +81,8 @@ function raiseLimit(
   return { text, command: ['queue', 'set', target, option, value], subject: { kind: 'queue', name: target } };
 }
 
-function remedyForPool({ name, outlook, problem }: PoolOutlook): Remedy {
-  const remedy = (text: string, verb = 'show'): Remedy => ({
+function remedyForPool({ name, outlook, problem }: QueuedPoolView): WaitRemedy {
+  const remedy = (text: string, verb = 'show'): WaitRemedy => ({
     text,
     command: ['pool', verb, name],
     subject: { kind: 'pool', name },
@@ -86,7 +93,7 @@ function remedyForPool({ name, outlook, problem }: PoolOutlook): Remedy {
   return remedy(`raise the maximum of pool ${name}`);
 }
 
-function adviceForRunners({ kind, obstacles }: Lack): string {
+function adviceForRunners({ kind, obstacles }: RunnerLack): string {
   if (obstacles.some((other) => other.kind === 'room' && other.condition?.endsWith(WITHOUT_LEFTOVERS)))
     return `remove the apps and files of the other project from the device, as in ${DEVICE_SET_UP}`;
   if (kind === 'busy') return 'wait until running jobs end, or add a machine';

@@ -70,7 +70,7 @@ export function incompleteText({ uncountedMembers, bucket }: StorageView): strin
   return `${sizes} are too low, because they lack the blobs of ${formatQuantity(uncountedMembers, 'member')}`;
 }
 
-export function formatAmount(unit: LimitUseView['unit'], amount: number): string {
+export function formatLimitAmount(unit: LimitUseView['unit'], amount: number): string {
   return unit === 'bytes' ? formatSize(amount) : formatNumber(amount);
 }
 

@@ -3,34 +3,34 @@ import type { ExplanationView } from '../views/views.ts';
 /** The explanation of a queued job. */
 export type Queued = Extract<ExplanationView, { state: 'queued' }>;
 /** What one pool does, or does not do, for a queued job. */
-export type PoolOutlook = NonNullable<Queued['pools']>[number];
+export type QueuedPoolView = NonNullable<Queued['pools']>[number];
 /** A paused queue or a limit, which holds a job back however many machines there are. */
-export type Hold = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
+export type QueueHold = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
 /**
  * The reason why some runners cannot take a job. The kinds `short` and `drainingOrPaused` are for clusters before
  * 0.4.0, which do not report the amounts of busy runners and count paused ones as draining.
  */
-export type Obstacle =
+export type WaitObstacle =
   | NonNullable<Queued['obstacles']>[number]
   | { readonly kind: 'short'; readonly resource: string; readonly wanted: number; readonly runners: number }
   | { readonly kind: 'drainingOrPaused'; readonly runners: number };
 
 /** The runners that are closest to starting a job, and what keeps them from it. */
-export interface Lack {
+export interface RunnerLack {
   readonly kind: 'unsuitable' | 'unavailable' | 'busy';
-  readonly obstacles: readonly Obstacle[];
+  readonly obstacles: readonly WaitObstacle[];
 }
 
 /** The decisive reason why a job is queued. Both the first line of an explanation and its advice follow from it. */
-export type Cause =
-  | Hold
+export type WaitCause =
+  | QueueHold
   | ({ readonly kind: 'claim' } & NonNullable<Queued['claim']>)
   | { readonly kind: 'turn' | 'parents' }
-  | { readonly kind: 'newMachine'; readonly pool: PoolOutlook }
+  | { readonly kind: 'newMachine'; readonly pool: QueuedPoolView }
   /** No runner can take the job. `pool` is a pool that suits the job but does not grow. */
-  | (Lack & { readonly pool: PoolOutlook | undefined });
+  | (RunnerLack & { readonly pool: QueuedPoolView | undefined });
 
-const LACKS: Readonly<Record<Obstacle['kind'], Lack['kind'] | 'closed'>> = {
+const LACKS: Readonly<Record<WaitObstacle['kind'], RunnerLack['kind'] | 'closed'>> = {
   otherProjects: 'closed',
   executor: 'closed',
   constraint: 'unsuitable',
@@ -51,7 +51,7 @@ const LACKS: Readonly<Record<Obstacle['kind'], Lack['kind'] | 'closed'>> = {
  * Returns the decisive reason why a job is queued. A reason that lasts until something is changed takes precedence over
  * one that passes by itself.
  */
-export function causeOf(queued: Queued): Cause {
+export function causeOf(queued: Queued): WaitCause {
   const { claim, fitting, reasons, pools = [] } = queued;
   const holds = holdsOf(queued);
   const hold = holds.find(isLasting) ?? (isBlocked(queued) ? undefined : holds[0]);
@@ -75,7 +75,7 @@ export function isBlocked(explanation: ExplanationView): boolean {
   if (explanation.state !== 'queued') return false;
   if (holdsOf(explanation).some(isLasting)) return true;
   const { fitting, pools = [] } = explanation;
-  const isBusy = ({ outlook, problem }: PoolOutlook): boolean =>
+  const isBusy = ({ outlook, problem }: QueuedPoolView): boolean =>
     problem === undefined && (outlook === 'full' || outlook === 'held');
   return (
     fitting === 0 && !pools.some((pool) => isProviding(pool) || isBusy(pool)) && lackOf(explanation).kind !== 'busy'
@@ -83,27 +83,28 @@ export function isBlocked(explanation: ExplanationView): boolean {
 }
 
 /** Returns the pauses and limits that hold a job back. */
-export function holdsOf({ reasons }: Queued): readonly Hold[] {
+export function holdsOf({ reasons }: Queued): readonly QueueHold[] {
   return reasons.filter((reason) => reason.kind === 'paused' || reason.kind === 'limit');
 }
 
-function isLasting(hold: Hold): boolean {
+function isLasting(hold: QueueHold): boolean {
   return hold.kind === 'paused' || hold.wanted > hold.most;
 }
 
 /** Returns whether a pool starts machines for the job, or would if they were needed. */
-export function isProviding({ outlook, starting, problem }: PoolOutlook): boolean {
+export function isProviding({ outlook, starting, problem }: QueuedPoolView): boolean {
   if (outlook === 'unsuitable' || problem !== undefined) return false;
   return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;
 }
 
-function isStuck({ outlook, problem }: PoolOutlook): boolean {
+function isStuck({ outlook, problem }: QueuedPoolView): boolean {
   return problem !== undefined || outlook === 'paused' || outlook === 'unmanaged' || outlook === 'full';
 }
 
-function lackOf(queued: Queued): Lack {
+function lackOf(queued: Queued): RunnerLack {
   const all = obstaclesOf(queued);
-  const withLack = (...kinds: string[]): readonly Obstacle[] => all.filter(({ kind }) => kinds.includes(LACKS[kind]));
+  const withLack = (...kinds: string[]): readonly WaitObstacle[] =>
+    all.filter(({ kind }) => kinds.includes(LACKS[kind]));
   if (queued.able === 0) return { kind: 'unsuitable', obstacles: withLack('unsuitable', 'busy') };
   const hasReady =
     withLack('busy').length > 0 || withLack('unavailable').length === 0 || countRunners(all) < queued.runners;
@@ -115,20 +116,20 @@ function lackOf(queued: Queued): Lack {
  * Returns the obstacles of the runners. For a cluster before 0.4.0 they are derived from the reasons, and may count a
  * runner several times.
  */
-export function obstaclesOf(queued: Queued): readonly Obstacle[] {
+export function obstaclesOf(queued: Queued): readonly WaitObstacle[] {
   if (queued.obstacles !== undefined) return queued.obstacles;
   const [unmet] = unmetRequirements(queued);
   return [...absentRunners(queued), ...(unmet === undefined ? obstaclesOfReady(queued) : [unmet])];
 }
 
 /** Returns all requirements of the job that no ready runner meets. `obstaclesOf` includes only one of them. */
-export function unmetRequirements(queued: Queued): readonly Obstacle[] {
+export function unmetRequirements(queued: Queued): readonly WaitObstacle[] {
   const ready = countReady(queued);
   return obstaclesOfReady(queued).filter(({ kind, runners }) => LACKS[kind] === 'unsuitable' && runners >= ready);
 }
 
-function obstaclesOfReady(queued: Queued): readonly Obstacle[] {
-  return queued.reasons.flatMap((reason): Obstacle[] => {
+function obstaclesOfReady(queued: Queued): readonly WaitObstacle[] {
+  return queued.reasons.flatMap((reason): WaitObstacle[] => {
     if (reason.kind === 'constraint') return [reason];
     if (reason.kind === 'attempts') return [{ kind: 'attempts', runners: reason.runners }];
     if (reason.kind !== 'resource') return [];
@@ -138,9 +139,9 @@ function obstaclesOfReady(queued: Queued): readonly Obstacle[] {
   });
 }
 
-function absentRunners({ reasons, workers }: Queued): readonly Obstacle[] {
+function absentRunners({ reasons, workers }: Queued): readonly WaitObstacle[] {
   const count = (kind: string): number => reasons.find((reason) => reason.kind === kind)?.runners ?? 0;
-  const all: readonly Obstacle[] = [
+  const all: readonly WaitObstacle[] = [
     { kind: 'otherProjects', runners: workers?.otherProjects ?? 0 },
     { kind: 'executor', runners: count('executor') },
     { kind: 'lost', runners: count('lost') },
@@ -155,6 +156,6 @@ function countReady(queued: Queued): number {
   return queued.runners - countRunners(absentRunners(queued));
 }
 
-function countRunners(obstacles: readonly Obstacle[]): number {
+function countRunners(obstacles: readonly WaitObstacle[]): number {
   return obstacles.reduce((sum, { runners }) => sum + runners, 0);
 }

@@ -28,7 +28,7 @@ export interface WaitNotice {
 }
 
 /** The jobs for which a user waits. */
-export interface Awaited {
+export interface AwaitedJobs {
   /** The jobs that may not have started yet. */
   readonly jobs: readonly { readonly id: string; readonly name?: string }[];
   /** The number of running jobs of the same work. While there are any, only blocked jobs are reported. */
@@ -63,7 +63,7 @@ export class WaitNotices {
    * Returns the notices that are new since the last check. The caller calls this every `CHECK_EVERY_MS`.
    * @param now the time of a monotonic clock, in milliseconds
    */
-  async check({ jobs, running = 0 }: Awaited, now: number): Promise<readonly WaitNotice[]> {
+  async check({ jobs, running = 0 }: AwaitedJobs, now: number): Promise<readonly WaitNotice[]> {
     const notices: WaitNotice[] = [];
     for (const { id, name = id, watched } of this.#takeDue(jobs)) {
       const own = await this.#explain(id);
@@ -80,7 +80,7 @@ export class WaitNotices {
     return notices;
   }
 
-  #takeDue(jobs: Awaited['jobs']) {
+  #takeDue(jobs: AwaitedJobs['jobs']) {
     this.#checks += 1;
     const check = this.#checks;
     const all = jobs.map((job) => ({

@@ -294,7 +294,7 @@ async function readAnswer<Value>(response: FetchedResponse): Promise<Value> {
   return undefined as Value;
 }
 
-export interface InProject {
+export interface ProjectOption {
   /**
    * Filters a list. For a single object, the project is needed only if several of the caller's projects use the name.
    */

@@ -1,5 +1,5 @@
 import { plainValue } from '../../base/plain-value.ts';
-import type { TransportOptions } from './transport.ts';
+import type { ClientTransportOptions } from './transport.ts';
 
 const DEFAULT_URL = 'http://127.0.0.1:8750';
 
@@ -13,7 +13,10 @@ interface Globals {
  * which every job has in its environment. Without that address, a web page uses its origin, and a program the default
  * port of this machine.
  */
-export function findCluster({ process, location }: Globals = globalThis): Pick<TransportOptions, 'urls' | 'token'> {
+export function findCluster({ process, location }: Globals = globalThis): Pick<
+  ClientTransportOptions,
+  'urls' | 'token'
+> {
   const urls = splitAddresses(plainValue(process?.env?.['QUORATE_URL'] ?? ''));
   const token = plainValue(process?.env?.['QUORATE_TOKEN'] ?? '');
   if (urls.length === 0) urls.push(location?.origin.startsWith('http') === true ? location.origin : DEFAULT_URL);

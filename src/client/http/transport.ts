@@ -28,7 +28,7 @@ export interface FetchInit {
   readonly duplex?: 'half';
 }
 
-export interface TransportOptions {
+export interface ClientTransportOptions {
   /** The addresses of one or more nodes, as `https://HOST:PORT` or `http://HOST:PORT`, which are tried in turn. */
   readonly urls: readonly string[];
   /** The token that authenticates the requests. */
@@ -100,13 +100,13 @@ export class Transport {
   readonly #urls: readonly string[];
   readonly #token: string | null;
   readonly #fetch: Fetch;
-  readonly #options: Required<Pick<TransportOptions, 'answerTimeoutMs' | 'busyMs' | 'unreachableMs'>>;
+  readonly #options: Required<Pick<ClientTransportOptions, 'answerTimeoutMs' | 'busyMs' | 'unreachableMs'>>;
   #current = 0;
   #wasServed = false;
   #onQuorumWait: (() => void) | undefined;
 
   /** @throws TypeError when there is no address, one is not a URL, or an option is unknown */
-  constructor(options: TransportOptions) {
+  constructor(options: ClientTransportOptions) {
     const { urls, token, fetch, onQuorumWait, answerTimeoutMs, busyMs, unreachableMs, ...others } = options;
     refuseUnknownOptions(others);
     if (urls.length === 0) throw new TypeError('a client needs the address of a node');

@@ -1,5 +1,5 @@
 import { splitAddresses } from './find-cluster.ts';
-import { baseUrl, type TransportOptions } from './transport.ts';
+import { baseUrl, type ClientTransportOptions } from './transport.ts';
 
 /** Node has `process`, and browsers have `location`. */
 interface Globals {
@@ -15,7 +15,7 @@ interface Globals {
  * @throws TypeError if an address is not a URL
  */
 export function unencryptedToken(
-  { urls, token = null }: Pick<TransportOptions, 'urls' | 'token'>,
+  { urls, token = null }: Pick<ClientTransportOptions, 'urls' | 'token'>,
   { process }: Globals = globalThis,
 ): string | null {
   if (token === null) return null;

@@ -14,7 +14,7 @@ import {
   openLeasedMapGroup,
   openMapGroup,
 } from './map-group.ts';
-import { type Line, type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
+import { type MapLine, type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
 import { NO_JOB } from './submit-batch.ts';
 
 export interface MapOptions extends Omit<BodyOf<'POST /v1/groups'>, 'lease'>, Partial<MappingOptions> {
@@ -197,7 +197,7 @@ class MapRun<Item> {
    * Reports the results that interrupted groups have, and returns the other lines. Sending a line to such a group
    * creates no job, because the group is closed, but it returns the id of the job that the line became earlier.
    */
-  async #takeEarlierResults(lines: readonly Line<Item>[], first: number): Promise<ReadonlySet<Line<Item>>> {
+  async #takeEarlierResults(lines: readonly MapLine<Item>[], first: number): Promise<ReadonlySet<MapLine<Item>>> {
     const open = new Set(lines);
     for (const { group, key, results } of this.#options.interrupted) {
       if (results.size === 0 || open.size === 0) continue;

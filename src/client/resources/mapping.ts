@@ -1,5 +1,5 @@
 import type { JobView } from '../../api/views/views.ts';
-import { Condition } from '../../async/wait.ts';
+import { ConditionVariable } from '../../async/wait.ts';
 import type { FinalState } from '../../jobs/job.ts';
 
 /** How a job ended. `JobsClient.get` returns everything else about it. */
@@ -30,7 +30,7 @@ export interface MappingOptions {
 }
 
 /** An item with its position, and the spec of its job as a line of a batch. */
-export interface Line<Item> {
+export interface MapLine<Item> {
   readonly item: Item;
   readonly index: number;
   readonly line: string;
@@ -41,8 +41,8 @@ export interface Line<Item> {
  */
 export class Mapping<Item> {
   readonly #options: MappingOptions;
-  #unsent: Line<Item>[] = [];
-  readonly #running = new Map<string, Line<Item>>();
+  #unsent: MapLine<Item>[] = [];
+  readonly #running = new Map<string, MapLine<Item>>();
   /** Jobs whose end was received before the answer to their submission. */
   readonly #endedEarly = new Map<string, EndedJob>();
   /** The results that were not consumed yet, by the index of their item. */
@@ -51,7 +51,7 @@ export class Mapping<Item> {
   #yielded = 0;
   #state: 'reading' | 'submitting' | 'submitted' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
 
   constructor(options: MappingOptions) {
     this.#options = options;
@@ -62,7 +62,7 @@ export class Mapping<Item> {
   }
 
   /** Queues a line for submission, and resolves once another item may be read. */
-  async add(line: Line<Item>): Promise<void> {
+  async add(line: MapLine<Item>): Promise<void> {
     this.#unsent.push(line);
     this.#pending += 1;
     this.#changed.notify();
@@ -78,13 +78,13 @@ export class Mapping<Item> {
    * Waits for lines that are ready to be submitted, and removes them. Returns none if there will be no more.
    * @param most returns the maximum number of lines, given the index of the first
    */
-  async takeLines(most: (first: number) => number): Promise<readonly Line<Item>[]> {
+  async takeLines(most: (first: number) => number): Promise<readonly MapLine<Item>[]> {
     while (this.#unsent.length === 0 && this.#state === 'reading') await this.#changed.next();
     const [first] = this.#unsent;
     return first === undefined || this.#state === 'stopped' ? [] : this.#unsent.splice(0, most(first.index));
   }
 
-  submitted(id: string, line: Line<Item>): void {
+  submitted(id: string, line: MapLine<Item>): void {
     this.#running.set(id, line);
     const job = this.#endedEarly.get(id);
     this.#endedEarly.delete(id);

@@ -6,7 +6,7 @@ import type {
   StartedJobsView,
 } from '../../api/views/generated-layer-types.ts';
 import type { Page } from '../../api/views/views.ts';
-import type { BodyOf, CallOptions, Calls, InProject, PageQuery, QueryOf } from '../http/calls.ts';
+import type { BodyOf, CallOptions, Calls, ProjectOption, PageQuery, QueryOf } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { SubmitOptions } from './jobs-client.ts';
@@ -107,7 +107,7 @@ export class PipelinesClient {
   }
 
   /** Returns the settings that apply to all pipelines of a project. They are empty if the project has none. */
-  settings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<PipelineSettingsView> {
+  settings({ project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<PipelineSettingsView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/pipeline-settings', { query: { project }, signal });
   }
@@ -119,7 +119,7 @@ export class PipelinesClient {
   }
 
   /** Deletes the pipeline settings of a project. */
-  deleteSettings({ project, signal, ...others }: CallOptions & InProject = {}): Promise<void> {
+  deleteSettings({ project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<void> {
     refuseUnknownOptions(others);
     return this.#calls.call('DELETE /v1/pipeline-settings', { query: { project }, repeat: 'always', signal });
   }

@@ -5,7 +5,7 @@ import type {
   TestRunView,
 } from '../../api/views/generated-layer-types.ts';
 import type { Page } from '../../api/views/views.ts';
-import type { BodyOf, CallOptions, Calls, InProject, QueryOf, ReadOptions } from '../http/calls.ts';
+import type { BodyOf, CallOptions, Calls, ProjectOption, QueryOf, ReadOptions } from '../http/calls.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export type TestRunQuery = QueryOf<'GET /v1/test-runs'>;
@@ -109,7 +109,7 @@ export class InvocationsClient {
     return this.#calls.call('GET /v1/invocations', { query, signal });
   }
 
-  get(id: string, { project, signal, ...others }: CallOptions & InProject = {}): Promise<InvocationView> {
+  get(id: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<InvocationView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/invocations/:id', { params: { id }, query: { project }, signal });
   }
@@ -120,7 +120,7 @@ export class InvocationsClient {
    */
   events(
     id: string,
-    { project, signal, ...others }: CallOptions & InProject = {},
+    { project, signal, ...others }: CallOptions & ProjectOption = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
     refuseUnknownOptions(others);
     return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, query: { project }, signal });

@@ -1,6 +1,6 @@
 import type { FiringView, ScheduleView } from '../../api/views/schedule-view.ts';
 import type { Page, ProjectView, QueueView } from '../../api/views/views.ts';
-import type { BodyOf, CallOptions, Calls, InProject, PageQuery, ReadOptions } from '../http/calls.ts';
+import type { BodyOf, CallOptions, Calls, ProjectOption, PageQuery, ReadOptions } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { SubmitOptions } from './jobs-client.ts';
@@ -102,13 +102,13 @@ export class SchedulesClient {
   }
 
   /** Returns one page of schedules, sorted by name. */
-  list(query: PageQuery & InProject = {}, { signal, ...others }: CallOptions = {}): Promise<Page<ScheduleView>> {
+  list(query: PageQuery & ProjectOption = {}, { signal, ...others }: CallOptions = {}): Promise<Page<ScheduleView>> {
     refuseUnknownOptions(others, query);
     return this.#calls.call('GET /v1/schedules', { query, signal });
   }
 
   /** Returns a schedule with its next times and its last firings. */
-  get(name: string, { project, signal, ...others }: CallOptions & InProject = {}): Promise<ScheduleView> {
+  get(name: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<ScheduleView> {
     refuseUnknownOptions(others);
     return this.#calls.call('GET /v1/schedules/:name', { params: { name }, query: { project }, signal });
   }
@@ -117,7 +117,7 @@ export class SchedulesClient {
   set(
     name: string,
     change: ScheduleChange,
-    { project, signal, ...others }: CallOptions & InProject = {},
+    { project, signal, ...others }: CallOptions & ProjectOption = {},
   ): Promise<ScheduleView> {
     refuseUnknownOptions(others);
     return this.#calls.call('PUT /v1/schedules/:name', { params: { name }, query: { project }, body: change, signal });
@@ -126,7 +126,7 @@ export class SchedulesClient {
   /** Fires the schedule immediately. */
   trigger(
     name: string,
-    { project, idempotencyKey, signal, ...others }: SubmitOptions & InProject = {},
+    { project, idempotencyKey, signal, ...others }: SubmitOptions & ProjectOption = {},
   ): Promise<FiringView> {
     refuseUnknownOptions(others);
     return this.#calls.call('POST /v1/schedules/:name/trigger', {
@@ -138,7 +138,7 @@ export class SchedulesClient {
   }
 
   /** Deletes the schedule; its jobs are kept. */
-  async delete(name: string, { project, signal, ...others }: CallOptions & InProject = {}): Promise<void> {
+  async delete(name: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<void> {
     refuseUnknownOptions(others);
     await this.#calls.call('DELETE /v1/schedules/:name', { params: { name }, query: { project }, signal });
   }

@@ -1,5 +1,5 @@
 import type { BatchLine, Problem } from '../../api/views/views.ts';
-import { Condition } from '../../async/wait.ts';
+import { ConditionVariable } from '../../async/wait.ts';
 import { BatchNames } from './batch-names.ts';
 import { toRequest } from '../http/calls.ts';
 import { ApiError, isClientError, ProtocolError, UnreachableError } from '../http/client-error.ts';
@@ -179,7 +179,7 @@ class LineQueue {
   #characters = 0;
   #state: 'reading' | 'ended' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
 
   constructor(source: AsyncIterable<string>) {
     this.#source = source[Symbol.asyncIterator]();

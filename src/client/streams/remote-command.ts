@@ -1,4 +1,4 @@
-import { Condition } from '../../async/wait.ts';
+import { ConditionVariable } from '../../async/wait.ts';
 import { withResolvers } from '../../async/with-resolvers.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ReplayReceiver, ReplaySender } from '../../base/replay.ts';
@@ -86,8 +86,8 @@ export class RemoteCommand {
   /** Resolves when everything that was written before is sent. */
   #written = Promise.resolve();
   #closeTimer: ReturnType<typeof setTimeout> | undefined;
-  readonly #readable = new Condition();
-  readonly #writable = new Condition();
+  readonly #readable = new ConditionVariable();
+  readonly #writable = new ConditionVariable();
 
   constructor(transport: Transport, path: string, start: Start, signal: AbortSignal | undefined) {
     this.#transport = transport;

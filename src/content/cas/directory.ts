@@ -94,7 +94,9 @@ export function decodeDirectory(bytes: Uint8Array, digestFunction: DigestFunctio
   try {
     readFields(reader, readField, reader.len);
   } catch (error) {
-    throw error instanceof Rejection ? error : invalid('a folder of the tree is not a valid Directory message');
+    throw error instanceof Rejection
+      ? error
+      : invalidTreeError('a folder of the tree is not a valid Directory message');
   }
   for (const nodes of [files, directories, symlinks]) expectOrder(nodes);
   // The check of the order has shown that the names of each kind are unique.
@@ -107,14 +109,14 @@ export function checkName(name: string): void {
   const isPart = name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name);
   const isShort = name.length <= LIMITS.treeNameBytes / 3 || utf8.encode(name).length <= LIMITS.treeNameBytes;
   if (isPart && isShort && name.isWellFormed()) return;
-  throw invalid(`${JSON.stringify(name.slice(0, 80))} is not a valid file name`);
+  throw invalidTreeError(`${JSON.stringify(name.slice(0, 80))} is not a valid file name`);
 }
 
 /** @throws Rejection `invalidTree` if no symbolic link can have this target */
 export function checkTarget(link: string, target: string): void {
   const isText = target !== '' && !target.includes('\0') && target.isWellFormed();
   if (isText && utf8.encode(target).length <= LIMITS.treeTargetBytes) return;
-  throw invalid(`the symbolic link ${link} has an invalid target`);
+  throw invalidTreeError(`the symbolic link ${link} has an invalid target`);
 }
 
 /** Compares by code points, which is also the order of the UTF-8 bytes. */
@@ -205,11 +207,11 @@ function readDigest(reader: BinaryReader, digestFunction: DigestFunction): Diges
     else return false;
     return true;
   });
-  if (!Number.isSafeInteger(size) || size < 0) throw invalid(`a blob cannot have ${size} bytes`);
+  if (!Number.isSafeInteger(size) || size < 0) throw invalidTreeError(`a blob cannot have ${size} bytes`);
   try {
     return { function: digestFunction, hash: blobName(digestFunction, hash).hash, size };
   } catch (error) {
-    throw error instanceof Rejection ? invalid(error.message) : error;
+    throw error instanceof Rejection ? invalidTreeError(error.message) : error;
   }
 }
 
@@ -243,7 +245,7 @@ function readFields(reader: BinaryReader, readField: (field: number) => boolean,
 }
 
 function expectDigest(digest: Digest | null, name: string): Digest {
-  if (digest === null) throw invalid(`${name} has no digest`);
+  if (digest === null) throw invalidTreeError(`${name} has no digest`);
   return digest;
 }
 
@@ -252,18 +254,18 @@ function expectOrder(nodes: readonly { readonly name: string }[]): void {
     const before = nodes[at - 1];
     const node = nodes[at];
     if (before === undefined || node === undefined || compareNames(before.name, node.name) < 0) continue;
-    throw invalid(`the entries of a folder are not sorted: ${before.name}, ${node.name}`);
+    throw invalidTreeError(`the entries of a folder are not sorted: ${before.name}, ${node.name}`);
   }
 }
 
 function expectUnique(nodes: readonly { readonly name: string }[]): void {
   const names = new Set<string>();
   for (const { name } of nodes) {
-    if (names.has(name)) throw invalid(`a folder has two entries named ${name}`);
+    if (names.has(name)) throw invalidTreeError(`a folder has two entries named ${name}`);
     names.add(name);
   }
 }
 
-export function invalid(message: string): Rejection {
+export function invalidTreeError(message: string): Rejection {
   return new Rejection('invalidTree', message);
 }

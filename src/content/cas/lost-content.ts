@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import { type BlobName, formatName, isEmptyBlob } from './digest.ts';
-import { type ContentRoot, entriesOf, nameOfRoot } from './walk-content.ts';
+import { type ContentRoot, decodeFolderOrEmpty, nameOfRoot } from './walk-content.ts';
 
 export interface ContentSource {
   /** The blobs that are referred to and do not exist. */
@@ -49,7 +49,7 @@ export class LostContent {
   async #hasEntry(folder: BlobName): Promise<boolean> {
     const bytes = await this.#source.readBlob(folder);
     if (bytes === null) return true;
-    const { files, directories } = entriesOf(folder, bytes);
+    const { files, directories } = decodeFolderOrEmpty(folder, bytes);
     if (files.some(({ digest }) => this.#hasBlob(digest))) return true;
     for (const { digest } of directories) if (await this.#hasTree(digest)) return true;
     return false;

@@ -10,7 +10,7 @@ import {
   type DirectoryNode,
   encodeDirectory,
   type FileNode,
-  invalid,
+  invalidTreeError,
   type SymlinkNode,
 } from './directory.ts';
 
@@ -91,7 +91,7 @@ export class TreeFolders {
   async get(folder: BlobName | Digest): Promise<Directory> {
     const found = this.#known.get(folder.hash) ?? (await this.#decode(folder));
     if ('size' in folder && folder.size !== found.size) {
-      throw invalid(
+      throw invalidTreeError(
         `the folder ${formatName(folder)} has ${found.size} bytes, not ${folder.size} as its parent declares`,
       );
     }
@@ -233,7 +233,7 @@ function addEntry(folder: Folder, name: string, entry: TreeEntry): void {
     return;
   }
   checkName(name);
-  if (folder.taken.has(name)) throw invalid(`${entry.path} occurs twice`);
+  if (folder.taken.has(name)) throw invalidTreeError(`${entry.path} occurs twice`);
   folder.taken.add(name);
   if (entry.kind === 'symlink') {
     checkTarget(entry.path, entry.target);
@@ -247,7 +247,7 @@ function folderIn(parent: Folder, name: string): Folder {
   const known = parent.folders.get(name);
   if (known !== undefined) return known;
   checkName(name);
-  if (parent.taken.has(name)) throw invalid(`${name} is both a folder and a file or symbolic link`);
+  if (parent.taken.has(name)) throw invalidTreeError(`${name} is both a folder and a file or symbolic link`);
   const made = emptyFolder();
   parent.folders.set(name, made);
   parent.taken.add(name);

@@ -45,7 +45,7 @@ export async function* walkContent(
     for (const [at, name] of folders.entries()) {
       const bytes = all[at] ?? null;
       yield { kind: 'folder', name, bytes };
-      const { files, directories } = entriesOf(name, bytes);
+      const { files, directories } = decodeFolderOrEmpty(name, bytes);
       for (const { digest } of files) if (!isEmptyBlob(digest)) yield { kind: 'file', name: digest };
       for (const { digest } of directories) enter(digest);
     }
@@ -76,7 +76,7 @@ export function nameOfRoot(digest: string): BlobName {
  * Returns the entries of a folder. A client may give any blob as the inputs of a job, so a blob that is missing or is
  * not a folder counts as empty.
  */
-export function entriesOf(folder: BlobName, bytes: Uint8Array | null): Directory {
+export function decodeFolderOrEmpty(folder: BlobName, bytes: Uint8Array | null): Directory {
   try {
     return bytes === null ? EMPTY_DIRECTORY : decodeDirectory(bytes, folder.function);
   } catch (error) {

@@ -1,4 +1,4 @@
-import { canonicalName, type Repository, repositoryOf } from './repository.ts';
+import { canonicalName, type ImageRepository, repositoryOf } from './repository.ts';
 
 const DEFAULT_TAG = 'latest';
 
@@ -15,7 +15,7 @@ export function isClusterOnly(image: string): boolean {
 }
 
 export interface ImageReference {
-  readonly repository: Repository;
+  readonly repository: ImageRepository;
   /** A tag, or a digest as `sha256:…`. */
   readonly reference: string;
 }
@@ -65,7 +65,7 @@ export function mirroredImage(image: string): MirroredReference {
 }
 
 /** Returns the name without a tag, and with its registry unless it may be an image of this cluster. */
-export function fullName(image: string): string {
+export function qualifiedImageName(image: string): string {
   const { name } = splitImage(image);
   if (isClusterOnly(name)) return canonicalName(repositoryOf(name.slice(REGISTRY_PLACEHOLDER.length + 1)));
   if (!name.includes('/')) return `docker.io/library/${name}`;

@@ -130,7 +130,7 @@ function noLinks(project: string, path: string): RepositoryLinks {
   };
 }
 
-/** Whether it is `PATH:TAG` or `PATH@DIGEST`, see `Repository`. */
+/** Whether it is `PATH:TAG` or `PATH@DIGEST`, see `ImageRepository`. */
 function isImage({ space, name }: ContentName): boolean {
   return space === IMAGE_SPACE && /[:@]/.test(name);
 }

@@ -66,10 +66,10 @@ export interface ImageIndex extends AnyManifest {
   readonly manifests: readonly Descriptor[];
 }
 
-export type Manifest = ImageManifest | ImageIndex;
+export type OciManifest = ImageManifest | ImageIndex;
 
 /** @throws Rejection `invalidRequest` */
-export function parseManifest(bytes: Uint8Array): Manifest {
+export function parseManifest(bytes: Uint8Array): OciManifest {
   const parsed = schema.safeParse(parseJson(decode(bytes)));
   if (!parsed.success) {
     const [{ path, message } = { path: [], message: '' }] = parsed.error.issues;
@@ -107,7 +107,7 @@ function invalid(reason: string): Rejection {
  * Returns the media type that the manifest declares, else the announced one, else that of its kind.
  * @param announced the type given by the client or registry that sent the manifest
  */
-export function mediaTypeOf({ kind, mediaType }: Manifest, announced: string | null = null): string {
+export function mediaTypeOf({ kind, mediaType }: OciManifest, announced: string | null = null): string {
   return mediaType ?? announced ?? (kind === 'index' ? INDEX_TYPE : IMAGE_TYPE);
 }
 

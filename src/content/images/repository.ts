@@ -5,7 +5,7 @@ import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
  * A repository of the cluster's registry. Its names in the replicated state are `PATH:TAG` and `PATH@DIGEST` for its tags
  * and manifests. Neither a path nor a tag contains `:` or `@`.
  */
-export interface Repository {
+export interface ImageRepository {
   /** The name as clients write it. */
   readonly name: string;
   /** The project that the first part of the name stands for, or `default` for a name of one part. */
@@ -19,13 +19,13 @@ const PLAIN_PART = /^[a-z0-9]+(?:(?:__?|-+)[a-z0-9]+)*$/;
 const ESCAPED_START = 'project_2f';
 
 /** Parses the name of a repository. `app` is the same repository as `default/app`. */
-export function repositoryOf(name: string): Repository {
+export function repositoryOf(name: string): ImageRepository {
   const end = name.indexOf('/');
   if (end === -1) return { name, project: DEFAULT_PROJECT, path: name };
   return { name, project: projectOfPart(name.slice(0, end)), path: name.slice(end + 1) };
 }
 
-export function canonicalName({ project, path }: Pick<Repository, 'project' | 'path'>): string {
+export function canonicalName({ project, path }: Pick<ImageRepository, 'project' | 'path'>): string {
   return `${projectPart(project)}/${path}`;
 }
 
@@ -51,7 +51,10 @@ export function isDigest(reference: string): boolean {
 }
 
 /** Returns the prefixes of the names of a repository's tags and of its manifests. */
-export function prefixesOf({ path }: Pick<Repository, 'path'>): { readonly tags: string; readonly manifests: string } {
+export function prefixesOf({ path }: Pick<ImageRepository, 'path'>): {
+  readonly tags: string;
+  readonly manifests: string;
+} {
   return { tags: `${path}:`, manifests: `${path}@` };
 }
 
@@ -69,7 +72,10 @@ export function isManifestName(name: string): boolean {
  * Returns the name of an image in the replicated state.
  * @param reference a tag or a digest
  */
-export function nameOfImage({ project, path }: Pick<Repository, 'project' | 'path'>, reference: string): NameReference {
+export function nameOfImage(
+  { project, path }: Pick<ImageRepository, 'project' | 'path'>,
+  reference: string,
+): NameReference {
   const { tags, manifests } = prefixesOf({ path });
   return { space: IMAGE_SPACE, project, name: `${isDigest(reference) ? manifests : tags}${reference}` };
 }

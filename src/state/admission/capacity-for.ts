@@ -16,7 +16,7 @@ import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
 import type { RunnerRecord } from '../tables/records.ts';
 import { restartingWorkers } from '../tables/restarting-workers.ts';
-import { type ClusterState, settingsOf } from '../tables/state.ts';
+import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
 import { limitJob } from './limited-jobs.ts';
 import { demandOverLimit, isolateForQueue, planOrRefuse } from './planning.ts';
@@ -112,7 +112,7 @@ function labelsOfSuitable(runner: RunnerRecord, plan: JobPlan, kind: string): re
  */
 function rivalsOf(state: ClusterState, { group, priority }: JobPlan, kinds: readonly string[]): readonly JobPlan[] {
   return [...state.queue.queues.values()]
-    .filter(({ name }) => settingsOf(state, name).state !== 'paused')
+    .filter(({ name }) => queueSettingsOf(state, name).state !== 'paused')
     .flatMap(({ lanes }) => [...lanes.values()].flatMap(({ classes }) => [...classes.values()]))
     .filter(({ demand }) => kinds.some((kind) => amountOf(demand.custom, kind) > 0))
     .flatMap(

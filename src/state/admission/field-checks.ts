@@ -22,7 +22,7 @@ import {
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
-import type { AttemptEnd, AttemptOutcome, Outcome, Outputs, Placement, Usage } from '../../jobs/job.ts';
+import type { AttemptEnd, AttemptOutcome, Outcome, AttemptOutputTree, Placement, Usage } from '../../jobs/job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { Resources } from '../../resources/resources.ts';
 
@@ -107,7 +107,11 @@ const isUsage = shape({
   readBytes: optional(isAmount),
   writtenBytes: optional(isAmount),
 } satisfies ChecksOf<Usage>);
-export const isOutputs = shape({ rootDigest: isName, entries: isCount, bytes: isCount } satisfies ChecksOf<Outputs>);
+export const isOutputs = shape({
+  rootDigest: isName,
+  entries: isCount,
+  bytes: isCount,
+} satisfies ChecksOf<AttemptOutputTree>);
 
 /** How an attempt ended, as runners report it and as the records of final jobs hold it. */
 const END_FIELDS = {

@@ -14,7 +14,7 @@ import {
 import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
-import { clusterImage, fullName, isClusterOnly } from '../../content/images/image-name.ts';
+import { clusterImage, qualifiedImageName, isClusterOnly } from '../../content/images/image-name.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
 import { imagesOf, isolationOf, isPrivileged } from '../../jobs/isolation.ts';
@@ -215,9 +215,13 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
     return refuse('forbidden', `${field}: only ${allowed.join(', ')} may be used here`, field);
   },
   images(images, spec) {
-    const other = images && imagesOf(spec).find((image) => !isAmong(images, fullName(image)));
+    const other = images && imagesOf(spec).find((image) => !isAmong(images, qualifiedImageName(image)));
     if (images === undefined || other === undefined) return null;
-    return refuse('forbidden', `image: only ${images.join(', ')} may be used here, not ${fullName(other)}`, 'image');
+    return refuse(
+      'forbidden',
+      `image: only ${images.join(', ')} may be used here, not ${qualifiedImageName(other)}`,
+      'image',
+    );
   },
   secrets(secrets, spec) {
     const other = secrets && secretsOf(spec).find(({ name }) => !isAmong(secrets, name));

@@ -14,12 +14,12 @@ import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
 import { outlasts } from '../../matching/pool-fit.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
 import { formatConstraint, RUNNER_LABEL } from '../../resources/constraint.ts';
-import { findAbove } from '../placement/project-limits.ts';
+import { findInProjectOrAbove } from '../placement/project-limits.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerRecord } from '../tables/records.ts';
 import { restartingWorkers } from '../tables/restarting-workers.ts';
 import { checkSecrets } from '../tables/secrets.ts';
-import { type ClusterState, settingsOf } from '../tables/state.ts';
+import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 import { isResources, OUTCOMES } from './field-checks.ts';
 
 /** Completes the spec of a new job and derives its plan. It refuses a job that could never run. */
@@ -48,7 +48,7 @@ export function planSubmission(
  */
 export function isolateForQueue(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
   const queue = spec.queue ?? DEFAULT_NAME;
-  const { isolation: allowed } = settingsOf(state, queue);
+  const { isolation: allowed } = queueSettingsOf(state, queue);
   if (allowed === undefined) return spec;
   const chosen = isolationOf(spec);
   if (chosen === null) {
@@ -186,10 +186,10 @@ export function demandOverLimit(state: ClusterState, { queue, project, demand }:
     const most = found.most / perUnit;
     return { message: `the job requests ${wanted} ${what}, and ${whose} may use at most ${most}`, field };
   }
-  const { limits, projectLimits } = settingsOf(state, queue);
+  const { limits, projectLimits } = queueSettingsOf(state, queue);
   return (
     over(limits, `the queue ${queue}`) ??
     over(projectLimits, `each project in the queue ${queue}`) ??
-    findAbove(state, project, (name, ofProject) => over(ofProject, `the project ${name}`))
+    findInProjectOrAbove(state, project, (name, ofProject) => over(ofProject, `the project ${name}`))
   );
 }

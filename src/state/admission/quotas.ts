@@ -1,9 +1,9 @@
 import { type Refusal, refuse, refuseOver } from '../../base/refusal.ts';
-import type { Holding } from '../../base/shares.ts';
+import type { ProjectAmount } from '../../base/shares.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { NOTHING_STORED, type StoredBytes } from '../../projects/stored-bytes.ts';
-import { findAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
+import { NOTHING_STORED, type ProjectStoredBytes } from '../../projects/stored-bytes.ts';
+import { findInProjectOrAbove, refuseTooManyJobs } from '../placement/project-limits.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { StateLimit } from '../tables/holdings.ts';
 import { limitOf } from '../tables/limit-of.ts';
@@ -29,7 +29,7 @@ const COUNTED = {
 export function refuseOverShare(
   state: Pick<ClusterState, 'cluster' | 'holdings'>,
   name: keyof typeof COUNTED,
-  ...wanted: readonly Holding[]
+  ...wanted: readonly ProjectAmount[]
 ): Refusal | null {
   const shares = state.holdings[name];
   const value = limitOf(state, name);
@@ -54,7 +54,7 @@ export function chargedTo(state: Pick<ClusterState, 'cluster'>, project: string)
 type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
 
 /** Returns the bytes that a project and all projects below it have stored. Caches and images count as files. */
-export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>, project: string): StoredBytes {
+export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>, project: string): ProjectStoredBytes {
   const { files, logs } = storedBytes.get(project) ?? NOTHING_STORED;
   return { files: files + names.bytes.of(project), logs };
 }
@@ -66,7 +66,7 @@ export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>
  */
 export function refuseFullStorage(state: StorageState, project: string, growth: number | null): Refusal | null {
   if (growth !== null && growth <= 0) return null;
-  return findAbove(state, project, (name, { storageBytes, logBytes }) => {
+  return findInProjectOrAbove(state, project, (name, { storageBytes, logBytes }) => {
     const { files, logs } = storageOf(state, name);
     if (storageBytes !== null && files + (growth ?? 1) > storageBytes) {
       const what = `the project ${name} stores ${files} bytes of ${storageBytes} in outputs, caches and images`;

@@ -3,7 +3,7 @@ import {
   type BackupSchedule,
   COMPLETE_BACKUP_MS,
   type LastBackups,
-  ONLY,
+  ONLY_RECORD_KEY,
 } from '../../backups/backups.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -13,7 +13,7 @@ import type { ClusterState } from '../tables/state.ts';
  */
 export function lastBackupsOf({ lastBackups, cluster }: Pick<ClusterState, 'lastBackups' | 'cluster'>): LastBackups {
   const clusterId = cluster?.clusterId ?? '';
-  const known = lastBackups.get(ONLY);
+  const known = lastBackups.get(ONLY_RECORD_KEY);
   return known?.clusterId === clusterId ? known : { clusterId, success: null, failure: null };
 }
 
@@ -22,7 +22,7 @@ export function lastBackupsOf({ lastBackups, cluster }: Pick<ClusterState, 'last
  * recovered does not count.
  */
 export function activeBackupSchedule(state: Pick<ClusterState, 'backupSchedules' | 'cluster'>): BackupSchedule | null {
-  const schedule = state.backupSchedules.get(ONLY);
+  const schedule = state.backupSchedules.get(ONLY_RECORD_KEY);
   return schedule !== undefined && schedule.clusterId === state.cluster?.clusterId ? schedule : null;
 }
 
@@ -38,10 +38,16 @@ export function expectsCompleteBackups({ state, now }: ChangeSet): boolean {
 
 export function recordSuccess(changes: ChangeSet, { scope, target }: BackupAttempt, id: string | null): void {
   const { state, now } = changes;
-  changes.put(state.lastBackups, ONLY, { ...lastBackupsOf(state), success: { at: now.at, scope, target, id } });
+  changes.put(state.lastBackups, ONLY_RECORD_KEY, {
+    ...lastBackupsOf(state),
+    success: { at: now.at, scope, target, id },
+  });
 }
 
 export function recordFailure(changes: ChangeSet, { scope, target }: BackupAttempt, error: string): void {
   const { state, now } = changes;
-  changes.put(state.lastBackups, ONLY, { ...lastBackupsOf(state), failure: { at: now.at, scope, target, error } });
+  changes.put(state.lastBackups, ONLY_RECORD_KEY, {
+    ...lastBackupsOf(state),
+    failure: { at: now.at, scope, target, error },
+  });
 }

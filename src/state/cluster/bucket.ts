@@ -1,11 +1,11 @@
-import { ONLY } from '../../backups/backups.ts';
+import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
 import { locationOf } from '../../backups/s3-address.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { BucketRecord, JournalView, Segment } from '../../space/bucket.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 export function bucketOf({ buckets }: Pick<ClusterState, 'buckets'>): BucketRecord | null {
-  return buckets.get(ONLY) ?? null;
+  return buckets.get(ONLY_RECORD_KEY) ?? null;
 }
 
 /**

@@ -95,6 +95,6 @@ export function* sealedTexts(state: ClusterState): Generator<SealedText, void> {
 }
 
 /** Returns the end of an encrypted text, which is its authentication tag and therefore identifies it. */
-export function tagOf(sealed: string): string {
+export function sealedTagOf(sealed: string): string {
   return sealed.slice(-22);
 }

@@ -2,8 +2,8 @@ import { isAmong } from '../../access/grants.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { demandsByResource } from '../../matching/feasibility.ts';
 import type { WorkerTerms } from '../../matching/worker.ts';
-import type { Machine } from '../../pools/machine.ts';
-import type { MachineSettings } from '../../pools/pool.ts';
+import type { PoolMachine } from '../../pools/machine.ts';
+import type { PoolMachineSettings } from '../../pools/pool.ts';
 import { PLATFORM_LABELS, platformName } from '../../resources/constraint.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
@@ -13,11 +13,11 @@ import type { ClusterState } from '../tables/state.ts';
 /** This file keeps the record of a machine and the records of its worker in agreement. */
 
 /** Returns the machines of a pool by name, so that every replica has the same order. */
-export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): Machine[] {
+export function machinesOf({ machines }: Pick<ClusterState, 'machines'>, pool: string): PoolMachine[] {
   return [...machines.values()].filter((machine) => machine.pool === pool).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export function putMachine(changes: ChangeSet, machine: Machine): void {
+export function putMachine(changes: ChangeSet, machine: PoolMachine): void {
   const { name, pool } = machine;
   changes.put(changes.state.machines, name, machine);
   changes.events.push({ kind: 'machine', name, pool, machine });
@@ -27,7 +27,7 @@ export function putMachine(changes: ChangeSet, machine: Machine): void {
  * Returns the pool and the projects of a worker. On a managed machine, both the worker's token and the pool must allow
  * a project.
  */
-export function termsOf(
+export function workerTermsOf(
   { tokens, machines, pools }: Pick<ClusterState, 'tokens' | 'machines' | 'pools'>,
   { token, machine }: WorkerCredentialRecord,
 ): Pick<WorkerTerms, 'pool' | 'projects'> | undefined {
@@ -45,13 +45,13 @@ function intersect(a: readonly string[] | undefined, b: readonly string[] | unde
 }
 
 /** Gives the runner of a machine, if there is one, the projects of its pool, and begins or cancels its drain. */
-export function updateMachineRunner(changes: ChangeSet, { name, worker: id, state: wanted }: Machine): void {
+export function updateMachineRunner(changes: ChangeSet, { name, worker: id, state: wanted }: PoolMachine): void {
   const { state } = changes;
   const credential = id && state.workerCredentials.get(id);
   const runner = id && state.runners.get(id);
   if (credential?.machine !== name || runner?.worker === undefined) return;
   const { projects: _, drainedByPool, ...rest } = runner.worker;
-  const projects = termsOf(state, credential)?.projects;
+  const projects = workerTermsOf(state, credential)?.projects;
   const wasDrained = drainedByPool === true && runner.state === 'draining';
   const isOpen = (runner.state === 'ready' || wasDrained) && rest.jobsLeft !== 0;
   const isDrained = isOpen && wanted === 'draining';
@@ -76,7 +76,7 @@ export function noteJoined(changes: ChangeSet, name: string): void {
   const { message: ___, ...silent } = rest;
   const isNew = known.joinedAt === undefined;
   const lacks = known.revision === pool.revision ? describeLack(pool.settings.machine, runner) : undefined;
-  const machine: Machine = {
+  const machine: PoolMachine = {
     ...(isNew ? { ...silent, state: 'running', changedAt: now.at, joinedAt: now.at } : rest),
     ...(runner.worker?.lostAt !== undefined && { lostAt: runner.worker.lostAt }),
     ...(lacks !== undefined && { lacks }),
@@ -108,7 +108,7 @@ export function spellAsPool(state: ClusterState, worker: NodeId, labels: RunnerR
  * Describes a label or resource that the pool declares and the runner lacks, if there is one. Free disk space varies,
  * so it is not compared.
  */
-function describeLack({ total, labels }: MachineSettings, runner: RunnerRecord): string | undefined {
+function describeLack({ total, labels }: PoolMachineSettings, runner: RunnerRecord): string | undefined {
   const [label] = Object.keys(labels)
     .filter((name) => runner.labels[name] !== labels[name])
     .sort();
@@ -135,26 +135,26 @@ export function noteLeft(changes: ChangeSet, name: string): void {
   putMachine(changes, { ...machine, state: 'stopping', changedAt: at, leftAt: at, message: whyLeft(machine) });
 }
 
-function whyLeft({ joinedAt, lostAt }: Machine): string {
+function whyLeft({ joinedAt, lostAt }: PoolMachine): string {
   if (joinedAt === undefined) return 'its worker ended before it could run jobs';
   return lostAt === undefined ? 'its worker has left' : 'its worker was lost';
 }
 
 /** Returns whether a worker with a shared token runs on this machine. */
 export function hostsWorker(
-  { id, addresses }: Pick<Machine, 'id' | 'addresses'>,
+  { id, addresses }: Pick<PoolMachine, 'id' | 'addresses'>,
   worker: Pick<WorkerCredentialRecord, 'name' | 'addresses'>,
 ): boolean {
   if (addresses === undefined) return false;
   return worker.name === id || (worker.addresses ?? []).some((address) => addresses.includes(address));
 }
 
-export function awaitsWorker({ state, worker }: Machine): boolean {
+export function awaitsWorker({ state, worker }: PoolMachine): boolean {
   return worker === undefined && (state === 'requested' || state === 'starting');
 }
 
 /** Binds a worker that has a credential to a machine that awaits its worker. */
-export function bindWorker(changes: ChangeSet, machine: Machine, worker: NodeId): void {
+export function bindWorker(changes: ChangeSet, machine: PoolMachine, worker: NodeId): void {
   const { workerCredentials } = changes.state;
   const credential = workerCredentials.get(worker);
   if (credential === undefined) return;
@@ -165,6 +165,6 @@ export function bindWorker(changes: ChangeSet, machine: Machine, worker: NodeId)
 }
 
 /** Returns the machine as it is once its engine has accepted the request for it. */
-export function asAccepted(machine: Machine, at: number): Machine {
+export function asAccepted(machine: PoolMachine, at: number): PoolMachine {
   return { acceptedAt: at, ...machine, ...(machine.state === 'requested' && { state: 'starting', changedAt: at }) };
 }

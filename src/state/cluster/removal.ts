@@ -1,5 +1,5 @@
 import type { NodeId, TokenId } from '../../base/ids.ts';
-import type { Machine } from '../../pools/machine.ts';
+import type { PoolMachine } from '../../pools/machine.ts';
 import { machineAgeMs } from '../../pools/pool.ts';
 import { handOverCreated } from '../access/tokens.ts';
 import { loseAllAttempts, type Requeue } from '../jobs/lost-attempts.ts';
@@ -65,7 +65,7 @@ function workersWithTokens({ workerCredentials }: ClusterState, tokens: Readonly
 }
 
 /** Removes the record of a machine, and its worker. The machine's running time is added to the total of its pool. */
-export function removeMachine(changes: ChangeSet, machine: Machine): void {
+export function removeMachine(changes: ChangeSet, machine: PoolMachine): void {
   const { pools, machines } = changes.state;
   const { name } = machine;
   if (!machines.has(name)) return;
@@ -78,7 +78,7 @@ export function removeMachine(changes: ChangeSet, machine: Machine): void {
     changes.put(pools, pool.name, { ...pool, endedMachineMs: (pool.endedMachineMs ?? 0) + ms });
 }
 
-export function removeMachineWorker(changes: ChangeSet, { name, worker }: Machine): void {
+export function removeMachineWorker(changes: ChangeSet, { name, worker }: PoolMachine): void {
   if (worker !== undefined && changes.state.workerCredentials.get(worker)?.machine === name)
     removeRunner(changes, worker, 'its machine was removed');
 }

@@ -16,7 +16,7 @@ import type {
   AttemptEnd,
   Job,
   LiveJob,
-  Outputs,
+  AttemptOutputTree,
   Placement,
   QueuedJob,
   RunnerNames,
@@ -194,7 +194,7 @@ export function toStoredEnd(end: AttemptEnd, level: number): AttemptEnd {
   };
 }
 
-function toStoredOutputs({ rootDigest, entries, bytes }: Outputs): Outputs {
+function toStoredOutputs({ rootDigest, entries, bytes }: AttemptOutputTree): AttemptOutputTree {
   return { rootDigest, entries, bytes };
 }
 

@@ -1,16 +1,16 @@
 import { AUDIT_OBJECTS_MAX, type AuditAction } from '../../access/audit/entry.ts';
-import { type ChecksOf, isPositive, isTokenId, listOf, orNull, shape, textOf } from '../../base/checks.ts';
+import { type ChecksOf, isPositive, isTokenId, listOf, orNull, shape, textUpTo } from '../../base/checks.ts';
 import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** An action for the audit log that a node reports, because it changed no state or was refused. */
-export type Access = Omit<AuditAction, 'through'>;
+export type AuditedAccess = Omit<AuditAction, 'through'>;
 
 export const ACCESSES_MAX = 100;
 /** The maximum length of a text in an access. No name in the API is longer. */
 const TEXT_MAX = 1024;
 
-const isText = textOf(TEXT_MAX);
+const isText = textUpTo(TEXT_MAX);
 const isAccess = shape({
   principal: isText,
   token: orNull(isTokenId),
@@ -21,7 +21,7 @@ const isAccess = shape({
   count: isPositive,
   project: orNull(isText),
   refused: orNull(isText),
-} satisfies ChecksOf<Access>);
+} satisfies ChecksOf<AuditedAccess>);
 
 /**
  * Adds entries to the audit log for requests that a node refused, and for those that change no state, such as commands

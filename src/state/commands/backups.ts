@@ -1,5 +1,5 @@
-import { BACKUP_ERROR_LENGTH, ONLY } from '../../backups/backups.ts';
-import { isBoolean, isId, isName, isNodeId, isPositive, isTime, oneOf, orNull, textOf } from '../../base/checks.ts';
+import { BACKUP_ERROR_LENGTH, ONLY_RECORD_KEY } from '../../backups/backups.ts';
+import { isBoolean, isId, isName, isNodeId, isPositive, isTime, oneOf, orNull, textUpTo } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { activeBackupSchedule, expectsCompleteBackups, recordFailure, recordSuccess } from '../cluster/backups.ts';
@@ -16,7 +16,7 @@ export const noteBackup = defineLogCommand({
     scope: oneOf('full', 'state'),
     target: isName,
     id: orNull(isId),
-    error: orNull(textOf(BACKUP_ERROR_LENGTH)),
+    error: orNull(textUpTo(BACKUP_ERROR_LENGTH)),
   },
   feature: 'backups',
   scope: 'admin',
@@ -37,11 +37,11 @@ const SEALED_LENGTH = 50 * LIMITS.nameLength;
 export const setBackupSchedule = defineLogCommand({
   kind: 'setBackupSchedule',
   fields: {
-    cron: textOf(LIMITS.cronLength),
+    cron: textUpTo(LIMITS.cronLength),
     timeZone: isName,
     target: isName,
     keep: orNull(isPositive),
-    sealed: textOf(SEALED_LENGTH),
+    sealed: textUpTo(SEALED_LENGTH),
     hasPassphrase: isBoolean,
     hasCredentials: isBoolean,
   },
@@ -55,7 +55,11 @@ export const setBackupSchedule = defineLogCommand({
     if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
     const settings = { cron, timeZone, target, keep, sealed, hasPassphrase, hasCredentials };
     const progress = { revision: now.index, dueAt: now.at, run: null, last: null, hasBackup: false, failures: 0 };
-    changes.put(state.backupSchedules, ONLY, { ...settings, clusterId: state.cluster.clusterId, ...progress });
+    changes.put(state.backupSchedules, ONLY_RECORD_KEY, {
+      ...settings,
+      clusterId: state.cluster.clusterId,
+      ...progress,
+    });
     return DONE;
   },
 });
@@ -69,8 +73,8 @@ export const deleteBackupSchedule = defineLogCommand({
   audit: () => ({ action: 'deleteBackupSchedule', kind: 'cluster', objects: [] }),
   apply(changes) {
     const { backupSchedules } = changes.state;
-    if (!backupSchedules.has(ONLY)) return refuse('notFound', 'the cluster has no schedule for backups');
-    changes.put(backupSchedules, ONLY, null);
+    if (!backupSchedules.has(ONLY_RECORD_KEY)) return refuse('notFound', 'the cluster has no schedule for backups');
+    changes.put(backupSchedules, ONLY_RECORD_KEY, null);
     return DONE;
   },
 });
@@ -87,7 +91,7 @@ export const startBackup = defineLogCommand({
     const schedule = activeBackupSchedule(state);
     if (schedule?.revision !== revision || schedule.dueAt !== dueAt || schedule.run !== null)
       return refuse('wrongState', 'the schedule for backups has changed');
-    changes.put(state.backupSchedules, ONLY, { ...schedule, run: { id: run, node, startedAt: now.at } });
+    changes.put(state.backupSchedules, ONLY_RECORD_KEY, { ...schedule, run: { id: run, node, startedAt: now.at } });
     return DONE;
   },
 });
@@ -98,7 +102,7 @@ export const startBackup = defineLogCommand({
  */
 export const endBackup = defineLogCommand({
   kind: 'endBackup',
-  fields: { run: isId, id: orNull(isId), error: orNull(textOf(BACKUP_ERROR_LENGTH)), dueAt: orNull(isTime) },
+  fields: { run: isId, id: orNull(isId), error: orNull(textUpTo(BACKUP_ERROR_LENGTH)), dueAt: orNull(isTime) },
   feature: 'backups',
   scope: null,
   system: 'may',
@@ -112,7 +116,7 @@ export const endBackup = defineLogCommand({
     const failures = id === null ? schedule.failures + 1 : 0;
     const last = { at: now.at, id, error };
     const hasBackup = schedule.hasBackup || id !== null;
-    changes.put(state.backupSchedules, ONLY, { ...schedule, dueAt, run: null, last, hasBackup, failures });
+    changes.put(state.backupSchedules, ONLY_RECORD_KEY, { ...schedule, dueAt, run: null, last, hasBackup, failures });
     return DONE;
   },
 });

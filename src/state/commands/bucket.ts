@@ -1,5 +1,5 @@
-import { ONLY } from '../../backups/backups.ts';
-import { isCount, isId, isName, isPositive, isTime, listOf, orNull, shape, textOf } from '../../base/checks.ts';
+import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
+import { isCount, isId, isName, isPositive, isTime, listOf, orNull, shape, textUpTo } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse, refuseOver } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -27,7 +27,7 @@ export const setBucket = defineLogCommand({
   kind: 'setBucket',
   fields: {
     address: isName,
-    sealed: orNull(textOf(SEALED_LENGTH)),
+    sealed: orNull(textUpTo(SEALED_LENGTH)),
     /** The space of the bucket in bytes, or null to keep the current value. */
     spaceBytes: orNull(isPositive),
   },
@@ -49,7 +49,7 @@ export const setBucket = defineLogCommand({
       checkpoint: null,
     };
     const settings = { address, sealed, spaceBytes: spaceBytes ?? before.spaceBytes, clusterId };
-    changes.put(state.buckets, ONLY, { ...before, ...settings });
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...before, ...settings });
     return DONE;
   },
 });
@@ -75,7 +75,7 @@ export const appendBucketSegment = defineLogCommand({
     }
     const position = bucket.position + 1;
     changes.put(state.bucketSegments, String(position), { ...toStored(segment), position, at: now.at });
-    changes.put(state.buckets, ONLY, { ...bucket, position });
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...bucket, position });
     return DONE;
   },
 });
@@ -104,7 +104,10 @@ export const storeBucketCheckpoint = defineLogCommand({
       return refuse('wrongState', 'the journal of the bucket has a later checkpoint, or never had this segment');
     for (let replaced = (bucket.checkpoint?.position ?? 0) + 1; replaced <= position; replaced += 1)
       changes.put(state.bucketSegments, String(replaced), null);
-    changes.put(state.buckets, ONLY, { ...bucket, checkpoint: { position, segment, parts: parts.map(toStored) } });
+    changes.put(state.buckets, ONLY_RECORD_KEY, {
+      ...bucket,
+      checkpoint: { position, segment, parts: parts.map(toStored) },
+    });
     return DONE;
   },
 });
@@ -120,7 +123,7 @@ export const beginBucketRound = defineLogCommand({
     const { state, now } = changes;
     const bucket = writableBucket(state);
     if (bucket === null) return NOT_WRITABLE;
-    changes.put(state.buckets, ONLY, { ...bucket, round: nextRound(bucket, now.at) });
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...bucket, round: nextRound(bucket, now.at) });
     return DONE;
   },
 });

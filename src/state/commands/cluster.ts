@@ -1,4 +1,4 @@
-import { anyOf, isId, isNodeId, isPositive, isTime, oneOf, optional, orNull, textOf } from '../../base/checks.ts';
+import { anyOf, isId, isNodeId, isPositive, isTime, oneOf, optional, orNull, textUpTo } from '../../base/checks.ts';
 import { levelHas } from '../../base/features.ts';
 import { refuse } from '../../base/refusal.ts';
 import { unfinishedOf } from '../../jobs/group.ts';
@@ -116,7 +116,7 @@ export const compareState = defineLogCommand({
   kind: 'compareState',
   fields: {
     /** The first key of the state database that is compared. An empty key compares from the beginning. */
-    from: textOf(KEY_LENGTH_MAX),
+    from: textUpTo(KEY_LENGTH_MAX),
   },
   feature: 'stateComparison',
   scope: null,

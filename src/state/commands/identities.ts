@@ -20,7 +20,7 @@ import {
   orNull,
   recordOf,
   shape,
-  textOf,
+  textUpTo,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
@@ -62,8 +62,8 @@ export const setIdentityProvider = defineLogCommand({
     issuer: isName,
     audience: isName,
     login: optional(isLogin),
-    keys: optional(textOf(LIMITS.identityKeysLength)),
-    ca: optional(textOf(LIMITS.identityKeysLength)),
+    keys: optional(textUpTo(LIMITS.identityKeysLength)),
+    ca: optional(textUpTo(LIMITS.identityKeysLength)),
     ttlMs: isPositive,
     rules: listOf(LIMITS.identityRules, isRule),
   },
@@ -138,7 +138,7 @@ export const exchangeToken = defineLogCommand({
     provider: isId,
     /** The `index` of the provider as the node knew it, so that no node uses settings that were changed. */
     index: isCount,
-    subject: textOf(LIMITS.identityTokenLength),
+    subject: textUpTo(LIMITS.identityTokenLength),
     claims: recordOf(listOf(LIMITS.identityTokenLength, isString)),
     /** When the identity token expires. */
     until: isTime,

@@ -2,7 +2,7 @@ import { type Checked, isCount, isId, isString, listOf, variants } from '../../b
 import { unreachable } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
-import { beginRotation, keysOf, putKeys, sealedTables, tagOf } from '../cluster/keys.ts';
+import { beginRotation, keysOf, putKeys, sealedTables, sealedTagOf } from '../cluster/keys.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import type { KeysRecord } from '../tables/records.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -95,7 +95,7 @@ export const reseal = defineLogCommand({
   fields: {
     table: isString,
     key: isString,
-    /** The `tagOf` the text that is replaced. */
+    /** The `sealedTagOf` the text that is replaced. */
     tag: isString,
     sealed: isString,
   },
@@ -106,7 +106,7 @@ export const reseal = defineLogCommand({
     const table = sealedTables(changes.state).get(name)?.records;
     if (table === undefined) return refuse('invalidRequest', 'the command is malformed');
     const record = table.get(key);
-    if (typeof record?.sealed === 'string' && tagOf(record.sealed) === tag)
+    if (typeof record?.sealed === 'string' && sealedTagOf(record.sealed) === tag)
       changes.put(table, key, { ...record, sealed });
     return DONE;
   },

@@ -21,7 +21,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { withEndOfMachine } from '../../jobs/interruptions.ts';
-import { type Machine, MACHINE_NAME } from '../../pools/machine.ts';
+import { type PoolMachine, MACHINE_NAME } from '../../pools/machine.ts';
 import { type Pool, type PoolProblem, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { NOT_STOPPED } from '../../pools/problem.ts';
 import {
@@ -112,7 +112,7 @@ export const changeMachines = defineLogCommand({
 type ChangeMachinesCommand = CommandOf<typeof changeMachines>;
 
 /** The changed machines by name, as they will be after the command. Null stands for a machine that is forgotten. */
-type Plan = Map<string, Machine | null>;
+type Plan = Map<string, PoolMachine | null>;
 
 function withReport(pool: Pool, change: MachineChange): Pool {
   if (change.kind === 'problem') return { ...pool, problem: change.problem && toStoredProblem(change.problem) };
@@ -144,7 +144,7 @@ function planChanges(state: ClusterState, pool: Pool, command: ChangeMachinesCom
   return refuseSharedId(state, pool.name, plan) ?? plan;
 }
 
-function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): Machine | Refusal {
+function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Timestamp): PoolMachine | Refusal {
   const { name: of, state, revision } = pool;
   if (state !== 'active') return refuse('wrongState', `the pool ${of} is ${state}`);
   return { name: machine, pool: of, revision, state: 'requested', requestedBy, requestedAt: at, changedAt: at };
@@ -152,11 +152,11 @@ function requestMachine(pool: Pool, machine: string, requestedBy: NodeId, at: Ti
 
 function changeMachine(
   state: ClusterState,
-  machine: Machine,
+  machine: PoolMachine,
   change: Exclude<MachineChange, { kind: 'problem' | 'mismatch' }>,
   at: Timestamp,
-): Machine | null | Refusal {
-  const enter = (next: Machine['state'], message?: string): Machine =>
+): PoolMachine | null | Refusal {
+  const enter = (next: PoolMachine['state'], message?: string): PoolMachine =>
     withMessage({ ...machine, state: next, changedAt: at }, message);
   switch (change.kind) {
     case 'request':
@@ -192,7 +192,7 @@ function refuseSharedId(state: ClusterState, pool: string, plan: Plan): Refusal 
   return new Set(ids).size === ids.length ? null : refuse('wrongState', 'two machines cannot have the same id');
 }
 
-function storeMachine(changes: ChangeSet, before: Machine | undefined, after: Machine | null): void {
+function storeMachine(changes: ChangeSet, before: PoolMachine | undefined, after: PoolMachine | null): void {
   if (after === null) {
     if (before !== undefined) removeMachine(changes, before);
     return;
@@ -203,7 +203,7 @@ function storeMachine(changes: ChangeSet, before: Machine | undefined, after: Ma
   else if (after.state !== before?.state) updateMachineRunner(changes, after);
 }
 
-function explainInterruptions(changes: ChangeSet, machine: Machine): void {
+function explainInterruptions(changes: ChangeSet, machine: PoolMachine): void {
   if (machine.message?.startsWith(NOT_STOPPED) === true) return;
   for (const id of machine.interrupted ?? []) {
     const job = changes.state.jobs.get(id);
@@ -227,7 +227,7 @@ function bindEarlyWorkers(changes: ChangeSet, pool: string, plan: Plan): void {
   }
 }
 
-function withMessage({ message: _, ...machine }: Machine, message: string | undefined): Machine {
+function withMessage({ message: _, ...machine }: PoolMachine, message: string | undefined): PoolMachine {
   return message === undefined ? machine : { ...machine, message: shortenMessage(message) };
 }
 

@@ -11,11 +11,11 @@ import {
   orNull,
   recordOf,
   shape,
-  textOf,
+  textUpTo,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import type { Holding } from '../../base/shares.ts';
+import type { ProjectAmount } from '../../base/shares.ts';
 import {
   CACHE_SPACE,
   type ContentName,
@@ -40,8 +40,8 @@ import { defineLogCommand } from './definition.ts';
 
 export type NewName = NameReference & NamedContent;
 
-const NAME_FIELDS = { space: isKeyPart, project: isKeyPart, name: textOf(LIMITS.contentNameLength) };
-const isDigest = textOf(LIMITS.nameLength);
+const NAME_FIELDS = { space: isKeyPart, project: isKeyPart, name: textUpTo(LIMITS.contentNameLength) };
+const isDigest = textUpTo(LIMITS.nameLength);
 const isNewName = shape({
   ...NAME_FIELDS,
   digest: isDigest,
@@ -167,12 +167,12 @@ function checkRoom(state: ClusterState, set: readonly NewName[], deleted: readon
   const removed = [...replaced].flatMap((key) => state.names.get(key) ?? []);
   const added = new Map(set.map((name) => [nameKey(name), name]));
   const names = [
-    ...added.values().map(({ project }): Holding => [project, 1]),
-    ...removed.map(({ project }): Holding => [project, -1]),
+    ...added.values().map(({ project }): ProjectAmount => [project, 1]),
+    ...removed.map(({ project }): ProjectAmount => [project, -1]),
   ];
   const blobs = [
-    ...set.map(({ project, parts }): Holding => [project, parts.length]),
-    ...removed.map(({ project, parts }): Holding => [project, -parts.length]),
+    ...set.map(({ project, parts }): ProjectAmount => [project, parts.length]),
+    ...removed.map(({ project, parts }): ProjectAmount => [project, -parts.length]),
   ];
   return refuseOverShare(state, 'contentNames', ...names) ?? refuseOverShare(state, 'allContentParts', ...blobs);
 }
@@ -202,8 +202,8 @@ export const deleteManifest = defineLogCommand({
   fields: {
     project: isKeyPart,
     /** The name of the repository in its project. */
-    path: textOf(LIMITS.contentNameLength),
-    digest: textOf(LIMITS.nameLength),
+    path: textUpTo(LIMITS.contentNameLength),
+    digest: textUpTo(LIMITS.nameLength),
   },
   feature: 'contentNames',
   scope: 'blobs:write',
@@ -237,7 +237,7 @@ export const deleteUnusedImage = defineLogCommand({
   kind: 'deleteUnusedImage',
   fields: {
     project: isKeyPart,
-    path: textOf(LIMITS.contentNameLength),
+    path: textUpTo(LIMITS.contentNameLength),
     digest: isDigest,
     reason: oneOf<UnusedReason[]>('replaced', 'expired'),
     /** The `usedAt` of the `UnusedImage` that the proposer found. */

@@ -17,7 +17,7 @@ import {
   orNull,
   recordOf,
   shape,
-  textOf,
+  textUpTo,
   where,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
@@ -27,7 +27,7 @@ import {
   DRIVER_KINDS,
   type DriverSettings,
   indexOfPool,
-  type MachineSettings,
+  type PoolMachineSettings,
   type Pool,
   type PoolSettings,
   type SparePeriod,
@@ -65,7 +65,7 @@ const isPoolSettings = shape({
         privileged: optional(oneOf(true)),
       }),
     ),
-  } satisfies ChecksOf<MachineSettings>),
+  } satisfies ChecksOf<PoolMachineSettings>),
   urls: optional(listOf(LIMITS.members, isName)),
   ca: optional(isString),
   projects: optional(listOf(LIMITS.grantNames, isName)),
@@ -97,7 +97,7 @@ export const setPool = defineLogCommand({
   fields: {
     name: isKeyPart,
     settings: where<PoolSettings>(isPoolSettings, (settings) => isJson(settings, SETTINGS_DEPTH)),
-    written: optional(textOf(LIMITS.poolSettingsLength)),
+    written: optional(textUpTo(LIMITS.poolSettingsLength)),
     ifIndex: optional(isCount),
   },
   feature: 'pools',

@@ -11,7 +11,7 @@ import {
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
-import { storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
+import { storedBy, type ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
@@ -35,7 +35,7 @@ const isPurgedJob = shape({
   /** The job's project. It is absent if it is not known, as at level 1. */
   project: optional(isName),
   /** The bytes that the job has stored. They are absent if the cluster counted none. */
-  stored: optional(shape({ files: isCount, logs: isCount } satisfies ChecksOf<StoredBytes>)),
+  stored: optional(shape({ files: isCount, logs: isCount } satisfies ChecksOf<ProjectStoredBytes>)),
 });
 export type PurgedJob = Checked<typeof isPurgedJob>;
 

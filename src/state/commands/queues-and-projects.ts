@@ -18,7 +18,7 @@ import { changeProject, type ProjectChange, type ProjectLimits } from '../../pro
 import { refuseSimilarProjects } from '../access/projects.ts';
 import { refuseStaleChange } from '../admission/stale-change.ts';
 import { DONE } from '../tables/change-set.ts';
-import { projectSettingsOf, settingsOf } from '../tables/state.ts';
+import { projectSettingsOf, queueSettingsOf } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
 
 const isQueueLimits = partialShape({
@@ -59,7 +59,7 @@ export const setQueue = defineLogCommand({
         `the cluster has reached its limit of ${LIMITS.queues} queues with settings (queues)`,
       );
     }
-    changes.putQueue(name, { ...changeQueue(settingsOf(state, name), change), index: now.index });
+    changes.putQueue(name, { ...changeQueue(queueSettingsOf(state, name), change), index: now.index });
     return DONE;
   },
 });

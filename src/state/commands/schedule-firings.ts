@@ -8,14 +8,14 @@ import {
   optional,
   orNull,
   shape,
-  textOf,
+  textUpTo,
 } from '../../base/checks.ts';
 import { type RejectionCode, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { NO_PROJECT } from '../../base/shares.ts';
 import type { ScopedName } from '../../projects/project-names.ts';
-import { type BufferedFiring, failToPlan, note, planNext, type Schedule } from '../../schedules/schedule.ts';
+import { type BufferedFiring, failToPlan, recordFiring, planNext, type Schedule } from '../../schedules/schedule.ts';
 import { toPrincipal } from '../access/delegation.ts';
 import { type Caller, identify, permit } from '../access/permissions.ts';
 import { projectsOfSchedule } from '../access/projects.ts';
@@ -43,7 +43,7 @@ export const planSchedule = defineLogCommand({
     /** The first firing time after `after`, or null if there is none. */
     next: orNull(isTime),
     /** Why the cron expression cannot be read, or null if it can. */
-    problem: orNull(shape({ code: isName as Check<RejectionCode>, message: textOf(MAX_MESSAGE_LENGTH) })),
+    problem: orNull(shape({ code: isName as Check<RejectionCode>, message: textUpTo(MAX_MESSAGE_LENGTH) })),
   },
   featuresOfFields: featuresOfName,
   scope: null,
@@ -105,7 +105,7 @@ export const fireSchedule = defineLogCommand({
     let fired = planNext(schedule, next, now);
     if (count > 0) {
       const missing = { ...fired, missed: missed.of === 'atLeast' ? missed.of : fired.missed };
-      fired = note(missing, { due, at: now.at, outcome: 'missed', count }, now);
+      fired = recordFiring(missing, { due, at: now.at, outcome: 'missed', count }, now);
     }
     const isOver = isTooLate || schedule.firedEarly?.includes(latest) === true;
     changes.putSchedule(isOver ? fired : startFiring(changes, fired, { due: latest, job, by: schedule.owner }));
@@ -170,15 +170,17 @@ function startFiring(changes: ChangeSet, schedule: Schedule, firing: BufferedFir
   const when = { due: firing.due, at: now.at };
   switch (overlap) {
     case 'skip':
-      return note(schedule, { ...when, outcome: 'skipped' }, now);
+      return recordFiring(schedule, { ...when, outcome: 'skipped' }, now);
     case 'bufferOne':
-      if (buffered !== null) return note(schedule, { ...when, outcome: 'skipped' }, now);
-      return note({ ...schedule, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
+      if (buffered !== null) return recordFiring(schedule, { ...when, outcome: 'skipped' }, now);
+      return recordFiring({ ...schedule, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
     case 'cancelOther': {
       cancelJobs(changes, schedule);
       const freed =
-        buffered === null ? schedule : note(schedule, { due: buffered.due, at: now.at, outcome: 'skipped' }, now);
-      return note({ ...freed, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
+        buffered === null
+          ? schedule
+          : recordFiring(schedule, { due: buffered.due, at: now.at, outcome: 'skipped' }, now);
+      return recordFiring({ ...freed, buffered: firing }, { ...when, outcome: 'buffered', job: firing.job }, now);
     }
     default:
       return unreachable(overlap);
@@ -215,8 +217,8 @@ function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: Buf
   const caller = identify(state, by, now.at);
   const result = isRefusal(caller) ? caller : submitFor(changes, schedule, caller, { due, job });
   const when = { due, at: now.at };
-  if (result.ok) return note(schedule, { ...when, outcome: 'fired', job }, now);
-  return note(
+  if (result.ok) return recordFiring(schedule, { ...when, outcome: 'fired', job }, now);
+  return recordFiring(
     schedule,
     { ...when, outcome: 'refused', code: result.code, message: storedText(state, result.message) },
     now,

@@ -9,7 +9,7 @@ import {
   partialShape,
   positiveUpTo,
   shape,
-  textOf,
+  textUpTo,
 } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
@@ -39,7 +39,7 @@ import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand, keptBySpec } from './definition.ts';
 
 const SETTINGS_FIELDS = {
-  cron: textOf(LIMITS.cronLength),
+  cron: textUpTo(LIMITS.cronLength),
   timeZone: isName,
   spec: isSpec,
   overlap: oneOf(...OVERLAPS),

@@ -1,5 +1,5 @@
 import { secretKey } from '../../access/secret.ts';
-import { isKeyPart, textOf } from '../../base/checks.ts';
+import { isKeyPart, textUpTo } from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { POOL_SECRETS_PROJECT } from '../../pools/pool.ts';
@@ -11,7 +11,7 @@ import { refuseChange } from '../tables/secrets.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** Checks an encrypted value. It is in base64, which is longer than the value itself. */
-export const isSealed = textOf(2 * LIMITS.secretBytes);
+export const isSealed = textUpTo(2 * LIMITS.secretBytes);
 
 /** Creates a secret, or replaces the value of the one with the same name. */
 export const setSecret = defineLogCommand({

@@ -18,7 +18,7 @@ import { POOL_LABEL, type WorkerRunner } from '../../matching/worker.ts';
 import { RUNNER_LABEL } from '../../resources/constraint.ts';
 import type { Resources } from '../../resources/resources.ts';
 import { isLabels, isResources } from '../admission/field-checks.ts';
-import { awaitsWorker, bindWorker, hostsWorker, machinesOf, noteJoined, termsOf } from '../cluster/machines.ts';
+import { awaitsWorker, bindWorker, hostsWorker, machinesOf, noteJoined, workerTermsOf } from '../cluster/machines.ts';
 import { countWorkers } from '../cluster/removal.ts';
 import { type CommandResult, DONE } from '../tables/change-set.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
@@ -209,7 +209,7 @@ export const registerWorker = defineLogCommand({
     const { state, now } = changes;
     const { runner: id, incarnation, remainingMs, maxJobs } = command;
     const credential = state.workerCredentials.get(id);
-    const terms = credential && termsOf(state, credential);
+    const terms = credential && workerTermsOf(state, credential);
     if (credential === undefined || terms === undefined) {
       return refuse('unauthenticated', `the worker ${id} has left, was lost for too long, or its token was revoked`);
     }

@@ -1,4 +1,4 @@
-import { ONLY } from '../../backups/backups.ts';
+import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
 import type { BucketRecord } from '../../space/bucket.ts';
 import { activeBackupSchedule } from '../cluster/backups.ts';
 import { bucketOf } from '../cluster/bucket.ts';
@@ -18,7 +18,7 @@ export interface Detached {
 }
 
 /** How a restored cluster relates to the original from which its backup was made. */
-export interface Succession {
+export interface RestoreTerms {
   /** The id of the restored cluster. */
   readonly clusterId: string;
   /** `gone` means that the operator has declared the restored cluster to replace the original. */
@@ -34,12 +34,13 @@ export interface Succession {
  * Also stops what cannot continue without the original's secrets. Only a restore may call this, because the changes do
  * not pass through the log.
  */
-export function detachOriginal(changes: ChangeSet, { clusterId, original, secrets, bucket }: Succession): Detached {
+export function detachOriginal(changes: ChangeSet, { clusterId, original, secrets, bucket }: RestoreTerms): Detached {
   const { backupSchedules } = changes.state;
   const continues = original === 'gone' && secrets === 'keep';
   // A schedule runs only in the cluster that it names.
   const schedule = activeBackupSchedule(changes.state);
-  if (schedule !== null && continues) changes.put(backupSchedules, ONLY, { ...schedule, clusterId, run: null });
+  if (schedule !== null && continues)
+    changes.put(backupSchedules, ONLY_RECORD_KEY, { ...schedule, clusterId, run: null });
   return {
     pools: original === 'gone' ? [] : holdPools(changes),
     ofLayers: hooksOf(changes.state).flatMap((layer) => layer.detach?.(changes, continues ? 'continue' : 'stop') ?? []),
@@ -57,7 +58,7 @@ function replaceBucket(changes: ChangeSet, next: BucketRecord | null): string | 
   const { buckets, bucketSegments } = changes.state;
   const original = bucketOf(changes.state);
   for (const position of bucketSegments.keys()) changes.put(bucketSegments, position, null);
-  if (original !== null || next !== null) changes.put(buckets, ONLY, next);
+  if (original !== null || next !== null) changes.put(buckets, ONLY_RECORD_KEY, next);
   return original?.address ?? null;
 }
 

@@ -1,4 +1,4 @@
-import { type Checked, isId, isNewJobId, positiveUpTo, shape, textOf } from '../../base/checks.ts';
+import { type Checked, isId, isNewJobId, positiveUpTo, shape, textUpTo } from '../../base/checks.ts';
 import { type GroupId, type JobId, lineId, type TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { ownCopy } from '../../base/own-copy.ts';
@@ -11,7 +11,7 @@ import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { hasNumber, withNumber } from './number-ranges.ts';
 
-const isIdempotencyKey = textOf(LIMITS.idempotencyKeyLength);
+const isIdempotencyKey = textUpTo(LIMITS.idempotencyKeyLength);
 /** `bodyHash` distinguishes a repeated request from another one under the same key. */
 export const isIdempotency = shape({ key: isIdempotencyKey, bodyHash: isId });
 export type Idempotency = Checked<typeof isIdempotency>;

@@ -1,4 +1,4 @@
-import type { Claim, QueuedJob } from '../../jobs/job.ts';
+import type { PreemptionClaim, QueuedJob } from '../../jobs/job.ts';
 import { add, type Resources, subtract } from '../../resources/resources.ts';
 import { resourceBounds } from '../../matching/feasibility.ts';
 import type { Allocation } from '../tables/state.ts';
@@ -50,7 +50,7 @@ export function compareClaims(a: Claimant, b: Claimant): number {
  * Returns whether the claim of another job comes before this job.
  * @param own the claim of the job itself at the same runner, if it has one
  */
-function comesBefore(other: QueuedJob, job: Claimant, own: Claim | undefined): boolean {
+function comesBefore(other: QueuedJob, job: Claimant, own: PreemptionClaim | undefined): boolean {
   if (own === undefined) return other.plan.priority >= job.plan.priority;
   return compareClaims(other, job) < 0;
 }

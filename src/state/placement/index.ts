@@ -11,11 +11,11 @@ export {
   lendersAmong,
   lends,
   permitsWithLoans,
-  type Room,
+  type RunnerVacancy,
   withoutLent,
 } from './lending.ts';
 export { nothingWaitsAhead } from './placement.ts';
-export { countingOf, findAbove, ownLimitInTheWay, projectLimitInTheWay } from './project-limits.ts';
+export { countingOf, findInProjectOrAbove, ownLimitInTheWay, projectLimitInTheWay } from './project-limits.ts';
 export {
   ancestorsOf,
   chooseVictims,

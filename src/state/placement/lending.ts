@@ -6,12 +6,12 @@ import type { JobPlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import { accepts, resourceBounds, hasRoom, attemptLimit } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
-import { type LimitInTheWay, limitInTheWay, NO_USE, subtractUse, type Use, useOfOne } from '../../queue/use.ts';
+import { type LimitInTheWay, limitInTheWay, NO_USE, subtractUse, type ResourceUse, useOfOne } from '../../queue/use.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
-import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
+import { type Allocation, type ClusterState, isLive, queueSettingsOf } from '../tables/state.ts';
 import { hasFreeDevices, NO_FREE_DEVICES } from './held-devices.ts';
-import { countingOf, findAbove, ownLimitInTheWay } from './project-limits.ts';
+import { countingOf, findInProjectOrAbove, ownLimitInTheWay } from './project-limits.ts';
 
 /**
  * Returns whether jobs lend to nested jobs in this cluster. One rule holds for runners, limits and groups: a nested job
@@ -58,7 +58,7 @@ export function asHost(allocation: Allocation, attempts: number): Allocation {
 }
 
 /** The free resources and the number of attempts of a runner, now or after the decisions of a round. */
-export interface Room {
+export interface RunnerVacancy {
   readonly free: Resources;
   readonly attempts: number;
 }
@@ -66,7 +66,7 @@ export interface Room {
 /** Returns whether a job fits on a runner with the processors of these lenders there. */
 export function fitsWithLoan(
   { record }: Pick<Allocation, 'record'>,
-  { free, attempts }: Room,
+  { free, attempts }: RunnerVacancy,
   lenders: readonly LiveJob[],
   plan: JobPlan,
 ): boolean {
@@ -92,7 +92,7 @@ export function acceptsLoan({ record, claims }: Allocation, lenders: readonly Li
  * Returns the part of a use that counts against a limit.
  * @param covers whether the limit applies to a job with this plan
  */
-export type Counted = (use: Use, covers: (plan: JobPlan) => boolean) => Use;
+export type Counted = (use: ResourceUse, covers: (plan: JobPlan) => boolean) => ResourceUse;
 
 /** Returns a way of counting that leaves out what these lenders lend. Lenders keep their memory. */
 export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
@@ -119,8 +119,13 @@ export interface HeldByLimit extends LimitInTheWay {
 /** Returns the first limit of a queue or project that one more job would exceed, or null if there is none. */
 export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted): HeldByLimit | null {
   const { queue, project, demand } = plan;
-  const settings = settingsOf(state, queue);
-  function inQueue(whose: string, use: Use, limits: QueueLimits, covers: HeldByLimit['covers']): HeldByLimit | null {
+  const settings = queueSettingsOf(state, queue);
+  function inQueue(
+    whose: string,
+    use: ResourceUse,
+    limits: QueueLimits,
+    covers: HeldByLimit['covers'],
+  ): HeldByLimit | null {
     if (limits.running === null && limits.cpuMilli === null && limits.memoryBytes === null) return null;
     const found = limitInTheWay(counted(use, covers), limits, demand, countingOf(state));
     return found && { ...found, whose, covers };
@@ -133,7 +138,7 @@ export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted):
       settings.projectLimits,
       (other) => other.queue === queue && other.project === project,
     ) ??
-    findAbove(state, project, (name, limits) => {
+    findInProjectOrAbove(state, project, (name, limits) => {
       const covers = (other: JobPlan): boolean => isInProject(other.project, name);
       const use = counted(state.projectUse.accounts.get(name)?.use ?? NO_USE, covers);
       const found = ownLimitInTheWay(state, use, limits, demand);
@@ -156,7 +161,7 @@ export function checkLoan(
   if (!fitsWithLoan(allocation, { free: allocation.free, attempts: allocation.jobs.size }, there, plan))
     return refuse('conflict', 'the runner does not have enough free and lent resources');
   if (!hasFreeDevices(state, allocation, plan)) return NO_FREE_DEVICES;
-  if (settingsOf(state, plan.queue).state === 'paused')
+  if (queueSettingsOf(state, plan.queue).state === 'paused')
     return refuse('wrongState', `the queue ${plan.queue} is paused`);
   const counted = withoutLent(() => lendersAmong(state, state.nested.lenders, depth));
   const limit = findLimit(state, plan, counted);

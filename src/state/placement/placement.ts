@@ -12,7 +12,7 @@ import { meetsPrecautions } from '../../matching/precaution.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
 import { isFull, limitInTheWay } from '../../queue/use.ts';
 import { projectLimitInTheWay, countingOf } from './project-limits.ts';
-import { type Allocation, type ClusterState, isLive, settingsOf } from '../tables/state.ts';
+import { type Allocation, type ClusterState, isLive, queueSettingsOf } from '../tables/state.ts';
 
 /**
  * With up to this many lanes, and classes in each, a submission checks whether limits of projects hold back all queued
@@ -88,7 +88,7 @@ export function refuseAtWorker({ cluster }: ClusterState, { record, jobs }: Allo
 /** Refuses a job whose queue is paused, or that would exceed a limit of its queue or project. */
 export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
   const { queue, project, demand } = plan;
-  const { state: mode, limits, projectLimits } = settingsOf(state, queue);
+  const { state: mode, limits, projectLimits } = queueSettingsOf(state, queue);
   if (mode === 'paused') return refuse('wrongState', `the queue ${queue} is paused`);
   if (limitInTheWay(state.use.useOf(queue), limits, demand, countingOf(state)) !== null) {
     return refuse('conflict', `it would exceed a limit of the queue ${queue}`);
@@ -108,7 +108,7 @@ export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   if (state.queue.highestPriority < plan.priority) return true;
   for (const { name, priorities, lanes } of state.queue.queues.values()) {
     if (priorities.highest < plan.priority) continue;
-    const { state: mode, limits } = settingsOf(state, name);
+    const { state: mode, limits } = queueSettingsOf(state, name);
     if (mode === 'open' && !isFull(state.use.useOf(name), limits) && !isHeldByProjects(state, lanes)) return false;
   }
   return true;

@@ -4,11 +4,11 @@ import type { JobSpec } from '../../jobs/spec.ts';
 import { projectAbove, type ProjectLimits } from '../../projects/project-settings.ts';
 import {
   capacityInTheWay,
-  type Counting,
+  type UseCounting,
   type LimitInTheWay,
   limitInTheWay,
   NO_USE,
-  type Use,
+  type ResourceUse,
 } from '../../queue/use.ts';
 import { type Refusal, refuseOver } from '../../base/refusal.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
@@ -17,14 +17,14 @@ import type { ClusterState } from '../tables/state.ts';
 type ProjectState = Pick<ClusterState, 'projects' | 'projectUse'>;
 type CountingState = Pick<ClusterState, 'cluster' | 'use'>;
 
-export function countingOf(state: Pick<ClusterState, 'cluster'>): Counting {
+export function countingOf(state: Pick<ClusterState, 'cluster'>): UseCounting {
   return clusterHas(state, 'roundedUpDemand') ? 'roundedUp' : 'requested';
 }
 
 /** Returns the first limit of one project with settings that one more job would exceed, or null if there is none. */
 export function ownLimitInTheWay(
   state: CountingState,
-  use: Use,
+  use: ResourceUse,
   limits: QueueLimits,
   demand: JobPlan['demand'],
 ): LimitInTheWay | null {
@@ -47,7 +47,7 @@ export function projectLimitInTheWay(
   state: ProjectState & CountingState,
   { project, demand }: Pick<JobPlan, 'project' | 'demand'>,
 ): ProjectLimitInTheWay | null {
-  return findAbove(state, project, (name, limits) => {
+  return findInProjectOrAbove(state, project, (name, limits) => {
     const found = ownLimitInTheWay(state, state.projectUse.accounts.get(name)?.use ?? NO_USE, limits, demand);
     return found === null ? null : { project: name, ...found };
   });
@@ -58,7 +58,7 @@ export function refuseTooManyJobs(
   { projects, projectUse }: ProjectState,
   { project = DEFAULT_NAME }: Pick<JobSpec, 'project'>,
 ): Refusal | null {
-  return findAbove({ projects }, project, (name, { queued: most }) => {
+  return findInProjectOrAbove({ projects }, project, (name, { queued: most }) => {
     if (most === null || (projectUse.accounts.get(name)?.queued ?? 0) < most) return null;
     const limit = { name: 'queued', value: most };
     return refuseOver('queueFull', limit, `the project ${name} has reached its limit of queued jobs: ${most} (queued)`);
@@ -69,7 +69,7 @@ export function refuseTooManyJobs(
  * Returns the first result of `find` that is not null. It is called for the limits of the project, and then for those
  * of the projects that contain it.
  */
-export function findAbove<Found>(
+export function findInProjectOrAbove<Found>(
   { projects }: Pick<ProjectState, 'projects'>,
   project: string,
   find: (name: string, limits: ProjectLimits) => Found | null,

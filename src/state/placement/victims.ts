@@ -5,7 +5,7 @@ import { type JobPlan, ownPriority } from '../../jobs/plan.ts';
 import { countPreemptions } from '../../jobs/retry.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { add, amountOf, fits, type Resources, subtract, ZERO } from '../../resources/resources.ts';
-import { type Allocation, type ClusterState, settingsOf } from '../tables/state.ts';
+import { type Allocation, type ClusterState, queueSettingsOf } from '../tables/state.ts';
 import { hasDevicesBeside } from './held-devices.ts';
 
 /** The maximum number of attempts that are stopped to make room for one job. */
@@ -22,7 +22,7 @@ export type Spared = 'queue' | 'retryNever' | 'preemptions' | 'ending';
 /** Returns why an attempt may not be preempted, or null if it may. */
 export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>, job: LiveJob): Spared | null {
   if (job.cancel !== null || job.preempt !== undefined || isInSuccession(state, job)) return 'ending';
-  if (settingsOf(state, job.plan.queue).preemption !== 'requeue') return 'queue';
+  if (queueSettingsOf(state, job.plan.queue).preemption !== 'requeue') return 'queue';
   if (job.spec.retry === 'never') return 'retryNever';
   return countPreemptions(job.past) >= LIMITS.preemptions ? 'preemptions' : null;
 }

@@ -2,7 +2,7 @@ import type { GroupId, JobId, NodeId, TokenId } from '../../base/ids.ts';
 import type { ContentName } from '../../content/content-name.ts';
 import type { Group } from '../../jobs/group.ts';
 import type { Job, JobState } from '../../jobs/job.ts';
-import type { Machine } from '../../pools/machine.ts';
+import type { PoolMachine } from '../../pools/machine.ts';
 import type { Pool } from '../../pools/pool.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import type { LayerEvents, ValuesOf } from './layer-types.ts';
@@ -35,7 +35,7 @@ export type ChangeEvent =
   /** A pool has changed. This is reported once per entry, with the record as it is at the end of the entry. */
   | { readonly kind: 'pool'; readonly name: string; readonly pool: Pool | null }
   /** A machine has changed. This is not reported for the end of an attempt. */
-  | { readonly kind: 'machine'; readonly name: string; readonly pool: string; readonly machine: Machine | null }
+  | { readonly kind: 'machine'; readonly name: string; readonly pool: string; readonly machine: PoolMachine | null }
   | { readonly kind: 'runner'; readonly id: NodeId; readonly runner: RunnerRecord | null }
   | { readonly kind: 'node'; readonly id: NodeId; readonly node: NodeRecord | null }
   | { readonly kind: 'token'; readonly id: TokenId; readonly token: TokenRecord | null }

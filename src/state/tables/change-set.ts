@@ -13,12 +13,20 @@ import {
   noteIdle,
 } from '../../jobs/group.ts';
 import { afterInterruption } from '../../jobs/interruptions.ts';
-import { type Claim, type FinalJob, isFinal, isUnmet, type Job, type LiveJob, type UnmetJob } from '../../jobs/job.ts';
+import {
+  type PreemptionClaim,
+  type FinalJob,
+  isFinal,
+  isUnmet,
+  type Job,
+  type LiveJob,
+  type UnmetJob,
+} from '../../jobs/job.ts';
 import { cancelBeforeQueueing, giveUpClaim, releaseJob, takeOverRoom, waitForTurn } from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
-import type { StoredBytes } from '../../projects/stored-bytes.ts';
+import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import { AuditTrail } from './audit-trail.ts';
 import { clusterHas } from './cluster-level.ts';
@@ -268,7 +276,7 @@ export class ChangeSet extends TableChanges {
   }
 
   /** Gives up the claims at a runner that are over, in the order of job ids, which is the same at every replica. */
-  #giveUpClaimsAt(runner: NodeId, isOver: (claim: Claim) => boolean): void {
+  #giveUpClaimsAt(runner: NodeId, isOver: (claim: PreemptionClaim) => boolean): void {
     const { claims } = this.state.allocations.get(runner) ?? {};
     for (const job of [...(claims?.values() ?? [])].toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
       if (job.claim !== undefined && isOver(job.claim)) this.giveUpClaim(job.id);
@@ -293,7 +301,7 @@ export class ChangeSet extends TableChanges {
   }
 
   /** Subtracts what a purged job had stored from the totals of its project. */
-  freeStorage(project: string, stored: StoredBytes): void {
+  freeStorage(project: string, stored: ProjectStoredBytes): void {
     this.#storage.subtract(project, stored);
   }
 

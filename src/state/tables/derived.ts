@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import {
-  type Claim,
+  type PreemptionClaim,
   claimReviewAt,
   type Job,
   type LiveJob,
@@ -145,7 +145,7 @@ export function leaveJob(state: ClusterState, job: UnfinishedJob): void {
   }
 }
 
-function enterClaim(state: ClusterState, job: QueuedJob, claim: Claim): void {
+function enterClaim(state: ClusterState, job: QueuedJob, claim: PreemptionClaim): void {
   const allocation = allocationOf(state, claim.runner);
   allocation.claims ??= new Map();
   allocation.claims.set(job.id, job);
@@ -153,7 +153,7 @@ function enterClaim(state: ClusterState, job: QueuedJob, claim: Claim): void {
   state.due.set({ kind: 'claim', key: job.id, at: claimReviewAt(claim) });
 }
 
-function leaveClaim(state: ClusterState, job: QueuedJob, { runner }: Claim): void {
+function leaveClaim(state: ClusterState, job: QueuedJob, { runner }: PreemptionClaim): void {
   const allocation = allocationOf(state, runner);
   const wasClaimed = allocation.claims?.delete(job.id) === true;
   assert(wasClaimed, 'a claim that ends was known at its runner');
@@ -174,8 +174,8 @@ function reserve(state: ClusterState, job: LiveJob): void {
   state.runnerIndex.change(allocation);
   if (job.cancel !== null || job.preempt !== undefined) state.stopping.set(job.id, allocation);
   state.use.open(job.plan);
-  state.use.take(job.plan);
-  state.projectUse.take(job.plan);
+  state.use.addAttempt(job.plan);
+  state.projectUse.addAttempt(job.plan);
   state.turns.change(job.plan);
 }
 
@@ -191,8 +191,8 @@ function release(state: ClusterState, job: LiveJob): void {
   state.runnerIndex.change(allocation);
   if (job.cancel !== null || job.preempt !== undefined) state.stopping.delete(job.id);
   if (state.allocationList.length > 1) state.warmRunners.note(job);
-  state.use.giveBack(job.plan);
-  state.projectUse.giveBack(job.plan);
+  state.use.removeAttempt(job.plan);
+  state.projectUse.removeAttempt(job.plan);
   state.use.close(job.plan);
   state.turns.change(job.plan);
 }

@@ -24,14 +24,14 @@ const SHARED = [
 export type StateLimit = (typeof SHARED)[number];
 
 /** How much each project holds of each shared limit. It is derived from the records. */
-export type Holdings = Readonly<Record<StateLimit, Shares>>;
+export type ProjectHoldings = Readonly<Record<StateLimit, Shares>>;
 
-export function noHoldings(): Holdings {
-  return Object.fromEntries(SHARED.map((limit) => [limit, new Shares()])) as Holdings;
+export function noHoldings(): ProjectHoldings {
+  return Object.fromEntries(SHARED.map((limit) => [limit, new Shares()])) as ProjectHoldings;
 }
 
 /** How the records of a table count towards a limit. */
-export interface Counting<Value> {
+export interface LimitCounting<Value> {
   readonly limit: StateLimit;
   /** Returns the project for which a record counts, or null if it does not count. */
   projectOf(value: Value): string | null;
@@ -41,8 +41,8 @@ export interface Counting<Value> {
 
 /** Counts the change of a record. `before` is null for a new record, and `after` for a removed one. */
 export function countRecord<Value>(
-  holdings: Holdings,
-  countings: readonly Counting<Value>[],
+  holdings: ProjectHoldings,
+  countings: readonly LimitCounting<Value>[],
   before: Value | null,
   after: Value | null,
 ): void {
@@ -56,6 +56,6 @@ export function countRecord<Value>(
   }
 }
 
-function amountOf<Value>(counting: Counting<Value>, value: Value | null): number {
+function amountOf<Value>(counting: LimitCounting<Value>, value: Value | null): number {
   return value === null ? 0 : (counting.amountOf?.(value) ?? 1);
 }

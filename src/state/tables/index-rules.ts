@@ -1,5 +1,5 @@
 // The indexes of the tables that grow with history. Commands and lists use them instead of reading a whole table.
-import type { Exchange } from '../../access/identity-provider.ts';
+import type { TokenExchange } from '../../access/identity-provider.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { ContentName } from '../../content/content-name.ts';
 import { type Group, heldLeaseMs } from '../../jobs/group.ts';
@@ -13,7 +13,7 @@ export const ALL = '';
 export const BEGINNING_LENGTH = 3;
 
 /** Returns the index term for a hash that is searched by its beginning. */
-export function beginningOf(hash: string): string {
+export function hashPrefixTerm(hash: string): string {
   return hash.slice(0, BEGINNING_LENGTH);
 }
 
@@ -21,7 +21,7 @@ export function beginningOf(hash: string): string {
  * Returns the index term for a short id. About a hundred ids share one term, which needs much less memory than a term
  * for each.
  */
-export function endOf(id: string): string {
+export function idEndTerm(id: string): string {
   return id.slice(-3);
 }
 
@@ -29,7 +29,7 @@ export function endOf(id: string): string {
 export const LISTED = {
   all: { termOf: () => ALL },
   project: { termOf: ({ project }) => project },
-  idEnd: { termOf: ({ id }) => endOf(id) },
+  idEnd: { termOf: ({ id }) => idEndTerm(id) },
 } satisfies Rules<{ readonly id: string; readonly project: string }>;
 
 export const GROUP_INDEXES = {
@@ -43,7 +43,7 @@ export const SECRET_INDEXES = {
   ordinary: { termOf: ({ partOf }) => (partOf === undefined ? ALL : null) },
 } satisfies Rules<Secret>;
 
-export const EXCHANGE_INDEXES = { identity: { termOf: ({ identity }) => identity } } satisfies Rules<Exchange>;
+export const EXCHANGE_INDEXES = { identity: { termOf: ({ identity }) => identity } } satisfies Rules<TokenExchange>;
 
 /** A key consists of the space, the project and the name, so the names of one space and project follow each other. */
 export const NAME_INDEXES = { project: { termOf: ({ project }) => project } } satisfies Rules<ContentName>;

@@ -1,22 +1,22 @@
 import TinyQueue from 'tinyqueue';
 import type { Sees } from '../../access/grants.ts';
 import { beginsId, endsId } from '../../base/object-names.ts';
-import { ALL, BEGINNING_LENGTH, beginningOf, endOf } from './index-rules.ts';
-import type { IndexTerm, RecordIndex, Selection } from './record-index.ts';
-import type { Place } from './sorted-keys.ts';
+import { ALL, BEGINNING_LENGTH, hashPrefixTerm, idEndTerm } from './index-rules.ts';
+import type { IndexTerm, RecordIndex, IndexSelection } from './record-index.ts';
+import type { OrderBoundary } from './sorted-keys.ts';
 
 export interface Listed {
   readonly id: string;
   readonly project: string;
 }
 
-type Source<Value> = Pick<Selection<Value>, 'size' | 'before'>;
+type Source<Value> = Pick<IndexSelection<Value>, 'size' | 'before'>;
 
 /** Selections that together contain every record that a filter accepts. It is undefined if the filter was not given. */
 export type Narrowing<Value> = readonly Source<Value>[] | undefined;
 
 /** Describes the records that a list wants, and the indexes of one state that lead to them. */
-export interface Listing<Value> {
+export interface RecordListing<Value> {
   readonly by: Readonly<Record<'all' | 'project', RecordIndex<Value>>>;
   readonly sees: Sees;
   readonly project: string | undefined;
@@ -24,7 +24,7 @@ export interface Listing<Value> {
   readonly narrowings: readonly Narrowing<Value>[];
   readonly matches: (value: Value) => boolean;
   /** The end of the previous page. */
-  readonly before: Place<Value>;
+  readonly before: OrderBoundary<Value>;
   /** Compares records in the order of the indexes. By default they are ordered by id. */
   readonly compare?: (a: Value, b: Value) => number;
 }
@@ -41,7 +41,7 @@ export interface Examined<Value> {
  *   newest
  */
 export function newestRecords<Value extends Listed>(
-  { by, sees, project, narrowings, matches, before, compare = compareIds }: Listing<Value>,
+  { by, sees, project, narrowings, matches, before, compare = compareIds }: RecordListing<Value>,
   after: Value | null,
 ): IteratorObject<Examined<Value>, undefined> {
   const projects = project === undefined ? by.project.terms().map(String).toArray() : [project];
@@ -52,7 +52,7 @@ export function newestRecords<Value extends Listed>(
     if (sources !== undefined && sizeOf(sources) < sizeOf(narrowest)) narrowest = sources;
   }
   const wanted = new Set(visible);
-  const place: Place<Value> = after === null ? before : (record) => compare(record, after) < 0;
+  const place: OrderBoundary<Value> = after === null ? before : (record) => compare(record, after) < 0;
   const candidates = narrowest.map((source) => source.before(place));
   return mergeDescending(candidates, compare).map((record) => ({
     record,
@@ -61,7 +61,7 @@ export function newestRecords<Value extends Listed>(
 }
 
 /** Returns the narrowing for a filter that accepts one value, or any of several. */
-export function among<Value>(
+export function narrowToTerms<Value>(
   index: RecordIndex<Value>,
   terms: IndexTerm | readonly IndexTerm[] | undefined,
 ): Narrowing<Value> {
@@ -70,12 +70,12 @@ export function among<Value>(
 
 /**
  * Returns the narrowing for a filter that accepts all hashes with a prefix. The terms of the index come from
- * `beginningOf`.
+ * `hashPrefixTerm`.
  */
 export function beginningWith<Value>(index: RecordIndex<Value>, text: string | undefined): Narrowing<Value> {
   if (text === undefined) return undefined;
-  if (text.length >= BEGINNING_LENGTH) return [index.of(beginningOf(text))];
-  return among(
+  if (text.length >= BEGINNING_LENGTH) return [index.of(hashPrefixTerm(text))];
+  return narrowToTerms(
     index,
     index
       .terms()
@@ -94,7 +94,7 @@ export function withSimilarId<Value extends Listed>(
   by: Readonly<Record<'all' | 'idEnd', RecordIndex<Value>>>,
   text: string,
 ): readonly Source<Value>[] {
-  function* withBeginning(place: Place<Value> = () => true): Generator<Value, undefined> {
+  function* withBeginning(place: OrderBoundary<Value> = () => true): Generator<Value, undefined> {
     const isUpToBeginning = ({ id }: Value): boolean => id < text || id.startsWith(text);
     for (const value of by.all.of(ALL).before((record) => place(record) && isUpToBeginning(record))) {
       if (!beginsId(value.id, text)) return;
@@ -102,7 +102,7 @@ export function withSimilarId<Value extends Listed>(
     }
   }
   // All records with this beginning match, so none is read in vain.
-  return [by.idEnd.of(endOf(text)), { size: 0, before: withBeginning }];
+  return [by.idEnd.of(idEndTerm(text)), { size: 0, before: withBeginning }];
 }
 
 /** Merges sources that are in descending order. A record that several sources have is yielded once. */

@@ -5,7 +5,7 @@ import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import { clusterHas } from './cluster-level.ts';
-import { type ClusterState, type HeapState, isLive, settingsOf } from './state.ts';
+import { type ClusterState, type HeapState, isLive, queueSettingsOf } from './state.ts';
 import { type JobTotals, NO_TOTALS } from './tallies.ts';
 
 /** Queries of the state in memory. None copies anything that grows with the cluster. */
@@ -72,5 +72,5 @@ export function memoryRuleOf(
   queue: string,
 ): NonNullable<QueueSettings['memory']> {
   if (!clusterHas(state, 'enforcedMemory')) return 'reserve';
-  return settingsOf(state, queue).memory ?? state.cluster?.memory ?? 'enforce';
+  return queueSettingsOf(state, queue).memory ?? state.cluster?.memory ?? 'enforce';
 }

@@ -1,5 +1,5 @@
 import { assert } from '../../base/errors.ts';
-import { type Place, SortedKeys } from './sorted-keys.ts';
+import { type OrderBoundary, SortedKeys } from './sorted-keys.ts';
 
 export type IndexTerm = string | number;
 
@@ -11,15 +11,15 @@ export interface IndexRule<Value> {
 }
 
 /** The records that have one term. The table must not change during an iteration. */
-export interface Selection<Value> {
+export interface IndexSelection<Value> {
   readonly size: number;
   /** Yields the records from a place on, in order. Without a place, it yields all. */
-  from(place?: Place<Value>): IteratorObject<Value, undefined>;
+  from(place?: OrderBoundary<Value>): IteratorObject<Value, undefined>;
   /** Yields the records before a place, in reverse order. Without a place, it yields all. */
-  before(place?: Place<Value>): IteratorObject<Value, undefined>;
+  before(place?: OrderBoundary<Value>): IteratorObject<Value, undefined>;
 }
 
-const NOTHING: Selection<never> = { size: 0, from: () => [].values(), before: () => [].values() };
+const NOTHING: IndexSelection<never> = { size: 0, from: () => [].values(), before: () => [].values() };
 
 /**
  * Finds the records of a table by a term, without reading the others. The order is total and depends only on the
@@ -43,7 +43,7 @@ export class RecordIndex<Value> {
     return this.#terms.keys();
   }
 
-  of(term: IndexTerm): Selection<Value> {
+  of(term: IndexTerm): IndexSelection<Value> {
     const keys = this.#keysOf(term);
     if (keys === null) return NOTHING;
     const recordOf = (key: string): Value => this.#recordOf(key);
@@ -90,7 +90,7 @@ export class RecordIndex<Value> {
     return typeof known === 'string' ? new SortedKeys(known) : known;
   }
 
-  #placeOf(key: string, value: Value): Place<string> {
+  #placeOf(key: string, value: Value): OrderBoundary<string> {
     return (other) => {
       const order = this.#rule.compare?.(this.#recordOf(other), value) ?? 0;
       return order === 0 ? other < key : order < 0;

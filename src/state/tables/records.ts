@@ -332,7 +332,7 @@ export interface RetiredKey {
 }
 
 /** Where the archived log of an attempt lies: `times`, `stdout` and `stderr` bytes, one after the other. */
-export type LogRecord = LogExtent & LogPlace;
+export type LogLocationRecord = LogExtent & LogPlace;
 
 /** A blob as `sha256:…`, or a short archive itself in base64. */
 type LogPlace = { readonly blob: string } | { readonly bytes: string };

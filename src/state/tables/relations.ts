@@ -4,14 +4,14 @@ import type { Group } from '../../jobs/group.ts';
 import type { ScheduleOrigin, UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { scopedNameKey } from '../../projects/project-names.ts';
-import { Semaphore } from '../../queue/semaphore.ts';
+import { JobSemaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
 import type { SemaphoreKey } from './records.ts';
 
 /** A semaphore that a job acquires before it is queued. They are acquired in the order of `why`. */
 export interface Passage {
   readonly why: SemaphoreKey['why'];
-  readonly semaphore: Semaphore<WaitingJob>;
+  readonly semaphore: JobSemaphore<WaitingJob>;
 }
 
 /** Jobs that are not final, in the order of submission. */
@@ -29,7 +29,7 @@ export class Relations {
   readonly #detached = new RunsByKey<JobId>();
   readonly #members = new RunsByKey<GroupId>();
   readonly #scheduled = new RunsByKey<string>();
-  readonly #semaphores = new Map<string, Semaphore<WaitingJob>>();
+  readonly #semaphores = new Map<string, JobSemaphore<WaitingJob>>();
 
   /** @param groups the groups, whose `maxRunning` is the capacity of their semaphores */
   constructor(groups: ReadonlyMap<GroupId, Group>) {
@@ -68,7 +68,7 @@ export class Relations {
     return this.#scheduled.get(schedule);
   }
 
-  get semaphores(): ReadonlyMap<string, Semaphore<WaitingJob>> {
+  get semaphores(): ReadonlyMap<string, JobSemaphore<WaitingJob>> {
     return this.#semaphores;
   }
 
@@ -81,12 +81,12 @@ export class Relations {
     if (keys === NO_KEYS) return NO_PASSAGES;
     return keys.map(({ why, key, capacity }) => ({
       why,
-      semaphore: this.#semaphores.get(key) ?? new Semaphore(capacity),
+      semaphore: this.#semaphores.get(key) ?? new JobSemaphore(capacity),
     }));
   }
 
   /** Returns the semaphore that a job waits for, or null if it waits for none. */
-  semaphoreOf(job: WaitingJob): Semaphore<WaitingJob> | null {
+  semaphoreOf(job: WaitingJob): JobSemaphore<WaitingJob> | null {
     const waitsAt = semaphoreKeyOf(job, this.keysOf(job.plan));
     return waitsAt === null ? null : this.#semaphore(waitsAt);
   }
@@ -165,10 +165,10 @@ export class Relations {
     return keys;
   }
 
-  #semaphore({ key, capacity }: SemaphoreKey): Semaphore<WaitingJob> {
+  #semaphore({ key, capacity }: SemaphoreKey): JobSemaphore<WaitingJob> {
     const known = this.#semaphores.get(key);
     if (known !== undefined) return known;
-    const made = new Semaphore<WaitingJob>(capacity);
+    const made = new JobSemaphore<WaitingJob>(capacity);
     this.#semaphores.set(key, made);
     return made;
   }

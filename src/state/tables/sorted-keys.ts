@@ -2,7 +2,7 @@
 const CHUNK_KEYS = 512;
 
 /** A place in an order, given as a test that holds for all keys before that place and for no others. */
-export type Place<Key> = (key: Key) => boolean;
+export type OrderBoundary<Key> = (key: Key) => boolean;
 
 /**
  * Keys in an order that only the caller knows. Unlike a `SortedRun`, this class stores nothing beside each key, so an
@@ -21,7 +21,7 @@ export class SortedKeys<Key> {
     return this.#size;
   }
 
-  insertAt(place: Place<Key>, key: Key): void {
+  insertAt(place: OrderBoundary<Key>, key: Key): void {
     const { at, chunk, offset } = this.#find(place);
     this.#size += 1;
     if (chunk.length < CHUNK_KEYS) {
@@ -36,7 +36,7 @@ export class SortedKeys<Key> {
   }
 
   /** Removes the first key that is not before the place. There must be one. */
-  deleteAt(place: Place<Key>): void {
+  deleteAt(place: OrderBoundary<Key>): void {
     const { at, chunk, offset } = this.#find(place);
     this.#size -= 1;
     if (chunk.length === 1) this.#chunks.splice(at, 1);
@@ -44,7 +44,7 @@ export class SortedKeys<Key> {
   }
 
   /** Yields the keys from the place on, in order. */
-  *from(place: Place<Key>): Generator<Key, undefined> {
+  *from(place: OrderBoundary<Key>): Generator<Key, undefined> {
     const start = this.#find(place);
     for (let at = start.at; at < this.#chunks.length; at += 1) {
       const chunk = this.#chunks[at] ?? [];
@@ -53,7 +53,7 @@ export class SortedKeys<Key> {
   }
 
   /** Yields the keys before the place, in reverse order. */
-  *before(place: Place<Key>): Generator<Key, undefined> {
+  *before(place: OrderBoundary<Key>): Generator<Key, undefined> {
     const start = this.#find(place);
     for (let at = start.at; at >= 0; at -= 1) {
       const chunk = this.#chunks[at] ?? [];
@@ -62,7 +62,7 @@ export class SortedKeys<Key> {
   }
 
   /** Returns the position of the first key that is not before the place, or else the end of the last chunk. */
-  #find(place: Place<Key>): { readonly at: number; readonly chunk: Key[]; readonly offset: number } {
+  #find(place: OrderBoundary<Key>): { readonly at: number; readonly chunk: Key[]; readonly offset: number } {
     const last = this.#chunks.at(-1) ?? [];
     if (last.length === 0 || place(last.at(-1) as Key)) {
       return { at: Math.max(0, this.#chunks.length - 1), chunk: last, offset: last.length };
@@ -73,7 +73,7 @@ export class SortedKeys<Key> {
   }
 }
 
-function countBefore<Item>(items: readonly Item[], place: Place<Item>): number {
+function countBefore<Item>(items: readonly Item[], place: OrderBoundary<Item>): number {
   let low = 0;
   let high = items.length;
   while (low < high) {

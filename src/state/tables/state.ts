@@ -110,7 +110,7 @@ export class ClusterState extends Tables {
 }
 
 /** Returns the settings of a queue, or the defaults. */
-export function settingsOf({ queues }: Pick<ClusterState, 'queues'>, queue: string): QueueSettings {
+export function queueSettingsOf({ queues }: Pick<ClusterState, 'queues'>, queue: string): QueueSettings {
   return queues.get(queue) ?? DEFAULT_QUEUE;
 }
 

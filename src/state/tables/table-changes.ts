@@ -9,7 +9,7 @@ import type { ChangeEvent } from './change-event.ts';
 import { clusterHas, levelOf } from './cluster-level.ts';
 import { setExpiry } from './derived.ts';
 import { countRecord } from './holdings.ts';
-import type { LogRecord } from './records.ts';
+import type { LogLocationRecord } from './records.ts';
 import type { ClusterState } from './state.ts';
 import type { Table } from './table.ts';
 import type { StateRecord, StateTable } from './tables.ts';
@@ -41,7 +41,7 @@ export class TableChanges {
   }
 
   /** Records where the log of an attempt lies. Only the database keeps these records. */
-  putLog(key: string, log: LogRecord): void {
+  putLog(key: string, log: LogLocationRecord): void {
     this.#note('log', key, log);
   }
 

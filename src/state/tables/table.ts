@@ -2,7 +2,7 @@ import { compactValue } from '../../base/compact-value.ts';
 import { assert } from '../../base/errors.ts';
 import type { Timestamp } from '../../base/time.ts';
 import type { ChangeEvent } from './change-event.ts';
-import type { Counting } from './holdings.ts';
+import type { LimitCounting } from './holdings.ts';
 import { type IndexRule, RecordIndex } from './record-index.ts';
 import { levelOfTable, type TableName } from './table-names.ts';
 
@@ -20,7 +20,7 @@ export interface TableOptions<Key, Value> {
   /** The number of most recently put records that are kept. Each record needs the log `index` at which it was put. */
   readonly newest?: number;
   /** The limits that all projects share and that the table's records count towards. */
-  readonly counts?: readonly Counting<Value>[];
+  readonly counts?: readonly LimitCounting<Value>[];
   /** Whether the table grows with history, so that it must not fill the memory of a member. */
   readonly isHistory?: boolean;
   /** Completes a record of an earlier version. Digests of the state must apply it too, so only the core can use it. */

@@ -1,6 +1,6 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
 import { shareHolder } from '../../access/auth.ts';
-import type { Exchange, IdentityProvider } from '../../access/identity-provider.ts';
+import type { TokenExchange, IdentityProvider } from '../../access/identity-provider.ts';
 import type { Secret } from '../../access/secret.ts';
 import type { SigningKey } from '../../access/signing-key.ts';
 import type { BackupSchedule, LastBackups } from '../../backups/backups.ts';
@@ -8,13 +8,13 @@ import { Rejection } from '../../base/errors.ts';
 import type { GroupId, NodeId, TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { NO_PROJECT } from '../../base/shares.ts';
-import { expiryOf, type Group } from '../../jobs/group.ts';
+import { expiryOfGroup, type Group } from '../../jobs/group.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
-import type { Machine } from '../../pools/machine.ts';
+import type { PoolMachine } from '../../pools/machine.ts';
 import type { Pool, PoolUse } from '../../pools/pool.ts';
-import type { StoredBytes } from '../../projects/stored-bytes.ts';
+import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { BucketRecord, Segment } from '../../space/bucket.ts';
 import { AuditReserve } from './audit-reserve.ts';
@@ -28,7 +28,7 @@ import type {
   IdempotencyRecord,
   JoinTokenRecord,
   LeasedPermitsRecord,
-  LogRecord,
+  LogLocationRecord,
   NodeRecord,
   ProjectRecord,
   ProposerRecord,
@@ -73,7 +73,7 @@ export class Tables {
     eventPer: 'entry',
   });
   /** Key: the name. Its events come from `putMachine`, because the end of each attempt must not cause one. */
-  readonly machines = new Table<'machine', string, Machine>('machine');
+  readonly machines = new Table<'machine', string, PoolMachine>('machine');
   /** Key: the pool, a blank and the project. */
   readonly poolUse = new Table<'poolUse', string, PoolUse>('poolUse');
   readonly nodes = new Table<'node', NodeId, NodeRecord>('node', {
@@ -106,7 +106,7 @@ export class Tables {
     counts: [{ limit: 'groups', projectOf: ({ project, pipeline }) => (pipeline ? null : project) }],
     event: (id, group) => ({ kind: 'group', id, group }),
     eventPer: 'entry',
-    expiresAt: expiryOf,
+    expiresAt: expiryOfGroup,
     isHistory: true,
   }).withIndexes(GROUP_INDEXES);
   /** Key: its kind, a blank and the id, or the name of the schedule. */
@@ -125,7 +125,7 @@ export class Tables {
     event: (name, project) => ({ kind: 'project', name, project }),
   });
   /** What the jobs of projects have stored. Key: the name of the project. */
-  readonly storedBytes = new Table<'storedBytes', string, StoredBytes>('storedBytes');
+  readonly storedBytes = new Table<'storedBytes', string, ProjectStoredBytes>('storedBytes');
   readonly schedules = new ProjectTable<'schedule', Schedule>('schedule', {
     nameOf: nameOfSchedule,
     counts: [{ limit: 'schedules', projectOf: ({ spec }) => spec.project ?? DEFAULT_NAME }],
@@ -146,7 +146,7 @@ export class Tables {
   /** Key: the name. */
   readonly identityProviders = new Table<'identityProvider', string, IdentityProvider>('identityProvider');
   /** Identity tokens that were exchanged. Key: the id of the token that each was exchanged for. */
-  readonly exchanges = new Table<'exchange', TokenId, Exchange>('exchange', {
+  readonly exchanges = new Table<'exchange', TokenId, TokenExchange>('exchange', {
     counts: [{ limit: 'exchangedTokens', projectOf: ({ project = NO_PROJECT }) => project }],
     expiresAt: ({ until }) => until,
   }).withIndexes(EXCHANGE_INDEXES);
@@ -181,7 +181,7 @@ export type CoreRecords = RecordsOf<Tables> & {
   /** Final jobs are not in memory. */
   readonly job: Job;
   /** The location of an attempt's log. It is not in memory, and is removed with the job. Key: see `logKey`. */
-  readonly log: LogRecord;
+  readonly log: LogLocationRecord;
   /** An entry of the audit log. It is not in memory. Key: see `auditKey`. */
   readonly audit: AuditEntry;
 };

@@ -1,6 +1,6 @@
 import { FINAL_STATES, type FinalState, isFinal, type Job } from '../../jobs/job.ts';
 import { projectAbove } from '../../projects/project-settings.ts';
-import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../projects/stored-bytes.ts';
+import { NOTHING_STORED, addStoredBytes, storedBy, type ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 
 /** Counts of jobs since the cluster was created, including purged ones. */
 export interface JobTotals {
@@ -46,7 +46,7 @@ function countStartedAttempts(job: Job): number {
 
 /** What one entry of the log adds to the stored bytes of projects, and takes from them. */
 export class StorageTally {
-  readonly #changes = new Map<string, StoredBytes>();
+  readonly #changes = new Map<string, ProjectStoredBytes>();
 
   /** Counts what the newly ended attempts of a job have stored. `before` is null for a new job. */
   count(before: Job | null, { past, plan }: Job): void {
@@ -54,23 +54,23 @@ export class StorageTally {
     if (past.length > known) this.#add(plan.project, storedBy(past.slice(known)));
   }
 
-  subtract(project: string, { files, logs }: StoredBytes): void {
+  subtract(project: string, { files, logs }: ProjectStoredBytes): void {
     this.#add(project, { files: -files, logs: -logs });
   }
 
   /** Yields the new sum of each changed project, or null if the project stores nothing any more. */
-  *addTo(stored: ReadonlyMap<string, StoredBytes>): Generator<readonly [string, StoredBytes | null]> {
+  *addTo(stored: ReadonlyMap<string, ProjectStoredBytes>): Generator<readonly [string, ProjectStoredBytes | null]> {
     for (const [project, change] of this.#changes) {
-      const { files, logs } = plus(stored.get(project) ?? NOTHING_STORED, change);
+      const { files, logs } = addStoredBytes(stored.get(project) ?? NOTHING_STORED, change);
       const now = { files: Math.max(0, files), logs: Math.max(0, logs) };
       yield [project, now.files === 0 && now.logs === 0 ? null : now];
     }
   }
 
-  #add(project: string, change: StoredBytes): void {
+  #add(project: string, change: ProjectStoredBytes): void {
     if (change.files === 0 && change.logs === 0) return;
     for (let name: string | null = project; name !== null; name = projectAbove(name)) {
-      this.#changes.set(name, plus(this.#changes.get(name) ?? NOTHING_STORED, change));
+      this.#changes.set(name, addStoredBytes(this.#changes.get(name) ?? NOTHING_STORED, change));
     }
   }
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import type { Detect, Step, StepResult } from '../../../layers/test-runs/run/frameworks/common/framework.ts';
-import { scriptOf } from '../../../layers/test-runs/run/workers/run-step.ts';
+import type { Detect, TestStep, TestStepResult } from '../../../layers/test-runs/run/frameworks/common/framework.ts';
+import { stepScript } from '../../../layers/test-runs/run/workers/run-step.ts';
 import { quote } from '../../../src/base/text.ts';
 import { frameworkFor } from '../../layers/test-runs/run/frameworks/open-suite.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -10,9 +10,9 @@ import { projectFolder } from '../../support/workloads/project-folder.ts';
 export async function openSuite(detect: Detect, command: string, root: string) {
   const framework = await frameworkFor(detect, command, root);
   const build = quote((await projectFolder({})).path);
-  const execute = async (step: Step): Promise<StepResult> => {
+  const execute = async (step: TestStep): Promise<TestStepResult> => {
     const { path } = await projectFolder({});
-    const input = scriptOf(step, { project: quote(root), build, in: quote(join(path, 'in')), out: quote(path) });
+    const input = stepScript(step, { project: quote(root), build, in: quote(join(path, 'in')), out: quote(path) });
     const { status, stdout } = spawnSync('sh', ['-s'], { input, encoding: 'utf8' });
     return { exitCode: status, output: stdout, folder: path, root };
   };

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import type { Snapshot } from '../../../node/cli/commands/top/snapshot.ts';
+import type { TopSnapshot } from '../../../node/cli/commands/top/top-snapshot.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { runQuorate, type CommandResult } from '../../support/command-line/command-line.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -70,7 +70,7 @@ describe('the command line', () => {
     const before = await quorate(['top', '--once', '--json']);
     expect((await quorate(['batch', '--wait', file])).code).toBe(1);
     const after = await quorate(['top', '--once', '--json']);
-    const [first, last] = [before, after].map(({ stdout }) => JSON.parse(stdout) as Snapshot);
+    const [first, last] = [before, after].map(({ stdout }) => JSON.parse(stdout) as TopSnapshot);
     const { ended: already, ...totals } = first!.stats.totals;
     expect(last?.stats.totals).toEqual({
       submitted: totals.submitted + 10,

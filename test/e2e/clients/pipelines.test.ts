@@ -9,7 +9,7 @@ import { activatePipeline, handOver, playJobs } from '../../../layers/gitlab/pip
 import { followPipeline, hasPassed } from '../../../layers/gitlab/pipelines/follow-pipeline.ts';
 import { planRun } from '../../../layers/gitlab/pipelines/plan-run.ts';
 import { openProject } from '../../../layers/gitlab/pipelines/project/open-project.ts';
-import { flatten, type PipelineView } from '../../../layers/gitlab/pipelines/results/pipeline-view.ts';
+import { flattenJobs, type PipelineReport } from '../../../layers/gitlab/pipelines/results/pipeline-report.ts';
 import type { PipelineEvent } from '../../../layers/gitlab/pipelines/run/pipeline-event.ts';
 import { StoredRun } from '../../../layers/gitlab/pipelines/run/stored-run.ts';
 import { startPipeline } from '../../../layers/gitlab/pipelines/start-pipeline.ts';
@@ -52,9 +52,9 @@ async function project(config: string, files: Record<string, string> = {}) {
 }
 
 async function statusOf(id: string) {
-  const view = JSON.parse((await pipeline('status', id, '--json').ended).stdout).pipeline as PipelineView;
+  const view = JSON.parse((await pipeline('status', id, '--json').ended).stdout).pipeline as PipelineReport;
   return Object.fromEntries(
-    flatten(view).map(({ name, when, ends }) => [name, ends ?? (when === 'manual' ? when : 'success')]),
+    flattenJobs(view).map(({ name, when, ends }) => [name, ends ?? (when === 'manual' ? when : 'success')]),
   );
 }
 
@@ -62,12 +62,12 @@ describe('the example', () => {
   it.concurrent.for(EXAMPLES)('$project ends as expected after $event', async ({ flags, pipeline: expected }) => {
     const { code, stdout, stderr } = await pipeline('run', '--json', '--cpu', '0.1', ...flags).ended;
     expect(stderr).toBe('');
-    const actual = JSON.parse(stdout).pipeline as PipelineView;
+    const actual = JSON.parse(stdout).pipeline as PipelineReport;
     expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
     expect(code).toBe(expected?.ends === 'failed' ? 1 : 0);
     if (expected === null) return;
-    const ids = new Map(flatten(actual).map(({ name, id }) => [name, id]));
-    for (const { name, prints = [], printsNot = [] } of flatten(expected) as ExpectedJob[]) {
+    const ids = new Map(flattenJobs(actual).map(({ name, id }) => [name, id]));
+    for (const { name, prints = [], printsNot = [] } of flattenJobs(expected) as ExpectedJob[]) {
       if (prints.length + printsNot.length === 0) continue;
       const lines = stripVTControlCharacters(await cluster().node(0).api.logs(ids.get(name)!)).split('\n');
       expect(lines, name).toEqual(expect.arrayContaining([...prints]));

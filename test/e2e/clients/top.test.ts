@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Snapshot } from '../../../node/cli/commands/top/snapshot.ts';
+import type { TopSnapshot } from '../../../node/cli/commands/top/top-snapshot.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -18,7 +18,7 @@ describe('quorate top on three nodes', () => {
     return stdout;
   }
 
-  const look = async () => JSON.parse(await top('--json')) as Snapshot;
+  const look = async () => JSON.parse(await top('--json')) as TopSnapshot;
 
   it('shows members, runners and the same totals at every node', async () => {
     for (const i of [0, 1, 2]) {
@@ -33,7 +33,7 @@ describe('quorate top on three nodes', () => {
     expect(seen.stats.totals).toMatchObject({ submitted: 3, started: 3, ended: { succeeded: 3 } });
     const allStats = await waitUntil('every node to have applied the same', async () => {
       const stats = await Promise.all(
-        [0, 1, 2].map(async (i) => (await cluster().node(i).api.http.get('/v1/stats')).json<Snapshot['stats']>()),
+        [0, 1, 2].map(async (i) => (await cluster().node(i).api.http.get('/v1/stats')).json<TopSnapshot['stats']>()),
       );
       return new Set(stats.map(({ totals }) => JSON.stringify(totals))).size === 1 ? stats : null;
     });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { startIdentityProvider } from '../../support/identity-provider.ts';
@@ -34,8 +34,8 @@ async function quorate(
     {
       env: { QUORATE_URL: `http://${http}`, HOME: cluster().folder, ...env },
       stdin: Readable.from([Buffer.from(stdin)]),
-      stdout: new Output(stdout),
-      stderr: new Output(stderr),
+      stdout: new ProgramOutput(stdout),
+      stderr: new ProgramOutput(stderr),
       onSignal: () => () => undefined,
       onExit: () => () => undefined,
       program: PROGRAM,

@@ -15,7 +15,7 @@ import { text } from 'node:stream/consumers';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as yauzl from 'yauzl';
-import type { PipelineView } from '../../../layers/gitlab/pipelines/results/pipeline-view.ts';
+import type { PipelineReport } from '../../../layers/gitlab/pipelines/results/pipeline-report.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { GitlabServer, type ServedJob } from '../../support/gitlab-server.ts';
 import { TestCluster } from '../../support/nodes/cluster.ts';
@@ -101,7 +101,7 @@ async function runAsPipeline(rows: readonly Row[]): Promise<Outcomes> {
   let hasEnded = false;
   const ended = command.ended.finally(() => (hasEnded = true));
   const viewOf = async (row: Row) => (await readPipeline()).jobs.find(({ name }) => name === jobName(row))!;
-  const readPipeline = async (): Promise<PipelineView> => {
+  const readPipeline = async (): Promise<PipelineReport> => {
     const [, id] = /pipeline ([0-9a-f-]{36})/.exec(command.written.stderr) ?? [];
     if (id === undefined) throw new Error(`the pipeline did not start: ${command.written.stderr}`);
     return JSON.parse((await startHere(['pipeline', 'status', id, '--json'], env).ended).stdout).pipeline;

@@ -6,7 +6,7 @@ import { FolderCheck } from '../../../node/blobs/local/folder-check.ts';
 import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
 import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import type { Uploads } from '../../../node/blobs/uploads.ts';
+import type { LocalUploads } from '../../../node/blobs/local-uploads.ts';
 import { memoryFolder, tempFolder } from '../server/storage/temp-folder.ts';
 import { chunksOf, filesIn, heldBlobs, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';
 
@@ -151,7 +151,7 @@ test('a crash at any step of writing and rewriting a pack loses no acknowledged 
 
 type Crashing = 'of a put' | 'of an upload' | 'of an eviction';
 
-async function upload(uploads: Uploads): Promise<void> {
+async function upload(uploads: LocalUploads): Promise<void> {
   try {
     const id = await uploads.begin();
     await uploads.append(id, 0, chunksOf(COMING.subarray(0, 12_000), 12_000));

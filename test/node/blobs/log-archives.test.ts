@@ -6,7 +6,7 @@ import { attemptLayout, type AttemptKey } from '../../../node/platform/attempts/
 import type { LogOffsets, LogPiece } from '../../../node/runner/protocol/ports.ts';
 import { ArchivedLogs } from '../../../node/server/logs/archived-logs.ts';
 import { createLogReader } from '../../../node/worker/logs/log-reader.ts';
-import type { LogRecord } from '../../../src/state/tables/records.ts';
+import type { LogLocationRecord } from '../../../src/state/tables/records.ts';
 import { randomJob, tempDataDir } from '../runner/support.ts';
 import { FakeBlobs } from '../server/http/fake-blobs.ts';
 
@@ -34,13 +34,13 @@ function setUp() {
   }
   const archive = (...keys: AttemptKey[]) => storeLogs(folder, keys, (digest, bytes) => blobs.put(digest, bytes));
   const reader = new ArchivedLogs(blobs);
-  const read = async (log: LogRecord, from: LogOffsets = BEGINNING, maxBytes: number | null = null) =>
+  const read = async (log: LogLocationRecord, from: LogOffsets = BEGINNING, maxBytes: number | null = null) =>
     await Array.fromAsync(reader.read(log, { stream: 'both', from, maxBytes }, never));
   return { dataDir, folder, blobs, write, archive, reader, read };
 }
 
 /** The records that `apply` would create. */
-function recordsOf({ blob, logs }: LogArchive): LogRecord[] {
+function recordsOf({ blob, logs }: LogArchive): LogLocationRecord[] {
   let at = 0;
   return logs.map(({ times, stdout, stderr }) => {
     const record = { blob: blob ?? '', at, times, stdout, stderr };

@@ -7,7 +7,7 @@ import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/bytes/limits.t
 import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import { openLocalStore, type OpenStoreOptions } from '../../../node/blobs/local/open-local-store.ts';
-import { Uploads } from '../../../node/blobs/uploads.ts';
+import { LocalUploads } from '../../../node/blobs/local-uploads.ts';
 import { blobName, type BlobName } from '../../../src/content/cas/digest.ts';
 
 const GIB = 1024 ** 3;
@@ -54,9 +54,9 @@ export async function read(store: LocalStore, name: BlobName): Promise<Buffer> {
 }
 
 /** The uploads of a node without other members. */
-export function uploadsTo(local: LocalStore, limits: Partial<BlobLimits> = {}): Uploads {
+export function uploadsTo(local: LocalStore, limits: Partial<BlobLimits> = {}): LocalUploads {
   const replicate: ClusterStore['replicate'] = async (_, store) => ({ ...(await store()), copies: 1 });
-  return new Uploads({ local, cluster: { replicate } }, { ...BLOB_LIMITS, ...limits });
+  return new LocalUploads({ local, cluster: { replicate } }, { ...BLOB_LIMITS, ...limits });
 }
 
 /** The names of all files except those of the index. */

@@ -5,7 +5,7 @@ import { listSections } from '../../../node/cli/command-list.ts';
 import { defineCommand, withAction } from '../../../node/cli/flags/define-command.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
 import { processContext } from '../../../node/cli/terminal/command-context.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import type { Layer } from '../../../node/layer.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
@@ -25,7 +25,7 @@ const NOTES: Layer = { commands: [{ section: 'Data', command }], aliases: { note
 
 async function quorate(layers: readonly Layer[], line: string): Promise<string> {
   const stream = new PassThrough();
-  const output = new Output(stream);
+  const output = new ProgramOutput(stream);
   await runCommand({ ...processContext({ ...PROGRAM, layers }), stdout: output, stderr: output }, line.split(' '));
   return await text(stream.end());
 }

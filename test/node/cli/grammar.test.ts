@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { listCommands } from '../../../node/cli/command-list.ts';
 import { selectCommand } from '../../../node/cli/flags/select-command.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { LIMIT_GUIDE } from '../../../src/base/limit-guide.ts';
 import { answerProblem } from '../../support/command-line/fake-api.ts';
@@ -76,7 +76,7 @@ describe('an unknown command', () => {
   it('is not taken for the file of a backup at a terminal', async () => {
     cli.api.handler = (_request, response) => answerProblem(response, 403, 'forbidden');
     const screen = Object.assign(new PassThrough(), { isTTY: true });
-    const streams = { stdin: new PassThrough(), stdout: new Output(screen), stderr: new Output(screen) };
+    const streams = { stdin: new PassThrough(), stdout: new ProgramOutput(screen), stderr: new ProgramOutput(screen) };
     const hooks = { onSignal: () => () => undefined, onExit: () => () => undefined, program: PROGRAM };
     expect(await runCommand({ env: { QUORATE_URL: cli.api.url }, ...streams, ...hooks }, ['backup', 'ls'])).toBe(2);
     expect(String(screen.read())).toContain('did you mean backup list?');

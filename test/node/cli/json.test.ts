@@ -6,7 +6,7 @@ import { PROGRAM } from '../../../node/program.ts';
 import { NO_AUDIT, ofEachChain } from '../../../src/access/audit/entry.ts';
 import { EMPTY_BLOB, formatName } from '../../../src/content/cas/digest.ts';
 import { JOB_STATES } from '../../../src/jobs/job.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { buildProgram } from '../../../node/cli/run-program.ts';
 import { listedCommands } from '../../support/command-line/listed-commands.ts';
 import {
@@ -22,7 +22,7 @@ import { useCommandLine } from './use-command-line.ts';
 import { clusterView, memberView, queueView, runnerView, statsView } from './commands/top/builders.ts';
 
 const cli = useCommandLine();
-const output = new Output(new PassThrough());
+const output = new ProgramOutput(new PassThrough());
 const program = buildProgram(
   {
     env: {},

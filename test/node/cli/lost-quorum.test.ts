@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runCommand } from '../../../node/cli/run-program.ts';
 import type { StopSignal } from '../../../node/cli/terminal/command-context.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import {
@@ -69,8 +69,8 @@ it('run ends after one signal if it cannot cancel its job', async () => {
   const context = {
     env: { QUORATE_URL: cli.api.url, QUORATE_TOKEN: 'qt_test' },
     stdin: Readable.from([]),
-    stdout: new Output(new PassThrough()),
-    stderr: new Output(errors),
+    stdout: new ProgramOutput(new PassThrough()),
+    stderr: new ProgramOutput(errors),
     onSignal(listener: (name: StopSignal) => void) {
       signal = listener;
       return () => undefined;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { buildProgram } from '../../../node/cli/run-program.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { listedCommands } from '../../support/command-line/listed-commands.ts';
@@ -11,8 +11,8 @@ const program = buildProgram(
   {
     env: {},
     stdin: new PassThrough(),
-    stdout: new Output(new PassThrough()),
-    stderr: new Output(new PassThrough()),
+    stdout: new ProgramOutput(new PassThrough()),
+    stderr: new ProgramOutput(new PassThrough()),
     onSignal: () => () => undefined,
     onExit: () => () => undefined,
     program: PROGRAM,

@@ -1,6 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { runCommand } from '../../../node/cli/run-program.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { type FakeCommandLine, useFakeCommandLine } from '../../support/command-line/use-fake-command-line.ts';
@@ -25,8 +25,8 @@ export function useCommandLine(): FakeCommandLine {
       const context = {
         env: { QUORATE_URL: cli.api.url, QUORATE_TOKEN: 'qt_test', ...env },
         stdin: Readable.from([Buffer.from(stdin)]),
-        stdout: new Output(stdout),
-        stderr: new Output(stderr),
+        stdout: new ProgramOutput(stdout),
+        stderr: new ProgramOutput(stderr),
         onSignal: () => () => undefined,
         onExit: () => () => undefined,
         program: PROGRAM,

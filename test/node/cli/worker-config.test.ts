@@ -2,14 +2,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { WorkerOptions } from '../../../node/cli/commands/node/node-commands.ts';
+import type { WorkerFlagValues } from '../../../node/cli/commands/node/node-commands.ts';
 import { workerConfig } from '../../../node/cli/commands/node/worker-config.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
-function configOf(options: WorkerOptions, env: Readonly<Record<string, string>> = {}) {
-  const output = new Output(new Writable());
+function configOf(options: WorkerFlagValues, env: Readonly<Record<string, string>> = {}) {
+  const output = new ProgramOutput(new Writable());
   const stdin = Readable.from([Buffer.from('qt_piped\n')]);
   const context = {
     env,
@@ -51,7 +51,7 @@ describe('the settings of a worker', () => {
     expect(await configOf({ token: `@${file}` })).toMatchObject({ poolToken: 'qt_stored', keyFiles: [file] });
   });
 
-  it.each<[WorkerOptions, RegExp]>([
+  it.each<[WorkerFlagValues, RegExp]>([
     [{ url: [] }, /needs the address/],
     [{ url: ['ftp://me:secret@member.test'] }, /^invalid node address: (?!.*secret)/],
     [{ token: 'a b' }, /invalid characters/],

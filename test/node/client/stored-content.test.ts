@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { download } from '../../../node/client/stored-content.ts';
+import { downloadBlob } from '../../../node/client/stored-content.ts';
 import { UnreachableError } from '../../../src/client/http/client-error.ts';
 
 /** Each response is a list of chunks, where `!` breaks the connection. The last one is repeated. */
@@ -15,7 +15,7 @@ function downloadFrom(...responses: string[]): Promise<string> {
       yield Buffer.from(chunk);
     }
   }
-  return text(download(hash('sha256', 'abcdef'), async (offset) => respond(offset)));
+  return text(downloadBlob(hash('sha256', 'abcdef'), async (offset) => respond(offset)));
 }
 
 it('continues a broken download for as long as bytes arrive', async () => {

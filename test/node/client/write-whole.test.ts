@@ -1,7 +1,7 @@
 import { lstat, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { makeWhole, writeWhole } from '../../../node/client/write-whole.ts';
+import { makeFolderAtomically, writeFileAtomically } from '../../../node/client/write-whole.ts';
 import { tempDataDir } from '../runner/support.ts';
 
 async function* bytes(...texts: string[]): AsyncGenerator<Uint8Array, void> {
@@ -15,7 +15,7 @@ describe('a file that is written whole', () => {
     const link = join(folder, 'link');
     await writeFile(file, 'before');
     await symlink(file, link);
-    expect(await writeWhole(link, bytes('af', 'ter'))).toBe(5);
+    expect(await writeFileAtomically(link, bytes('af', 'ter'))).toBe(5);
     expect((await lstat(link)).isSymbolicLink()).toBe(true);
     expect(await readFile(file, 'utf8')).toBe('after');
   });
@@ -24,7 +24,7 @@ describe('a file that is written whole', () => {
     const folder = tempDataDir();
     const link = join(folder, 'device');
     await symlink('/dev/null', link);
-    expect(await writeWhole(link, bytes('gone'))).toBe(4);
+    expect(await writeFileAtomically(link, bytes('gone'))).toBe(4);
     expect(await readFile(link, 'utf8')).toBe('');
     expect(await readdir(folder)).toEqual(['device']);
   });
@@ -32,6 +32,8 @@ describe('a file that is written whole', () => {
 
 it('creates a folder while another one beside it is being filled', async () => {
   const path = tempDataDir();
-  await makeWhole(join(path, 'a'), () => makeWhole(join(path, 'b'), (folder) => writeFile(join(folder, 'file'), '')));
+  await makeFolderAtomically(join(path, 'a'), () =>
+    makeFolderAtomically(join(path, 'b'), (folder) => writeFile(join(folder, 'file'), '')),
+  );
   expect((await readdir(path, { recursive: true })).toSorted()).toEqual(['a', 'b', 'b/file']);
 });

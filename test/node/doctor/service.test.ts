@@ -9,7 +9,7 @@ import {
   serviceSettings,
   serviceVariables,
 } from '../../../node/doctor/installed-service.ts';
-import { type CheckName, problem, repair } from '../../../node/doctor/report/finding.ts';
+import { type CheckName, problemFinding, repair } from '../../../node/doctor/report/finding.ts';
 import { lineOf } from '../../support/doctor.ts';
 
 function service(command: InstalledService['command'], dropIn = ''): InstalledService {
@@ -45,11 +45,12 @@ it.each<[CheckName, string, RegExp]>([
   ['sandbox', 'sudo quorate up … --job-user nobody', /^[^$]*\$ systemctl edit quorate \$/],
   ['image', 'sudo quorate up … --job-user nobody', /images.conf \$ systemctl daemon-reload \$/],
 ])('a repair of %s by `%s` becomes one for the service', (check, command, expected) => {
-  expect(lineOf(forService(problem(check, 'detail', repair('how', command)), service('up')))).toMatch(expected);
+  expect(lineOf(forService(problemFinding(check, 'detail', repair('how', command)), service('up')))).toMatch(expected);
 });
 
 it('a worker gets other subordinate ids than a member, and no repair that is meant for one', () => {
-  const line = (command: string) => lineOf(forService(problem('jobs', '', repair('', command)), service('worker')));
+  const line = (command: string) =>
+    lineOf(forService(problemFinding('jobs', '', repair('', command)), service('worker')));
   expect(line('sudo usermod --add-subuids 100000-165535 quorate-worker')).toContain(' 165536-231071 ');
   expect(line('quorate up … --allow-host a')).not.toContain('quorate-worker');
 });

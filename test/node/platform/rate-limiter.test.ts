@@ -4,7 +4,7 @@ import { RateLimiter } from '../../../node/platform/rate-limiter.ts';
 test('allows a burst for each key and then the rate, without counting refusals', () => {
   let now = 0;
   const limiter = new RateLimiter(() => now, { everyMs: 100, burst: 2, keys: 2 });
-  const take = (...keys: string[]) => keys.map((key) => limiter.take(key));
+  const take = (...keys: string[]) => keys.map((key) => limiter.tryAcquire(key));
   expect(take('a', 'a', 'a', 'b', 'a')).toEqual([0, 0, 100, 0, 100]);
   now = 130;
   expect(take('a', 'a')).toEqual([0, 70]);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Obstacle } from '../../../node/worker/machine/isolation-here.ts';
+import type { MachineObstacle } from '../../../node/worker/machine/isolation-here.ts';
 import { KEY_REFUSED, type ReadinessSources, nodeReadiness } from '../../../node/server/readiness.ts';
 import { ClusterState } from '../../../src/state/tables/state.ts';
 import { R1, TestReplica } from '../../src/builders.ts';
@@ -14,7 +14,7 @@ const sources: ReadinessSources = {
 };
 const reached = { awaited: () => [] };
 
-function readyWith(isRegistered: boolean, kind: Obstacle['kind'] | null): boolean {
+function readyWith(isRegistered: boolean, kind: MachineObstacle['kind'] | null): boolean {
   const runner = { isRegistered, isProbing: false, obstacle: kind === null ? null : { kind, reason: kind } };
   const { ready, missing } = nodeReadiness(sources, reached, runner);
   expect(missing.includes(String(kind))).toBe(!ready && kind !== null);

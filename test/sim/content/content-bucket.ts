@@ -1,5 +1,5 @@
 import type { BucketLog, BucketSettings } from '../../../node/blobs/api/bucket.ts';
-import { claimPrefix } from '../../../node/blobs/bucket/owner.ts';
+import { claimPrefix } from '../../../node/blobs/bucket/prefix-owner.ts';
 import type { BucketServices } from '../../../node/blobs/replication.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { MemoryLog } from '../../support/bucket/memory-log.ts';

@@ -1,11 +1,11 @@
 import { breaking, type ExplainedMistake, type Mistake, mistake } from '../mistakes.ts';
 
-const DURABILITY = 'node/blobs/cluster/durability.ts';
+const DURABILITY = 'node/blobs/cluster/blob-durability.ts';
 const REMOTE_BLOBS = 'node/blobs/cluster/remote-blobs.ts';
-const REPAIR = 'node/blobs/cluster/repair.ts';
+const REPAIR = 'node/blobs/cluster/blob-repair.ts';
 const DISK_CACHE = 'node/blobs/bucket/disk-cache.ts';
 const HOUSEKEEPING = 'node/blobs/bucket/housekeeping.ts';
-const RETENTION = 'node/blobs/bucket/retention.ts';
+const RETENTION = 'node/blobs/bucket/bucket-retention.ts';
 const DELETION = 'if (used === undefined) return round < closedBefore;';
 
 /** The two ways in which version 0.3 lost content. */

@@ -1,5 +1,5 @@
 import { concat } from '../../../node/blobs/bytes/blob-bytes.ts';
-import type { Target } from '../../../node/platform/object-storage/target.ts';
+import type { StorageTarget } from '../../../node/platform/object-storage/target.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { abortable } from '../../../src/async/wait.ts';
 import { Fault } from '../../../src/base/errors.ts';
@@ -43,7 +43,7 @@ export class SimBucketService {
     this.#onDeleted = onDeleted;
   }
 
-  targetOf(caller: Caller, signal = new AbortController().signal): Target {
+  targetOf(caller: Caller, signal = new AbortController().signal): StorageTarget {
     const direct = this.memory.target();
     const send = async <Answer>(what: string, effect: (mishap: Mishap | null) => Promise<Answer>): Promise<Answer> => {
       signal.throwIfAborted();

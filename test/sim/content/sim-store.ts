@@ -1,6 +1,6 @@
-import type { BatchOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
-import type { RetentionDependencies } from '../../../node/blobs/bucket/retention.ts';
-import { type ByteRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
+import type { BatchPutOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
+import type { RetentionDependencies } from '../../../node/blobs/bucket/bucket-retention.ts';
+import { type BlobRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, IndexedBlob, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
@@ -130,7 +130,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     return freed;
   }
 
-  async put(name: BlobName, source: AsyncIterable<Uint8Array>, { keepUntil }: BatchOptions): Promise<Stored> {
+  async put(name: BlobName, source: AsyncIterable<Uint8Array>, { keepUntil }: BatchPutOptions): Promise<Stored> {
     const { disk, world } = this.#parts;
     const bytes = new Uint8Array(await concat(source));
     const size = bytes.length;
@@ -148,7 +148,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     });
   }
 
-  async putMany(blobs: readonly HeldBlob[], options: BatchOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const puts = blobs.map(({ name, bytes }) => this.put(name, singleChunk(bytes), options));
     await Promise.allSettled(puts);
     return await Promise.all(puts);
@@ -170,13 +170,13 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     return this.#io(() => this.#use(name, keepUntil) !== null);
   }
 
-  async open(name: BlobName, range: ByteRange): Promise<OpenBlob> {
+  async open(name: BlobName, range: BlobRange): Promise<OpenBlob> {
     const opened = await this.openIfHere(name, range);
     if (opened === null) throw new Rejection('notFound', `${this.#parts.disk.id} has no blob ${labelOf(name)}`);
     return opened;
   }
 
-  async openIfHere(name: BlobName, range: ByteRange): Promise<OpenBlob | null> {
+  async openIfHere(name: BlobName, range: BlobRange): Promise<OpenBlob | null> {
     const bytes = await this.#io(() => this.#use(name, null));
     if (bytes === null) return null;
     const { start, end } = clampRange(range, bytes.length);

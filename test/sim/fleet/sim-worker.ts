@@ -1,4 +1,4 @@
-import { createLease, type Lease } from '../../../node/runner/connection/lease.ts';
+import { createLease, type RunnerProcessLease } from '../../../node/runner/connection/lease.ts';
 import type { Reporter } from '../../../node/server/workers/worker-reports.ts';
 import type { AssignmentUpdate } from '../../../node/worker/protocol/core.ts';
 import { RemoteAssignments } from '../../../node/worker/remote/remote-assignments.ts';
@@ -39,7 +39,7 @@ export class SimWorker {
   readonly #parts: WorkerParts;
   readonly #reporter: Reporter;
   readonly #assignments = new RemoteAssignments({ catchUp: async () => undefined });
-  readonly #lease: Lease;
+  readonly #lease: RunnerProcessLease;
   readonly #begun = new Set<string>();
   readonly #running = new Set<Attempt>();
   #unreported = 0;

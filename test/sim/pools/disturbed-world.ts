@@ -3,7 +3,7 @@ import { DEADLINE_MARGIN_MS } from '../../../node/worker/remote/worker-config.ts
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { problemOf } from '../../../src/pools/problem.ts';
+import { currentPoolProblem } from '../../../src/pools/problem.ts';
 import { DeadlockWatch } from '../../../src/scheduling/deadlock-watch.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -108,7 +108,7 @@ export class DisturbedWorld extends PoolWorld {
   /** The problem that users and the alert see. */
   shownProblem(name: string): string | null {
     const machines = this.machines.filter(({ pool }) => pool === name);
-    return problemOf(this.pool(name), machines, Date.now())?.message ?? null;
+    return currentPoolProblem(this.pool(name), machines, Date.now())?.message ?? null;
   }
 
   workersOf(pool: string): SimWorker[] {

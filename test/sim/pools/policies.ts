@@ -1,4 +1,4 @@
-import { decide } from '../../../src/pools/decide.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
 import { checkPoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
 import { cpus, machineOf, poolOf, waitingOf } from '../../src/pools/decide-builders.ts';
 import { type Fleet, MAX_MACHINES, type Policy, type SimMachine } from './fleet.ts';
@@ -25,7 +25,7 @@ export function pools(some: object = {}): Policy {
     const waiting = [...Map.groupBy(fleet.queue, (job) => job.cpus)].map(([size, jobs]) =>
       waitingOf(jobs.length, { key: String(size), demand: cpus(size) }),
     );
-    const decision = decide({ now: fleet.now * 1000, pools: [pool], machines, runners: [], waiting });
+    const decision = decideScaling({ now: fleet.now * 1000, pools: [pool], machines, runners: [], waiting });
     for (const { request, drain, stop } of decision.pools.values()) {
       const removed = new Set([...drain, ...stop].map((removal) => removal.machine));
       for (const one of fleet.machines) if (removed.has(one.name)) fleet.stop(one);

@@ -1,8 +1,8 @@
 import { encodeDump, readDump } from '../../../node/server/storage/dump-codec.ts';
 import type {
-  Candidate,
+  SearchCandidate,
   JobsAmong,
-  JobSearch,
+  StoredJobSearch,
   KeptJob,
   ReceivedSnapshot,
   SnapshotInbox,
@@ -103,7 +103,7 @@ export class SimStateStore implements StateStore {
     for await (const job of this.jobs(before)) if (isAmong(job, among)) yield job;
   }
 
-  async *candidates({ live }: JobSearch, before: string | null): AsyncIterable<Candidate> {
+  async *candidates({ live }: StoredJobSearch, before: string | null): AsyncIterable<SearchCandidate> {
     for await (const job of this.jobs(before)) yield { id: job.id, job: live.get(job.id) ?? job };
   }
 

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { placeOf } from '../../../node/server/storage/state-keys.ts';
+import { recordLocationOf } from '../../../node/server/storage/state-keys.ts';
 import type { Index } from '../../../raft/types.ts';
 import { encodeRecord } from '../../../src/state/codec.ts';
 import type { StateRecord } from '../../../src/state/tables/tables.ts';
@@ -29,7 +29,7 @@ export class StateImage {
     const before: [string, Uint8Array | undefined][] = [];
     const undo = { rows: before, applied: this.applied, hash: this.hash };
     for (const record of records) {
-      const { key, formerKey } = placeOf(record);
+      const { key, formerKey } = recordLocationOf(record);
       if (formerKey !== null) this.#set(before, formerKey, undefined);
       this.#set(before, key, record.value === null ? undefined : encodeRecord(record.table, record.value));
     }

@@ -1,4 +1,4 @@
-import type { EntryChange } from '../../../node/blobs/bucket/catalog.ts';
+import type { EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { bucketOf, journalOf } from '../../../src/state/index.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';

@@ -1,6 +1,6 @@
 import pino from 'pino';
 import { followNeeds } from '../../../layers/gitlab/member/pipeline-needs.ts';
-import type { EntryChange } from '../../../node/blobs/bucket/catalog.ts';
+import type { EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { ReleaseNames } from '../../../node/blobs/local/eviction.ts';
 import { createBucketLog } from '../../../node/server/blobs/bucket-log.ts';

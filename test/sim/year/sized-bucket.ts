@@ -1,4 +1,4 @@
-import type { StoredObject, Target } from '../../../node/platform/object-storage/target.ts';
+import type { StoredObject, StorageTarget } from '../../../node/platform/object-storage/target.ts';
 import { MemoryBucket } from '../../support/bucket/memory-target.ts';
 
 /** A bucket in memory that keeps only the sizes of the objects with content, because their files have no bytes. */
@@ -7,10 +7,10 @@ export class SizedBucket {
   /** Of all objects, by key. */
   readonly sizes = new Map<string, number>();
 
-  target(): Target {
+  target(): StorageTarget {
     const { sizes } = this;
     const direct = this.memory.target();
-    const target: Target = {
+    const target: StorageTarget = {
       name: direct.name,
       until: () => target,
       async put(key, content) {

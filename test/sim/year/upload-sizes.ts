@@ -1,5 +1,5 @@
 import type { BucketObjects } from '../../../node/blobs/bucket/bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, type Location } from '../../../node/blobs/bucket/catalog-format.ts';
+import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from '../../../node/blobs/bucket/catalog-format.ts';
 import { isCovered, isNewUse } from '../../../node/blobs/bucket/coverage.ts';
 import type { Journal } from '../../../node/blobs/bucket/journal.ts';
 import type { Observations } from '../../../node/blobs/bucket/observations.ts';
@@ -24,7 +24,7 @@ export async function uploadSizes(dependencies: UploadDependencies, from: number
   const { disk, objects, journal, observations } = dependencies;
   const { blobs } = await disk.index.leastUsed({ limit: Infinity, after: null, from });
   const entries = await journal.findCurrent(blobs.map(({ name }) => name));
-  const changes: CatalogChange[] = [...observations.take()];
+  const changes: CatalogChange[] = [...observations.drain()];
   const due: UsedBlob[] = [];
   for (const [at, blob] of blobs.entries()) {
     const { name, lastUse, account } = blob;
@@ -35,7 +35,7 @@ export async function uploadSizes(dependencies: UploadDependencies, from: number
     else if (lastUse > Date.now()) disk.endRetention(blob);
   }
   const { round } = journal;
-  const add = ({ name, size, lastUse, account }: UsedBlob, location: Location): void => {
+  const add = ({ name, size, lastUse, account }: UsedBlob, location: ObjectLocation): void => {
     changes.push({ kind: 'add', name, size, lastUse, account, ...location, condemnedAt: null, isDamaged: false });
   };
   const { small = [], large = [] } = Object.groupBy(due, ({ size }) => (size > BLOCK_BYTES ? 'large' : 'small'));

@@ -3,13 +3,13 @@ import type { BucketLog } from '../../../node/blobs/api/bucket.ts';
 import { BucketDuties } from '../../../node/blobs/bucket/bucket-duties.ts';
 import { BucketObjects } from '../../../node/blobs/bucket/bucket-objects.ts';
 import type { CatalogEntry } from '../../../node/blobs/bucket/catalog-format.ts';
-import { Catalog, type EntryChange } from '../../../node/blobs/bucket/catalog.ts';
+import { BucketCatalog, type EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
 import { DiskCache } from '../../../node/blobs/bucket/disk-cache.ts';
 import { Housekeeping } from '../../../node/blobs/bucket/housekeeping.ts';
 import { Journal } from '../../../node/blobs/bucket/journal.ts';
 import { Observations } from '../../../node/blobs/bucket/observations.ts';
-import { claimPrefix } from '../../../node/blobs/bucket/owner.ts';
-import { Retention } from '../../../node/blobs/bucket/retention.ts';
+import { claimPrefix } from '../../../node/blobs/bucket/prefix-owner.ts';
+import { BucketRetention } from '../../../node/blobs/bucket/bucket-retention.ts';
 import type { Uploader } from '../../../node/blobs/bucket/uploader.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { ReleaseNames } from '../../../node/blobs/local/eviction.ts';
@@ -35,7 +35,7 @@ const OWNER = { origin: CLUSTER_ID, clusterId: CLUSTER_ID };
 /** The parts of `Bucket` that decide what is kept, connected as there. Those that need the bytes of files are left out. */
 export class YearBucket {
   readonly service = new SizedBucket();
-  readonly catalog = new Catalog(new MemoryTable());
+  readonly catalog = new BucketCatalog(new MemoryTable());
   readonly cache: DiskCache;
   readonly duties: BucketDuties;
   /** The catalog by hash, for questions that are answered at once. */
@@ -80,7 +80,7 @@ export class YearBucket {
         active: () => 0,
         ...parts,
         uploader: { sweep } as Uploader,
-        retention: new Retention({ ...parts, ...space }, limits),
+        retention: new BucketRetention({ ...parts, ...space }, limits),
         housekeeping: new Housekeeping({ ...parts, reader: { readFromPacks } }, limits),
         addedBytes: () => 0,
         capacityBytes: () => disk.capacityBytes,
@@ -114,7 +114,7 @@ export class YearBucket {
   /** Follows `Bucket.use`. @returns whether a client may rely on the blob */
   use({ hash }: BlobName): boolean {
     const entry = this.entries.get(hash);
-    if (entry !== undefined) this.#observations.used(entry, Date.now());
+    if (entry !== undefined) this.#observations.recordUse(entry, Date.now());
     return entry?.condemnedAt === null;
   }
 

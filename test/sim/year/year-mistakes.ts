@@ -2,7 +2,7 @@ import { breaking, type ExplainedMistake, type Mistake, mistake } from '../mista
 
 const KINDS = 'src/space/kinds.ts';
 const KIND_OF_IMAGE = 'if (space === IMAGE_SPACE && replaced !== true) return null;';
-const RETENTION = 'node/blobs/bucket/retention.ts';
+const RETENTION = 'node/blobs/bucket/bucket-retention.ts';
 const OUTPUTS = 'src/jobs/outputs-retention.ts';
 
 /** How version 0.4 failed with age. `scripts/sim --year --mutants` shows that the simulated year finds each. */

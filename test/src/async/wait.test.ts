@@ -1,10 +1,10 @@
 import { getEventListeners } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { abortable, Condition } from '../../../src/async/wait.ts';
+import { abortable, ConditionVariable } from '../../../src/async/wait.ts';
 
 test('a notification wakes all callers that wait, and no later one', async () => {
-  const changed = new Condition();
+  const changed = new ConditionVariable();
   const waiting = [changed.next(), changed.next()];
   changed.notify();
   await Promise.all(waiting);

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Holding, Shares, withReserve } from '../../../src/base/shares.ts';
+import { type ProjectAmount, Shares, withReserve } from '../../../src/base/shares.ts';
 
-function sharesOf(...held: readonly Holding[]): Shares {
+function sharesOf(...held: readonly ProjectAmount[]): Shares {
   const shares = new Shares();
   for (const [project, amount] of held) shares.add(project, amount);
   return shares;
@@ -41,15 +41,15 @@ describe('a limit that refuses', () => {
 
   it('checks what several projects want together, and accepts what does not grow', () => {
     const shares = sharesOf(['a/x', 1000], ['b', 200]);
-    const wanted = Array.from({ length: 46 }, (_, n): Holding => [`c/${n}`, 1]);
+    const wanted = Array.from({ length: 46 }, (_, n): ProjectAmount => [`c/${n}`, 1]);
     expect([wanted.slice(1), wanted].map((some) => shares.hasRoom(1000, some))).toEqual([true, false]);
-    const replaced = [1, -1].map((amount): Holding => ['a/x', amount]);
+    const replaced = [1, -1].map((amount): ProjectAmount => ['a/x', amount]);
     expect(shares.hasRoom(1000, replaced)).toBe(true);
     expect(shares.total).toBe(1200);
   });
 
   it('refuses nothing below the limit, and never exceeds the reserve', () => {
-    const check = (requests: readonly Holding[]): void => {
+    const check = (requests: readonly ProjectAmount[]): void => {
       const shares = new Shares();
       for (const request of requests) {
         if (shares.hasRoom(500, [request])) shares.add(...request);
@@ -62,7 +62,7 @@ describe('a limit that refuses', () => {
 });
 
 describe('a limit that removes', () => {
-  function lossesOf(held: readonly Holding[], limit: number): Record<string, number> {
+  function lossesOf(held: readonly ProjectAmount[], limit: number): Record<string, number> {
     const surplus = sharesOf(...held).surplus(limit);
     const losses: Record<string, number> = {};
     for (const [project] of held) while (surplus.take(project)) losses[project] = (losses[project] ?? 0) + 1;
@@ -76,7 +76,7 @@ describe('a limit that removes', () => {
   });
 
   it('removes exactly the surplus, in whatever order the projects were counted', () => {
-    const check = (held: readonly Holding[], limit: number): void => {
+    const check = (held: readonly ProjectAmount[], limit: number): void => {
       const losses = lossesOf(held, limit);
       const removed = Object.values(losses).reduce((sum, loss) => sum + loss, 0);
       expect(removed).toBe(Math.max(0, sharesOf(...held).total - limit));

@@ -3,8 +3,8 @@ import { makeWorkerCredential } from '../../../src/access/worker-credential.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { FinalJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { decide } from '../../../src/pools/decide.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import { buildPoolInput } from '../../../src/scheduling/pool-demand.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
@@ -56,7 +56,7 @@ function withJobs(specs: Partial<JobSpec>[], level = 4) {
       end(n, how);
     }
   }
-  const requested = () => decide(buildPoolInput(replica.state, replica.at)).pools.get('ci')?.request;
+  const requested = () => decideScaling(buildPoolInput(replica.state, replica.at)).pools.get('ci')?.request;
   return { replica, join, end, endMachines, place, jobsAt, requested };
 }
 
@@ -126,7 +126,8 @@ it.each(['crash', 'planned'] as const)('keeps suspects from each other and from 
   replica.local(submit(3, { spec: { project: 'b' } }), submit(4, { spec: { project: 'a' } }));
   place();
   expect(jobsAt(3)).toEqual([1, 4]);
-  for (const job of [2, 3]) expect(explain(replica.state, jobId(job))).toMatchObject({ workers: { precaution: 1 } });
+  for (const job of [2, 3])
+    expect(explainJobState(replica.state, jobId(job))).toMatchObject({ workers: { precaution: 1 } });
   expect(requested()).toBe(2);
   join(4);
   join(5);

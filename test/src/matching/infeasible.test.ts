@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { amounts, I1, I2, jobId, R1, R2, register, submit, TestReplica } from '../builders.ts';
 
 /** Two runners: one with four processors and two licenses, one with a GPU. */
@@ -60,7 +60,12 @@ describe('a job that no runner could ever run', () => {
   it.each(IMPOSSIBLE)('is queued otherwise, and its explanation shows that no runner is able: %j', (spec) => {
     const replica = cluster();
     expect(replica.local(submit(1, { spec }))).toMatchObject([{ ok: true }]);
-    expect(explain(replica.state, jobId(1))).toMatchObject({ state: 'queued', runners: 2, able: 0, fitting: 0 });
+    expect(explainJobState(replica.state, jobId(1))).toMatchObject({
+      state: 'queued',
+      runners: 2,
+      able: 0,
+      fitting: 0,
+    });
   });
 
   it('is any job while there is no runner', () => {
@@ -77,7 +82,8 @@ describe('a job that no runner could ever run', () => {
     replica.local({ kind: 'drainRunner', runner: R1, mode: 'drain' }, submit(2, { spec }));
     replica.system({ kind: 'loseRunner', runner: R1, incarnation: I1 });
     replica.local(submit(3, { spec }));
-    for (const n of [2, 3]) expect(explain(replica.state, jobId(n))).toMatchObject({ state: 'queued', able: 1 });
+    for (const n of [2, 3])
+      expect(explainJobState(replica.state, jobId(n))).toMatchObject({ state: 'queued', able: 1 });
     replica.system({ kind: 'forgetNode', node: R1 });
     expect(replica.local(submit(4, { spec }))).toMatchObject([{ ok: false, code: 'infeasible' }]);
   });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decide } from '../../../src/pools/decide.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
 import type { PoolInput } from '../../../src/pools/decision.ts';
 import { MACHINE_STATES } from '../../../src/pools/machine.ts';
 import { spareAt } from '../../../src/pools/pool-plan.ts';
@@ -11,7 +11,7 @@ const NOW = 400_000;
 const PROBLEM = { kind: 'shortage', message: 'quota', since: 0, failures: 1, retryAt: NOW + 5 } as const;
 
 function decideOn(some: Partial<PoolInput>) {
-  return decide({ now: NOW, pools: [poolOf()], machines: [], runners: [], waiting: [], ...some });
+  return decideScaling({ now: NOW, pools: [poolOf()], machines: [], runners: [], waiting: [], ...some });
 }
 
 function actionsOf(some: Partial<PoolInput>, pool = 'p'): string {
@@ -139,7 +139,7 @@ describe('decide on any input', () => {
   it(
     'stops no busy machine, and keeps the limits',
     forAll((input) => {
-      const { request, stop } = decide(input).pools.get('p')!;
+      const { request, stop } = decideScaling(input).pools.get('p')!;
       for (const { machine } of stop)
         expect(input.machines.find(({ name }) => name === machine)?.runner?.jobs ?? 0).toBe(0);
       if (request === 0) return;
@@ -156,26 +156,26 @@ describe('decide on any input', () => {
   it(
     'requests no machine twice',
     forAll((input) => {
-      const length = decide(input).pools.get('p')!.request;
+      const length = decideScaling(input).pools.get('p')!.request;
       const added = Array.from({ length }, (_, i) => machineOf(`n${i}`, { state: 'requested', requestedAt: NOW }));
-      expect(decide({ ...input, machines: [...input.machines, ...added] }).pools.get('p')!.request).toBe(0);
+      expect(decideScaling({ ...input, machines: [...input.machines, ...added] }).pools.get('p')!.request).toBe(0);
     }),
   );
 
   it(
     'does not depend on the order of its input',
     forAll((input) => {
-      expect(decide({ ...input, machines: input.machines.toReversed(), waiting: input.waiting.toReversed() })).toEqual(
-        decide(input),
-      );
+      expect(
+        decideScaling({ ...input, machines: input.machines.toReversed(), waiting: input.waiting.toReversed() }),
+      ).toEqual(decideScaling(input));
     }),
   );
 
   it(
     'does the same until the time that it names',
     forAll((input) => {
-      const { pools, decideAt } = decide(input);
-      expect(decide({ ...input, now: (decideAt ?? 1e12) - 1 }).pools).toEqual(pools);
+      const { pools, decideAt } = decideScaling(input);
+      expect(decideScaling({ ...input, now: (decideAt ?? 1e12) - 1 }).pools).toEqual(pools);
     }),
   );
 });

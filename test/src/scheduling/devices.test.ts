@@ -6,7 +6,7 @@ import { FEATURES } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ASSIGNED_LABEL, deviceLabels, keptLabelName } from '../../../src/resources/devices.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { placeOne, scheduleRound } from '../../../src/scheduling/place.ts';
 import { COMPARE_ALL_UP_TO } from '../../../src/scheduling/rank.ts';
@@ -179,7 +179,7 @@ describe('constraints on the labels of devices', () => {
     place(replica, 1, wants(1, OLD));
     replica.system(started(1, 1));
     place(replica, 2, wants(1, OLD, { parent: jobId(1) }));
-    expect(explain(replica.state, jobId(2))?.deadlock).toContain('a device that suits it');
+    expect(explainJobState(replica.state, jobId(2))?.deadlock).toContain('a device that suits it');
   });
 });
 

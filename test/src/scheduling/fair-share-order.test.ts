@@ -8,8 +8,8 @@ import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { RESERVE_AFTER_MS } from '../../../src/scheduling/reservation.ts';
 import { schedule } from '../../../src/scheduling/place.ts';
 import type { Random } from '../../../src/scheduling/rank.ts';
-import type { Use } from '../../../src/queue/use.ts';
-import { isLive, settingsOf } from '../../../src/state/tables/state.ts';
+import type { ResourceUse } from '../../../src/queue/use.ts';
+import { isLive, queueSettingsOf } from '../../../src/state/tables/state.ts';
 import { amounts, ended, I1, jobId, R1, R2, register, setProject, setQueue, submit, TestReplica } from '../builders.ts';
 import { randomRuns } from '../../support/random-runs.ts';
 import { simpleOrder } from './simple-order.ts';
@@ -50,7 +50,7 @@ function oneByOne(replica: TestReplica, times: number, ownerOf: (n: number) => s
   return owners;
 }
 
-const held = ({ taken }: Use) => taken.cpuMilli;
+const held = ({ taken }: ResourceUse) => taken.cpuMilli;
 
 const submitAll = (replica: TestReplica, count: number, spec: (n: number) => Partial<JobSpec>) =>
   replica.local(...Array.from({ length: count }, (_, n) => submit(n, { spec: spec(n) })));
@@ -153,9 +153,9 @@ describe('the fair-share order', () => {
         expect(round(replica, limit)).toHaveLength(Math.min(limit, made.length));
         const { queue, use } = replica.state;
         for (const { name, lanes } of queue.queues.values()) {
-          const mine = held(use.useOf(name)) / settingsOf(replica.state, name).weight;
+          const mine = held(use.useOf(name)) / queueSettingsOf(replica.state, name).weight;
           for (const [other, { use: theirs, projects }] of use.queues) {
-            const { weight } = settingsOf(replica.state, other);
+            const { weight } = queueSettingsOf(replica.state, other);
             expect((held(theirs) - largest) / weight).toBeLessThanOrEqual(mine);
             if (other !== name) continue;
             for (const project of lanes.keys()) {

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-watch.ts';
 import { checkPoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
 import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
@@ -66,7 +66,7 @@ describe('lending', () => {
     expect(play(replica, job(1), job(2))).toEqual([1]);
     expect(play(replica, nested(3, 1), nested(4, 1))).toEqual([1, 3]);
     expect(play(replica, job(5, { parent: jobId(3) }))).toEqual([1, 3, 5]);
-    expect(explain(replica.state, jobId(1))).toMatchObject({ lendsTo: 2 });
+    expect(explainJobState(replica.state, jobId(1))).toMatchObject({ lendsTo: 2 });
     replica.reload();
     expect(play(replica, ended(5, 1), ended(3, 1))).toEqual([1, 4]);
     expect(play(replica, ended(4, 1))).toEqual([1]);
@@ -162,7 +162,7 @@ describe('lending', () => {
     expect(play(replica, job(2, { parent: jobId(1) }))).toEqual([1]);
     expect(replica.system(loan(2, 1))).toMatchObject([{ code: 'needsUpgrade' }]);
     expect(replica.local(nested(3, 1))).toMatchObject([{ code: 'needsUpgrade' }]);
-    expect(explain(replica.state, jobId(1))).not.toHaveProperty('lendsTo');
+    expect(explainJobState(replica.state, jobId(1))).not.toHaveProperty('lendsTo');
   });
 });
 
@@ -207,7 +207,7 @@ describe('what cannot be lent', () => {
     play(replica, job(1, large));
     play(replica, nested(2, 1, large));
     const why = `it needs memory, but the jobs in the way wait for nested jobs that cannot start: ${jobId(1)}`;
-    expect(explain(replica.state, jobId(2))).toMatchObject({ deadlock: why });
+    expect(explainJobState(replica.state, jobId(2))).toMatchObject({ deadlock: why });
     expect(isAllHeldByParents(replica.state)).toBe(true);
     expect(watch.review(replica.state, 0)).toEqual([]);
     expect(watch.review(replica.state, PATIENCE_MS - 1)).toEqual([]);
@@ -220,7 +220,7 @@ describe('what cannot be lent', () => {
     const watch = new DeadlockWatch();
     play(replica, job(1, { ...large, access }));
     play(replica, job(2, { ...large, parent: jobId(1) }));
-    expect(explain(replica.state, jobId(2))).toHaveProperty('deadlock');
+    expect(explainJobState(replica.state, jobId(2))).toHaveProperty('deadlock');
     expect(watch.review(replica.state, 0)).toEqual([]);
     expect(watch.review(replica.state, 1e12)).toEqual([]);
     expect(play(replica, ended(1, 1))).toEqual([2]);
@@ -230,7 +230,7 @@ describe('what cannot be lent', () => {
     const replica = clusterOf(1, 1);
     play(replica, job(1, large), job(2, large));
     play(replica, nested(3, 1, large));
-    expect(explain(replica.state, jobId(3))).not.toHaveProperty('deadlock');
+    expect(explainJobState(replica.state, jobId(3))).not.toHaveProperty('deadlock');
   });
 
   it('is no deadlock while a pool could add a machine for the job', () => {
@@ -249,7 +249,7 @@ describe('what cannot be lent', () => {
       problem: null,
       startMs: null,
     });
-    expect(explain(replica.state, jobId(2))).not.toHaveProperty('deadlock');
+    expect(explainJobState(replica.state, jobId(2))).not.toHaveProperty('deadlock');
   });
 
   it('ends the jobs of one lender in a cycle, and none of a lender that only waits behind it', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
 import { amounts, assign, ended, I1, I2, jobId, R1, R2, register, setQueue, submit, TestReplica } from '../builders.ts';
 
@@ -20,7 +20,7 @@ describe('runners that are held by parents', () => {
   it('are reported for a job that does not fit, and for the cluster', () => {
     const replica = withParents();
     replica.local(child(3, 1));
-    expect(explain(replica.state, jobId(3))).toMatchObject({
+    expect(explainJobState(replica.state, jobId(3))).toMatchObject({
       fitting: 0,
       reasons: [
         { kind: 'resource', resource: 'cpuMilli', runners: 2 },
@@ -29,7 +29,7 @@ describe('runners that are held by parents', () => {
     });
     expect(isAllHeldByParents(replica.state)).toBe(false);
     replica.local(child(4, 2));
-    expect(explain(replica.state, jobId(3))).toMatchObject({ reasons: [{}, { kind: 'parents', runners: 2 }] });
+    expect(explainJobState(replica.state, jobId(3))).toMatchObject({ reasons: [{}, { kind: 'parents', runners: 2 }] });
     expect(isAllHeldByParents(replica.state)).toBe(true);
   });
 
@@ -52,6 +52,6 @@ describe('runners that are held by parents', () => {
     const replica = withParents(0);
     replica.local(child(3, 1, 2), child(4, 2, 2));
     expect(isAllHeldByParents(replica.state)).toBe(false);
-    expect(explain(replica.state, jobId(3))).toMatchObject({ reasons: [{ kind: 'resource' }] });
+    expect(explainJobState(replica.state, jobId(3))).toMatchObject({ reasons: [{ kind: 'resource' }] });
   });
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { decide } from '../../../src/pools/decide.ts';
+import { decideScaling } from '../../../src/pools/decide.ts';
 import type { PoolSettings } from '../../../src/pools/pool.ts';
 import { placeOne } from '../../../src/scheduling/place.ts';
 import { buildPoolInput } from '../../../src/scheduling/pool-demand.ts';
@@ -51,7 +51,7 @@ function join({ state }: TestReplica, name: string, some: Partial<RunnerRecord> 
 }
 
 function decideOn({ state }: TestReplica, history?: PoolHistory) {
-  return decide(buildPoolInput(state, START, history)).pools.get('p');
+  return decideScaling(buildPoolInput(state, START, history)).pools.get('p');
 }
 
 function jobs(count: number, spec: Partial<JobSpec> = {}, from = 1): Command[] {
@@ -166,9 +166,9 @@ it('starts a machine for a job that avoids the idle one', () => {
     assign(1, 1),
     ...jobs(1, {}, 10),
   );
-  expect(decide(inputWithMachine(replica)).pools.get('p')?.request).toBe(0);
+  expect(decideScaling(inputWithMachine(replica)).pools.get('p')?.request).toBe(0);
   play(replica, ...jobs(1, { avoidRunners: [M] }, 20));
-  expect(decide(inputWithMachine(replica)).pools.get('p')).toMatchObject({ request: 1, mismatch: null });
+  expect(decideScaling(inputWithMachine(replica)).pools.get('p')).toMatchObject({ request: 1, mismatch: null });
 });
 
 it('measures durations from the assignment, also of jobs that began before its first round', () => {

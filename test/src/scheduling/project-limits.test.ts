@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProjectLimits } from '../../../src/projects/project-settings.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { FairShareOrder } from '../../../src/scheduling/fair-share-order.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
@@ -103,7 +103,7 @@ describe('the limits of a project', () => {
     replica.local(inTeam(0, 'a', spec), inTeam(1, 'b', spec));
     replica.system(assign(0, 1));
     const limit = { limit: 'cpuMilli', wanted: 1500, used: 1500, most: 2000 };
-    expect(explain(replica.state, jobId(1))).toMatchObject({
+    expect(explainJobState(replica.state, jobId(1))).toMatchObject({
       fitting: 0,
       reasons: [{ kind: 'limit', of: 'project', name: 'team-a', queues: 'all', ...limit, runners: 1 }],
       turn: { queue: 'default', project: 'team-a', projectShare: 1.5 / 8 },

@@ -1,9 +1,16 @@
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import type { ShareAccount } from '../../../src/queue/share-account.ts';
-import { dominantShare, limitInTheWay, NO_USE, type Use, withOneMore, useOfOne } from '../../../src/queue/use.ts';
+import {
+  dominantShare,
+  limitInTheWay,
+  NO_USE,
+  type ResourceUse,
+  withOneMore,
+  useOfOne,
+} from '../../../src/queue/use.ts';
 import { countingOf, ownLimitInTheWay } from '../../../src/state/placement/project-limits.ts';
-import { type ClusterState, isLive, settingsOf } from '../../../src/state/tables/state.ts';
+import { type ClusterState, isLive, queueSettingsOf } from '../../../src/state/tables/state.ts';
 
 type Decision = 'serve' | 'pass';
 
@@ -25,9 +32,9 @@ export function simpleOrder(
   const running = [...state.jobs.values()].filter(isLive).map(({ plan }) => plan);
   // Equal jobs may have the same plan.
   for (const plan of ending) running.splice(running.indexOf(plan), 1);
-  const useOf = (isOwn: (plan: JobPlan) => boolean): Use =>
+  const useOf = (isOwn: (plan: JobPlan) => boolean): ResourceUse =>
     running.filter(isOwn).reduce((use, { demand }) => withOneMore(use, demand), NO_USE);
-  const shareOf = (use: Use) => (use.running === 0 ? 0 : dominantShare(use, state.use.capacity));
+  const shareOf = (use: ResourceUse) => (use.running === 0 ? 0 : dominantShare(use, state.use.capacity));
 
   const paths = new Map<JobPlan, readonly string[]>();
   /** Those that share the cluster, from the queue to the project in its queue, by which the job has its turn. */
@@ -81,7 +88,7 @@ export function simpleOrder(
   };
 
   const mayStart = ({ plan: { queue, project, demand } }: QueuedJob): boolean => {
-    const { state: mode, limits, projectLimits } = settingsOf(state, queue);
+    const { state: mode, limits, projectLimits } = queueSettingsOf(state, queue);
     const ofQueue = useOf((other) => other.queue === queue);
     const ofProject = useOf((other) => other.queue === queue && other.project === project);
     return (

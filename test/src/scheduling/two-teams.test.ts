@@ -4,7 +4,7 @@ import { jobPrincipal } from '../../../src/access/auth.ts';
 import { type Grant, ROLES } from '../../../src/access/grants.ts';
 import type { FinalJob, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { explain } from '../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { decodeRecord, encodeRecord } from '../../../src/state/codec.ts';
 import type { Command } from '../../../src/state/proposal.ts';
@@ -227,7 +227,7 @@ describe('the two teams of the manual', () => {
     const placement = { runner: R1, incarnation: I1 };
     const stop = (n: number) =>
       ({ kind: 'preempt', job: jobId(9), attempt: 1, placement, victims: [{ job: jobId(n), attempt: 1 }] }) as const;
-    expect(explain(cluster.state, jobId(9))).toMatchObject({ lower: { preemptible: 1 } });
+    expect(explainJobState(cluster.state, jobId(9))).toMatchObject({ lower: { preemptible: 1 } });
     expect(scheduleRound(cluster.state, { limit: 10, random }).commands).toEqual([stop(1)]);
     expect(cluster.system(stop(2), stop(1)).map(({ ok }) => ok)).toEqual([false, true]);
   });
@@ -276,7 +276,7 @@ describe('jobs that request little or nothing', () => {
     cluster.submitAs('team-a', most + 2, { resources });
     expect(cluster.place()).toHaveLength(most);
     expect(cluster.system(assign(most + 1, 1))).toEqual([held]);
-    expect(explain(cluster.state, jobId(most + 1))).toMatchObject({ fitting: 0, reasons: [{ kind: 'limit' }] });
+    expect(explainJobState(cluster.state, jobId(most + 1))).toMatchObject({ fitting: 0, reasons: [{ kind: 'limit' }] });
     if (most === 0) return;
     cluster.system(ended(1, 1));
     expect(cluster.place()).toEqual([most + 1]);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BLOB_KINDS, NAME_KINDS, type SpaceKind } from '../../../src/space/kinds.ts';
-import { type Age, chooseLosses, type Holding, type Pressure } from '../../../src/space/rule.ts';
+import { type Age, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
 
 /** @param holdings the bytes by `PROJECT KIND [AGE]` @returns the losses in the same form */
 function losses(holdings: Record<string, number>, bytes: number, some: Partial<Pressure> = {}) {
@@ -63,7 +63,9 @@ it('always finds a loss while there is one, and never takes more than is held or
     age: fc.constantFrom<Age>('expired', 'usual', 'recent', 'arriving'),
     bytes: fc.nat(100),
   });
-  const holdings = fc.uniqueArray(holding, { selector: ({ project, kind, age }: Holding) => project + kind + age });
+  const holdings = fc.uniqueArray(holding, {
+    selector: ({ project, kind, age }: SpaceHolding) => project + kind + age,
+  });
   fc.assert(
     fc.property(holdings, fc.integer({ min: 1, max: 300 }), fc.nat(50), (held, bytes, quota) => {
       const chosen = chooseLosses(held, { bytes, least: bytes, capacityBytes: 400, quotas: new Map([['a', quota]]) });

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { readObject, type Target } from '../../../node/platform/object-storage/target.ts';
+import { readObject, type StorageTarget } from '../../../node/platform/object-storage/target.ts';
 
 /** The smallest part that S3 accepts. */
 export const SMALLEST_PART = 5 * 1024 * 1024;
 
 /** What every kind of target must do. `open` returns an empty one. */
-export function itIsATarget(open: () => Promise<Target>): void {
+export function itIsATarget(open: () => Promise<StorageTarget>): void {
   it('stores, replaces, lists and deletes objects', async () => {
     const target = await open();
     expect(await keysIn(target)).toEqual([]);
@@ -77,6 +77,6 @@ export function itIsATarget(open: () => Promise<Target>): void {
   });
 }
 
-export async function keysIn(target: Target, prefix = ''): Promise<string[]> {
+export async function keysIn(target: StorageTarget, prefix = ''): Promise<string[]> {
   return (await Array.fromAsync(target.list(prefix), ({ key }) => key)).toSorted();
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { JsonSchema } from '../../../scripts/packages/json-schema.ts';
+import type { ApiJsonSchema } from '../../../scripts/packages/api-json-schema.ts';
 
 /** A place in a value where a client can write text. */
 export interface StringField {
@@ -18,7 +18,7 @@ export type Examples = Readonly<Record<string, unknown>>;
 
 /** @param numbers `asText` for the path and the query, where everything is text */
 export function stringFields(schema: z.ZodType, examples: Examples, numbers: 'asText' | 'skipped'): StringField[] {
-  function fieldsIn(part: JsonSchema, name: string, key: string): StringField[] {
+  function fieldsIn(part: ApiJsonSchema, name: string, key: string): StringField[] {
     const { anyOf, type, items, properties = {}, additionalProperties: values } = part;
     if (anyOf) return anyOf.flatMap((one) => fieldsIn(one, name, key));
     // Only the first is used, because each needs other fields to be valid.
@@ -50,15 +50,15 @@ export function smallestValue(schema: z.ZodType, examples: Examples): unknown {
   return exampleOf(toJsonSchema(schema), '', examples);
 }
 
-function toJsonSchema(schema: z.ZodType): JsonSchema {
-  return z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as JsonSchema;
+function toJsonSchema(schema: z.ZodType): ApiJsonSchema {
+  return z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as ApiJsonSchema;
 }
 
 function inside(fields: readonly StringField[], wrap: (value: unknown) => unknown): StringField[] {
   return fields.map((field) => ({ ...field, with: (text) => wrap(field.with(text)) }));
 }
 
-function exampleOf(schema: JsonSchema, key: string, examples: Examples): unknown {
+function exampleOf(schema: ApiJsonSchema, key: string, examples: Examples): unknown {
   const [first] = schema.anyOf ?? schema.oneOf ?? [];
   const { type, items = {}, properties = {}, required = [] } = schema;
   if (first) return exampleOf(first, key, examples);

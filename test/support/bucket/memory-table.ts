@@ -1,4 +1,9 @@
-import type { CatalogTable, KeyRange, Row, TableWrite } from '../../../node/blobs/bucket/catalog-table.ts';
+import type {
+  CatalogTable,
+  CatalogKeyRange,
+  CatalogRow,
+  TableWrite,
+} from '../../../node/blobs/bucket/catalog-table.ts';
 
 /** A `CatalogTable` in memory. Its rows outlast `close`, so a restarted member can be given the same table. */
 export class MemoryTable implements CatalogTable {
@@ -12,7 +17,7 @@ export class MemoryTable implements CatalogTable {
     return keys.map((key) => this.rows.get(hex(key)));
   }
 
-  async *pages(range: KeyRange, pageRows: number): AsyncGenerator<readonly Row[], void> {
+  async *pages(range: CatalogKeyRange, pageRows: number): AsyncGenerator<readonly CatalogRow[], void> {
     await this.intercept('pages');
     const start = hex('gte' in range ? range.gte : range.gt);
     const end = hex(range.lt);

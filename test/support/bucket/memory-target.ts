@@ -1,8 +1,8 @@
 import {
-  type ByteRange,
+  type ObjectRange,
   checkKey,
   type StoredObject,
-  type Target,
+  type StorageTarget,
 } from '../../../node/platform/object-storage/target.ts';
 import { Fault } from '../../../src/base/errors.ts';
 
@@ -30,7 +30,7 @@ export class MemoryBucket {
   beforeAnswer: RequestHook = () => {};
 
   /** @param signal fails all calls, as the end of the caller's process would */
-  target(signal: AbortSignal = new AbortController().signal): Target {
+  target(signal: AbortSignal = new AbortController().signal): StorageTarget {
     return new MemoryTarget(this, signal);
   }
 
@@ -52,7 +52,7 @@ export function serviceFailure(): Fault {
   return new Fault('peerUnreachable', 'the service of s3://memory/prefix does not answer');
 }
 
-class MemoryTarget implements Target {
+class MemoryTarget implements StorageTarget {
   readonly name = 's3://memory/prefix';
   readonly #bucket: MemoryBucket;
   readonly #signal: AbortSignal;
@@ -62,7 +62,7 @@ class MemoryTarget implements Target {
     this.#signal = signal;
   }
 
-  until(signal: AbortSignal): Target {
+  until(signal: AbortSignal): StorageTarget {
     return new MemoryTarget(this.#bucket, AbortSignal.any([this.#signal, signal]));
   }
 
@@ -81,13 +81,13 @@ class MemoryTarget implements Target {
 
   async get(
     key: string,
-    range: ByteRange = { offset: 0, length: Infinity },
+    range: ObjectRange = { offset: 0, length: Infinity },
   ): Promise<AsyncIterable<Uint8Array> | null> {
     const bytes = await this.#request({ method: 'get', key: checkKey(key) }, (objects) => objects.get(key));
     return bytes === undefined ? null : this.#chunksOf(bytes.subarray(range.offset, range.offset + range.length));
   }
 
-  async signedAddress(key: string, lifetimeMs: number, range?: ByteRange): Promise<string> {
+  async signedAddress(key: string, lifetimeMs: number, range?: ObjectRange): Promise<string> {
     const limit = range === undefined ? '' : `&offset=${range.offset}&length=${range.length}`;
     return `memory:${checkKey(key)}?lifetimeMs=${lifetimeMs}${limit}`;
   }

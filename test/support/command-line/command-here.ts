@@ -1,6 +1,6 @@
 import { Readable, Writable } from 'node:stream';
 import type { StopSignal } from '../../../node/cli/terminal/command-context.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { buildProgram } from '../../../node/cli/run-program.ts';
 import { PROGRAM } from '../../../node/program.ts';
 import type { CommandResult } from './command-line.ts';
@@ -25,7 +25,7 @@ export function startHere(
   const terminal = typed === undefined ? {} : { isTTY: true, columns: 100 };
   const written = { stdout: '', stderr: '' };
   const output = (name: keyof typeof written) =>
-    new Output(
+    new ProgramOutput(
       Object.assign(
         new Writable({
           write(chunk, _encoding, done) {

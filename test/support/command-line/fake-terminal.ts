@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import type { CommandContext, StopSignal } from '../../../node/cli/terminal/command-context.ts';
-import { Output } from '../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../node/cli/terminal/program-output.ts';
 import { type ActionContext, actionContext } from '../../../node/cli/terminal/result.ts';
 import { PROGRAM } from '../../../node/program.ts';
 
@@ -97,7 +97,7 @@ export function fakeContext(
   const keyboard = new FakeKeyboard();
   const onSignal = new Set<(signal: StopSignal) => void>();
   const onExit = new Set<() => void>();
-  const output = new Output(terminal);
+  const output = new ProgramOutput(terminal);
   const context: CommandContext = {
     env,
     stdin: keyboard,

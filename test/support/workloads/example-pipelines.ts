@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { PipelineJobView, PipelineView } from '../../../layers/gitlab/pipelines/results/pipeline-view.ts';
+import type { PipelineJobReport, PipelineReport } from '../../../layers/gitlab/pipelines/results/pipeline-report.ts';
 
 /** The projects in test/pipelines, whose README describes the format. */
 
-export interface ExpectedJob extends PipelineJobView {
+export interface ExpectedJob extends PipelineJobReport {
   readonly prints?: readonly string[];
   readonly printsNot?: readonly string[];
 }
@@ -12,7 +12,7 @@ export interface ExpectedJob extends PipelineJobView {
 interface Event {
   readonly variables: Record<string, string>;
   readonly changes?: readonly string[];
-  readonly pipeline: PipelineView | null;
+  readonly pipeline: PipelineReport | null;
 }
 
 const FOLDER = join(import.meta.dirname, '../../pipelines');
@@ -34,7 +34,7 @@ export const EXAMPLES = readdirSync(FOLDER)
   });
 
 /** A pipeline with the defaults filled in, and of the fields that examples give only in part, that part. */
-export function comparable(pipeline: PipelineView | null | undefined, expected: typeof pipeline): unknown {
+export function comparable(pipeline: PipelineReport | null | undefined, expected: typeof pipeline): unknown {
   if (!pipeline) return pipeline;
   const jobs = pipeline.jobs.map((job) => {
     const wanted = expected?.jobs.find(({ name }) => name === job.name);

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { alternativesOf, type JsonSchema, literalsOf } from '../../../scripts/packages/json-schema.ts';
+import { alternativesOf, type ApiJsonSchema, literalsOf } from '../../../scripts/packages/api-json-schema.ts';
 import { groupBody } from '../../../src/api/endpoints/groups.ts';
 import { groupView } from '../../../src/api/views/group-view.ts';
 import { jobView } from '../../../src/api/views/job-view.ts';
@@ -59,15 +59,15 @@ from typing import Literal, TypedDict`;
 
 /** The module `quorate.types`. */
 export function pythonTypes(): string {
-  const request = (schema: z.ZodType) => z.toJSONSchema(schema, { io: 'input' }) as JsonSchema;
+  const request = (schema: z.ZodType) => z.toJSONSchema(schema, { io: 'input' }) as ApiJsonSchema;
   const responses = z.toJSONSchema(z.object({ batchLine, jobView, groupView, outputsView }));
-  const classes = new PythonClasses(responses.$defs as Record<string, JsonSchema>, NAMES);
+  const classes = new PythonClasses(responses.$defs as Record<string, ApiJsonSchema>, NAMES);
   // The spec of an executor has no command.
   classes.declare('JobSpec', { ...request(jobSpecSchema), required: [] });
   classes.declare('BatchJobSpec', request(batchLineSchema));
   classes.declare('GroupSpec', request(groupBody));
   // Type checkers cannot narrow a union of dictionaries by a key, so the two kinds of lines are one class.
-  const lines = (z.toJSONSchema(batchLine) as JsonSchema).anyOf ?? [];
+  const lines = (z.toJSONSchema(batchLine) as ApiJsonSchema).anyOf ?? [];
   const properties = Object.fromEntries(lines.flatMap((line) => Object.entries(line.properties ?? {})));
   classes.declare('BatchLine', { type: 'object', properties });
   for (const name of ['Job', 'Group', 'Outputs']) classes.declareComponent(name);
@@ -76,12 +76,12 @@ export function pythonTypes(): string {
 
 export class PythonClasses {
   readonly texts: string[] = [];
-  readonly #components: Readonly<Record<string, JsonSchema>>;
+  readonly #components: Readonly<Record<string, ApiJsonSchema>>;
   readonly #names: Names;
   /** The fields of each class so far. */
   readonly #shapes = new Map<string, string>();
 
-  constructor(components: Readonly<Record<string, JsonSchema>>, names: Names) {
+  constructor(components: Readonly<Record<string, ApiJsonSchema>>, names: Names) {
     this.#components = components;
     this.#names = names;
   }
@@ -91,7 +91,7 @@ export class PythonClasses {
   }
 
   /** Python 3.9 has no `Required`, so the required fields of a class that also has others are in a base class. */
-  declare(name: string, { properties, required = [] }: JsonSchema, place = name): string {
+  declare(name: string, { properties, required = [] }: ApiJsonSchema, place = name): string {
     if (!/^[A-Z][A-Za-z]+$/.test(name)) throw new Error(`${name} is not a name for a class: use only words`);
     if (properties === undefined) throw new Error(`${place} is not an object`);
     const fields = Object.entries(properties).map(([key, schema]) => ({
@@ -116,7 +116,7 @@ export class PythonClasses {
     return name;
   }
 
-  #typeOf(schema: JsonSchema, place: string): string {
+  #typeOf(schema: ApiJsonSchema, place: string): string {
     const { $ref, type, items, properties, additionalProperties: values } = schema;
     if ($ref !== undefined) return this.declareComponent($ref.split('/').at(-1) ?? '');
     const literals = literalsOf(schema);
@@ -139,7 +139,7 @@ export class PythonClasses {
   }
 }
 
-function tagOf({ properties = {} }: JsonSchema): string {
+function tagOf({ properties = {} }: ApiJsonSchema): string {
   const [tag] = Object.values(properties).flatMap((field) => literalsOf(field) ?? []);
   return typeof tag === 'string' ? `:${tag}` : '';
 }

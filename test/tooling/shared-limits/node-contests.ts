@@ -12,7 +12,7 @@ import {
 } from '../../../layers/bazel/grpc/remote-execution/cas/byte-stream-service.ts';
 import type { CasStore } from '../../../layers/bazel/grpc/remote-execution/cas/cas-store.ts';
 import { httpRoutes as runnerRoutes } from '../../../layers/gitlab/runner-api/http-routes.ts';
-import type { Call } from '../../../node/server/grpc/call.ts';
+import type { AuthenticatedCall } from '../../../node/server/grpc/call.ts';
 import { httpRoutes } from '../../../layers/registry/member/http-routes.ts';
 import { ExecProcesses } from '../../../node/runner/exec/exec-processes.ts';
 import { createNodeLauncher } from '../../../node/runner/launch/launcher-node.ts';
@@ -225,7 +225,7 @@ async function grpcUploads(): Promise<Contest> {
       const resourceName = `uploads/${(count += 1)}/blobs/${'a'.repeat(64)}/2`;
       const first = { resourceName, writeOffset: 0n, finishWrite: false, data: Uint8Array.of(1) };
       const identity = { principal: bearer(project), scopes: [], grants: grantsFor(project) };
-      const call = { identity, signal: new AbortController().signal } as unknown as Call;
+      const call = { identity, signal: new AbortController().signal } as unknown as AuthenticatedCall;
       return trap.race(() => refusalOf(() => write(ReadableStream.from([first]) as never, call)));
     },
   };

@@ -11,11 +11,11 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { shortText } from '../../../../src/base/fields.ts';
 import type { InvocationCalls } from '../../member/invocation-calls.ts';
 import { harmlessEvent } from '../../rules/harmless-event.ts';
-import { type EventBlob, type InvocationFacts, type KeptEvents, NO_EVENTS } from '../../rules/invocation.ts';
+import { type EventBlob, type InvocationFacts, type StoredBuildEvents, NO_EVENTS } from '../../rules/invocation.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { BlobHost } from '../../../../node/blobs/index.ts';
 import {
-  type Call,
+  type AuthenticatedCall,
   GRPC_LIMITS,
   type Metadata,
   registration,
@@ -92,7 +92,7 @@ class BuildEvents {
   /** Stores the events of one stream in batches, and acknowledges them in order. */
   async *receive(
     requests: AsyncIterable<PublishBuildToolEventStreamRequest>,
-    call: Call,
+    call: AuthenticatedCall,
   ): AsyncGenerator<Acknowledgement, void> {
     const batches = inBatches(requests, {
       sizeOf: ({ orderedBuildEvent }) => bazelPayload(orderedBuildEvent)?.length ?? 0,
@@ -116,7 +116,10 @@ class BuildEvents {
   }
 
   /** Handles events outside the stream: the start of a build, or its end without a result. */
-  async noteLifecycle({ buildEvent, projectId }: PublishLifecycleEventRequest, { identity }: Call): Promise<void> {
+  async noteLifecycle(
+    { buildEvent, projectId }: PublishLifecycleEventRequest,
+    { identity }: AuthenticatedCall,
+  ): Promise<void> {
     const { event, streamId } = expectEvent(buildEvent);
     const at = event?.eventTime === undefined ? null : timestampMs(event.eventTime);
     const kind = event?.event.case;
@@ -132,7 +135,11 @@ class BuildEvents {
     });
   }
 
-  async #storeEvents(source: ReportedBuild, events: readonly OrderedBuildEvent[], { metadata }: Call): Promise<void> {
+  async #storeEvents(
+    source: ReportedBuild,
+    events: readonly OrderedBuildEvent[],
+    { metadata }: AuthenticatedCall,
+  ): Promise<void> {
     await this.#updateInvocation(source, async (known) => {
       const { last, packs: blobs } = keptEvents(known);
       const fresh = events.filter(({ sequenceNumber }) => Number(sequenceNumber) > last);
@@ -158,7 +165,7 @@ class BuildEvents {
     { id, project, identity }: ReportedBuild,
     change: (
       known: InvocationView | null,
-    ) => Promise<{ readonly events: KeptEvents; readonly facts: InvocationFacts } | null>,
+    ) => Promise<{ readonly events: StoredBuildEvents; readonly facts: InvocationFacts } | null>,
   ): Promise<void> {
     for (let tried = 1; ; tried += 1) {
       const known = await this.#dependencies.invocations.find(id, project);
@@ -181,7 +188,7 @@ class BuildEvents {
   }
 }
 
-function keptEvents(known: InvocationView | null): KeptEvents {
+function keptEvents(known: InvocationView | null): StoredBuildEvents {
   if (known === null) return NO_EVENTS;
   const blobs = known.events.blobs.map(({ hash, size }): EventBlob => ({ blob: `sha256:${hash}`, bytes: size }));
   return { last: known.events.count, packs: blobs };

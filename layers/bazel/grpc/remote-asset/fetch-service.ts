@@ -8,13 +8,13 @@ import { type BlobHash, blobHash, nodeHash } from '../../../../node/blobs/bytes/
 import {
   CallStatus,
   GRPC_LIMITS,
-  type Handlers,
+  type GrpcHandlers,
   registration,
   type ServiceRegistration,
   status,
-  statusOf,
+  callStatusOf,
 } from '../../../../node/server/grpc/index.ts';
-import { type CachePlace, type CacheSections, entryKey } from '../remote-execution/action-cache/cache-sections.ts';
+import { type CachePartition, type CacheSections, entryKey } from '../remote-execution/action-cache/cache-sections.ts';
 import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
 import { type Checksum, checksumOf, formatChecksum } from '../translation/checksum.ts';
 import { readDigestFunction, toDigestMessage, toFunctionValue } from '../translation/digests.ts';
@@ -30,7 +30,7 @@ export interface FetchDependencies {
   readonly hosts: readonly string[];
 }
 
-interface WantedFile extends CachePlace {
+interface WantedFile extends CachePartition {
   readonly checksum: Checksum;
   /** The digest function with which the client will read the blob. */
   readonly by: DigestFunction;
@@ -47,7 +47,7 @@ export function fetchService(dependencies: FetchDependencies): ServiceRegistrati
 }
 
 /** Downloads files into blobs. A file that is already stored is not requested again. */
-function fetchHandlers({ host, sections, hosts }: FetchDependencies): Handlers<typeof Fetch.method> {
+function fetchHandlers({ host, sections, hosts }: FetchDependencies): GrpcHandlers<typeof Fetch.method> {
   const web = new WebFiles(hosts);
   const files = new FetchedFiles(host);
   return {
@@ -83,7 +83,7 @@ function fetchHandlers({ host, sections, hosts }: FetchDependencies): Handlers<t
           break;
         }
       }
-      const { code, details } = statusOf(failure);
+      const { code, details } = callStatusOf(failure);
       return { status: { code, message: `${formatChecksum(wanted.checksum)}: ${details}` } };
     },
   };
@@ -122,7 +122,7 @@ class FetchedFiles {
   /**
    * Stores a download as a blob if it matches its checksum, and returns its digest.
    * @param project the project whose share of the space the bytes use while they arrive
-   * @throws Rejection `hashMismatch`; the errors of `Uploads` and of the source
+   * @throws Rejection `hashMismatch`; the errors of `ResumableUploads` and of the source
    */
   async store(wanted: WantedFile, source: AsyncIterable<Uint8Array>, project: string): Promise<Digest> {
     const { uploads } = this.#host;

@@ -6,7 +6,7 @@ import type { HttpAnswer } from '../../../../node/platform/http/http-answer.ts';
 import { HttpClient } from '../../../../node/platform/http/http-client.ts';
 import { GRPC_LIMITS } from '../../../../node/server/grpc/index.ts';
 
-export interface FileRequest {
+export interface WebFileRequest {
   readonly uri: string;
   /** The request headers, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
@@ -39,7 +39,7 @@ export class WebFiles {
    * @throws Rejection `forbidden`, `invalidRequest`, `notFound`; Fault `peerUnreachable`; the errors of `store`
    */
   async fetch<Result>(
-    request: FileRequest,
+    request: WebFileRequest,
     store: (bytes: AsyncIterable<Uint8Array>) => Promise<Result>,
   ): Promise<Result> {
     const url = urlOf(request.uri);
@@ -64,7 +64,7 @@ export class WebFiles {
    * Requests a file and follows redirects. Every redirect target must be allowed too, so that no site can redirect into
    * the network of this node.
    */
-  async #get(first: URL, { headers, signal }: FileRequest): Promise<HttpAnswer> {
+  async #get(first: URL, { headers, signal }: WebFileRequest): Promise<HttpAnswer> {
     this.#expectAllowed(first);
     const accepted = headers['accept-encoding'] ?? 'gzip';
     const answer = await this.#http.follow(first, {

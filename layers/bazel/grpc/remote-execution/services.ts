@@ -5,10 +5,10 @@ import type { BlobHost } from '../../../../node/blobs/index.ts';
 import {
   type CoreCalls,
   GRPC_LIMITS,
-  type Handlers,
+  type GrpcHandlers,
   registration,
   type ServiceRegistration,
-  type Subject,
+  type RequestSubject,
 } from '../../../../node/server/grpc/index.ts';
 import type { CacheSections } from './action-cache/cache-sections.ts';
 import {
@@ -115,7 +115,7 @@ export function remoteExecutionServices({
   ];
 }
 
-function subjectOfOperation({ name }: { readonly name: string }): Subject {
+function subjectOfOperation({ name }: { readonly name: string }): RequestSubject {
   return { kind: 'job', id: jobOfOperation(name) };
 }
 
@@ -123,14 +123,14 @@ function subjectOfOperation({ name }: { readonly name: string }): Subject {
  * Returns the instance or job that a ByteStream request concerns, or null if it names no resource. Only the first
  * message of an upload has to name one.
  */
-function subjectOfResource({ resourceName }: { readonly resourceName: string }): Subject | null {
+function subjectOfResource({ resourceName }: { readonly resourceName: string }): RequestSubject | null {
   if (resourceName === '') return null;
   const log = parseLogStream(resourceName);
   return log === null ? { kind: 'instance', name: readInstanceName(resourceName) } : { kind: 'job', id: log.job };
 }
 
 /** Returns the handler that tells clients which parts of the API this cluster supports. */
-export function capabilitiesService(): Handlers<typeof Capabilities.method> {
+export function capabilitiesService(): GrpcHandlers<typeof Capabilities.method> {
   const priorities = { priorities: [{ minPriority: -LIMITS.priorityMax, maxPriority: LIMITS.priorityMax }] };
   return {
     async getCapabilities() {
@@ -163,7 +163,7 @@ export function capabilitiesService(): Handlers<typeof Capabilities.method> {
 /**
  * Returns the handlers of the service Operations. An operation is a job, but jobs that are not actions are not found.
  */
-function operationsService(executions: Executions, core: CoreCalls): Handlers<typeof Operations.method> {
+function operationsService(executions: Executions, core: CoreCalls): GrpcHandlers<typeof Operations.method> {
   return {
     getOperation: async ({ name }, { identity }) => await executions.get(jobOfOperation(name), identity),
     async cancelOperation({ name }, { identity }) {

@@ -46,7 +46,7 @@ export interface ActionOptions {
  */
 export function specOfAction(request: ActionRequest, { cacheProperties }: ActionOptions): JobSpec {
   const { action, command, args, inputRoot, instance } = request;
-  const workdir = join('', command.workingDirectory);
+  const workdir = joinInInputRoot('', command.workingDirectory);
   const platform = action.platform ?? command.platform;
   const timeoutMs = timeoutOf(action);
   const ofPlatform = specOfPlatform((platform?.properties ?? []).filter(({ name }) => !cacheProperties.includes(name)));
@@ -60,7 +60,7 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
     env: Object.fromEntries(command.environmentVariables.map(({ name, value }) => [name, value])),
     ...(workdir === '.' ? {} : { workdir }),
     ...inputsOf(inputRoot, foldersOf(command), ofPlatform),
-    outputs: outputPathsOf(command).map((path) => join(workdir, path)),
+    outputs: outputPathsOf(command).map((path) => joinInInputRoot(workdir, path)),
     // A normal priority is omitted, so that the default can be lowered to the highest priority that the token allows.
     ...(request.priority !== 0 && {
       priority: Math.min(Math.max(DEFAULT_PRIORITY - request.priority, 0), LIMITS.priorityMax),
@@ -106,7 +106,7 @@ export function outputPathsOf({ outputPaths, outputFiles, outputDirectories }: C
  * Converts a path relative to a folder to one relative to the input root, which is `.` itself. The result starts with
  * `..` for a path that leaves the input root, and with `/` for an absolute one.
  */
-export function join(folder: string, path: string): string {
+export function joinInInputRoot(folder: string, path: string): string {
   if (path.startsWith('/')) return path;
   const parts: string[] = [];
   for (const part of [...folder.split('/'), ...path.split('/')]) {
@@ -123,8 +123,9 @@ export function join(folder: string, path: string): string {
  */
 function foldersOf(command: Command): readonly string[] {
   const { workingDirectory, outputPaths, outputDirectories } = command;
-  const parents = outputPathsOf(command).map((path) => parentOf(join(workingDirectory, path)));
-  const declared = outputPaths.length > 0 ? [] : outputDirectories.map((path) => join(workingDirectory, path));
+  const parents = outputPathsOf(command).map((path) => parentOf(joinInInputRoot(workingDirectory, path)));
+  const declared =
+    outputPaths.length > 0 ? [] : outputDirectories.map((path) => joinInInputRoot(workingDirectory, path));
   return [...new Set([...parents, ...declared])].filter((folder) => folder !== '.');
 }
 

@@ -10,7 +10,7 @@ import {
   type Image,
   PASSWORD_FILE,
   selectsFiles,
-  type Service,
+  type CiService,
   type Sources,
   GITLAB_JOB_LABEL,
 } from '../../rules/job/ci-job.ts';
@@ -29,7 +29,7 @@ import { ServerVariables } from './server-variables.ts';
 const DEFAULT_TIMEOUT_S = 2 * 60 * 60;
 
 /** What the translation of a server's job needs to know about the cluster that will run it. */
-export interface Target {
+export interface TranslationTarget {
   /** The id that the job will have in the cluster. */
   readonly id: JobId;
   readonly connection: Pick<GitlabConnection, 'name' | 'template' | 'ca' | 'defaultImage'>;
@@ -63,7 +63,7 @@ export interface TranslatedJob {
  * Translates a job of a GitLab server into a spec, its secrets and the artifacts to upload.
  * @throws Rejection if the cluster cannot run such a job.
  */
-export function toJobSpec(job: ReceivedJob, target: Target): TranslatedJob {
+export function toJobSpec(job: ReceivedJob, target: TranslationTarget): TranslatedJob {
   const { id, connection, dependencies, level, whyUnprivileged } = target;
   const { name, template, ca, defaultImage } = connection;
   const image = job.image?.name ? job.image : defaultImage && { name: defaultImage, entrypoint: [] };
@@ -206,7 +206,7 @@ function imageOf({ name, entrypoint, executor_opts: options }: ReceivedImage): I
  * Translates a service. Its variables are written in the configuration, so they are public although the server does not
  * say so.
  */
-function serviceOf(service: ReceivedJob['services'][number], values: ServerVariables): Service {
+function serviceOf(service: ReceivedJob['services'][number], values: ServerVariables): CiService {
   return {
     ...imageOf(service),
     // A service runs as the user of its image. `checkFields` has warned if the job names another.

@@ -65,7 +65,7 @@ const dependency = z.object({
   token: text,
   artifacts_file: z.object({ filename: text, size: z.number().nullish() }).nullish(),
 });
-export type Dependency = z.output<typeof dependency>;
+export type ReceivedDependency = z.output<typeof dependency>;
 
 const docker = z.object({ user: z.union([z.string(), z.int()]).nullish(), platform: text });
 const image = z.object({

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { storedAt, UNMASKED_LINE } from '../../rules/job/stored-values.ts';
-import type { Part, Variable, Variables } from '../../rules/job/variables.ts';
+import type { ValuePart, CiVariable, Variables } from '../../rules/job/variables.ts';
 import type { ReceivedVariable } from './received-job.ts';
 
 /**
@@ -24,9 +24,9 @@ interface PackedSecret {
 
 /** The variables of a server's job, with the private values moved to secrets. */
 export class ServerVariables {
-  readonly variables: Variable[] = [];
+  readonly variables: CiVariable[] = [];
   /** The private variables that GitLab would show in a log, with their values. */
-  readonly unmasked: Variable[] = [];
+  readonly unmasked: CiVariable[] = [];
   /** The keys of the variables that GitLab calls public. Some of them may still contain a private value. */
   readonly publicKeys: readonly string[];
   readonly #secret: string;
@@ -43,7 +43,7 @@ export class ServerVariables {
    * @param secret The name of the first secret, with which the names of the others begin.
    * @param complete Adds the variables of the runner, to which values may refer.
    */
-  constructor(received: readonly ReceivedVariable[], secret: string, complete: (given: Variable[]) => Variables) {
+  constructor(received: readonly ReceivedVariable[], secret: string, complete: (given: CiVariable[]) => Variables) {
     this.#secret = secret;
     const hidden = received.filter((one) => !isPublic(one) && one.value.length >= HIDDEN_LENGTH_MIN);
     this.#private = hidden.map(({ value }) => value);
@@ -61,7 +61,7 @@ export class ServerVariables {
   /**
    * Returns a variable of a service. If its value is private, the result refers to variables that are added to the job.
    */
-  addOfService(received: ReceivedVariable): Variable {
+  addOfService(received: ReceivedVariable): CiVariable {
     if (!received.masked && !this.isPrivate(received.value)) return variableOf(received);
     this.#serviceVariableCount += 1;
     return this.#withReferences(received, `QUORATE_SERVICE_${this.#serviceVariableCount}`);
@@ -96,10 +96,12 @@ export class ServerVariables {
    * contains a path, which is known only where the job runs, and for a file that is too large for one secret.
    * @param prefix The beginning of the keys of the variables that hold the pieces.
    */
-  #withReferences(received: ReceivedVariable, prefix: string): Variable {
+  #withReferences(received: ReceivedVariable, prefix: string): CiVariable {
     const variable = variableOf(received);
     const whole = this.#readable.partsOf(variable);
-    const parts = whole.flatMap<Part>((part) => (typeof part === 'string' && variable.file ? piecesOf(part) : [part]));
+    const parts = whole.flatMap<ValuePart>((part) =>
+      typeof part === 'string' && variable.file ? piecesOf(part) : [part],
+    );
     const references = parts.map((part, at) => {
       const key = typeof part === 'string' ? `${prefix}_${at}` : part.key;
       if (typeof part === 'string') this.#store({ key, value: '' }, part, received);
@@ -109,7 +111,7 @@ export class ServerVariables {
     return { ...expanded, value: references.join('') };
   }
 
-  #store(variable: Variable, value: string, { key, masked, value: written }: ReceivedVariable): void {
+  #store(variable: CiVariable, value: string, { key, masked, value: written }: ReceivedVariable): void {
     const lines = value.split('\n').map((line) => (masked ? line : UNMASKED_LINE + line));
     const bytes = Buffer.byteLength(lines.join('\n'));
     if (bytes > LIMITS.gitlabVariablesBytes) {
@@ -154,7 +156,7 @@ function piecesOf(text: string): readonly string[] {
   return Array.from({ length: count }, (_, at) => characters.slice(at * size, (at + 1) * size).join(''));
 }
 
-function variableOf({ key, value, raw, file }: ReceivedVariable): Variable {
+function variableOf({ key, value, raw, file }: ReceivedVariable): CiVariable {
   return { key, value, ...(raw && { raw }), ...(file && { file }) };
 }
 

@@ -11,14 +11,14 @@ export interface ThreadData {
 }
 
 /** The pipeline that a call concerns, and the token with which the thread reaches it through the API. */
-export interface Access {
+export interface PipelineAccess {
   readonly pipeline: string;
   /** A token that is valid only at this node, and only during the call. */
   readonly token: string;
 }
 
 /** The parameters of a task that drives a pipeline. */
-export interface Driving {
+export interface DriveTask {
   /** The number of the task, which is unique in the process. */
   readonly number: number;
   /** The job that has started the pipeline. */
@@ -32,7 +32,7 @@ export interface Driving {
 }
 
 /** The summary of a pipeline as a thread reports it to the controller. */
-export interface Progress extends PipelineSummary {
+export interface DriveProgress extends PipelineSummary {
   /** The log index of the last change that the summary reflects. */
   readonly asOf: number;
 }
@@ -50,21 +50,21 @@ export interface StoredDecisions {
 export interface ThreadCalls {
   ping(): Promise<void>;
   /** Advances a pipeline until no job is due or running. */
-  drive(access: Access, driving: Driving, signal: AbortSignal): Promise<Progress>;
+  drive(access: PipelineAccess, driving: DriveTask, signal: AbortSignal): Promise<DriveProgress>;
   /** Tells a task that a job has changed, or with null its group. */
   changed(task: number, job: string | null, index: number): Promise<void>;
-  listJobs(access: Access, page: JobsPage): Promise<PipelineJobsView>;
-  jobDefinition(access: Access, job: string): Promise<JobDefinitionView>;
-  decide(access: Access, action: PipelineAction): Promise<StoredDecisions>;
+  listJobs(access: PipelineAccess, page: JobsPage): Promise<PipelineJobsView>;
+  jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;
+  decide(access: PipelineAccess, action: PipelineAction): Promise<StoredDecisions>;
 }
 
 /** The calls from the pipeline thread to the main thread. The first argument is the number of a task that drives. */
 export interface NodeCalls {
   /** Reports whether a task works or waits. A task that waits for jobs cannot be the reason why the thread dies. */
   activity(task: number, activity: 'working' | 'waiting'): Promise<void>;
-  progress(task: number, progress: Progress): Promise<void>;
+  progress(task: number, progress: DriveProgress): Promise<void>;
   /** Returns the values of the pipeline's own secrets by their names, and the hosts in the settings of its project. */
-  childSources(task: number): Promise<ChildSources>;
+  childSources(task: number): Promise<ChildSecretsAndHosts>;
   /**
    * Returns the values of secrets of the pipeline's project for masking, or `unknown` if one has changed after `since`.
    */
@@ -73,7 +73,7 @@ export interface NodeCalls {
 }
 
 /** What a node supplies for the evaluation of child pipelines: secrets, and the hosts that includes may come from. */
-export interface ChildSources {
+export interface ChildSecretsAndHosts {
   readonly secrets: ReadonlyMap<string, string>;
   readonly hosts: readonly string[];
 }

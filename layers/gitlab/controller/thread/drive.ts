@@ -2,8 +2,8 @@ import { addAbortListener } from 'node:events';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { placeOf } from '../../rules/job/stored-values.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import { secretLocationOf } from '../../rules/job/stored-values.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { download } from '../../pipelines/project/download.ts';
 import { advance, observe } from '../../pipelines/run/advance.ts';
@@ -20,8 +20,8 @@ import type { RunRecord } from '../../pipelines/run/record.ts';
 import { type LocalSources, NotRecorded, recordedSourcesOf } from '../../pipelines/run/recorded-sources.ts';
 import type { Status } from '../../pipelines/run/status.ts';
 import { StoredRun } from '../../pipelines/run/stored-run.ts';
-import type { ChildSources, Driving, NodeCalls, Progress } from './calls.ts';
-import { JUnitReports } from './junit-reports.ts';
+import type { ChildSecretsAndHosts, DriveTask, NodeCalls, DriveProgress } from './calls.ts';
+import { JUnitRecorder } from './junit-reports.ts';
 
 /** How long a job that its project has no room for waits until it is submitted again. */
 const QUOTA_PAUSE_MS = 2_000;
@@ -32,13 +32,13 @@ interface DriveDependencies {
   readonly env: NodeJS.ProcessEnv;
 }
 
-type DriveOptions = Driving & { readonly id: string; readonly signal: AbortSignal };
+type DriveOptions = DriveTask & { readonly id: string; readonly signal: AbortSignal };
 
 /** Advances one pipeline. It follows no event stream: the main thread names the jobs that have changed. */
 export class Drive {
   readonly #dependencies: DriveDependencies;
   readonly #options: DriveOptions;
-  readonly #reports: JUnitReports;
+  readonly #reports: JUnitRecorder;
   /** The log index of the last change, by the id of the job. The key null stands for the group. */
   #changed = new Map<string | null, number>();
   #wake = Promise.withResolvers<void>();
@@ -52,7 +52,7 @@ export class Drive {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#asOf = options.index;
-    this.#reports = new JUnitReports(dependencies.client, {
+    this.#reports = new JUnitRecorder(dependencies.client, {
       signal: options.signal,
       secretsOf: (names, since) => dependencies.node.jobSecrets(options.number, names, since),
       onFailure: (job, reason) => void dependencies.node.warn(options.number, job, reason),
@@ -64,7 +64,7 @@ export class Drive {
     this.#wake.resolve();
   }
 
-  async run(): Promise<Progress> {
+  async run(): Promise<DriveProgress> {
     const { id, signal } = this.#options;
     using _ = addAbortListener(signal, () => this.#wake.resolve());
     const run = await retryRequest(() => StoredRun.open(this.#dependencies.client, id), signal);
@@ -134,7 +134,7 @@ export class Drive {
     return [...changed].flatMap(([id, index]) => (id !== null && index > (known.get(id) ?? 0) ? [id] : []));
   }
 
-  #progressOf(state: PipelineState): Progress {
+  #progressOf(state: PipelineState): DriveProgress {
     const jobs = allJobs(state);
     const counts: Partial<Record<Status, number>> = {};
     for (const { status } of jobs) counts[status] = (counts[status] ?? 0) + 1;
@@ -161,7 +161,7 @@ function isOverQuota(error: unknown): error is ApiError {
  */
 export function clusterSources(
   record: Pick<RunRecord, 'recorded' | 'secrets' | 'variables'>,
-  { secrets, hosts }: ChildSources,
+  { secrets, hosts }: ChildSecretsAndHosts,
   fetching: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
 ): LocalSources {
   const recorded = recordedSourcesOf(record);
@@ -185,9 +185,9 @@ export function clusterSources(
   return { ...recorded, others: { ...recorded.others, remote }, variables };
 }
 
-function revealed(variable: Variable, secrets: ChildSources['secrets']): readonly Variable[] {
+function revealed(variable: CiVariable, secrets: ChildSecretsAndHosts['secrets']): readonly CiVariable[] {
   const { stored, ...rest } = variable;
-  const { secret, lines } = placeOf(variable);
+  const { secret, lines } = secretLocationOf(variable);
   const text = secrets.get(secret);
   if (!stored || lines === null || text === undefined) return [];
   const own = text.split('\n').slice(lines.first, lines.first + lines.count);

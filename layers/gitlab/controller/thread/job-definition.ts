@@ -6,7 +6,7 @@ import { type JobDefinitionView, jobDefinitionView } from '../../api/pipeline-vi
 import type { PlannedJob } from '../../pipelines/plan/plan.ts';
 import { type Decisions, fullName, hashJobPath, NO_DECISIONS } from '../../pipelines/run/pipeline-state.ts';
 import { LABELS, type PipelineRecord, readRecord } from '../../pipelines/run/record.ts';
-import { type GivenVariables, inScope, type Variable, Variables } from '../../rules/job/variables.ts';
+import { type GivenVariables, inScope, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { toCommitView } from './commit-view.ts';
 
 /** A job in the plan of a pipeline, which may be a child. */
@@ -73,7 +73,7 @@ async function childRecordFor(
  * Returns the variables with which a job was played. Only the last play and the last reset are stored, but a retry
  * passes the variables of a job on to its next generation.
  */
-function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }: JobView): readonly Variable[] {
+function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }: JobView): readonly CiVariable[] {
   const key = labels[LABELS.job] ?? '';
   const generation = Number(labels[LABELS.generation] ?? 0);
   if (played[key]?.generation === generation) return played[key].variables;
@@ -82,7 +82,7 @@ function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }
 
 function toDefinitionView(
   { record, planned, above }: PlannedJobLocation,
-  played: readonly Variable[],
+  played: readonly CiVariable[],
 ): JobDefinitionView {
   const { preGetSourcesScript = [], script = [], afterScript = [] } = planned.kind === 'script' ? planned : {};
   const given = { ...record.variables, pipeline: [...record.variables.pipeline, ...played] };
@@ -102,7 +102,7 @@ function toDefinitionView(
  * one that only the running job has.
  */
 function variableViews(given: GivenVariables, planned: PlannedJob): JobDefinitionView['variables'] {
-  const keysOf = (variables: readonly Variable[]): ReadonlySet<string> => new Set(variables.map(({ key }) => key));
+  const keysOf = (variables: readonly CiVariable[]): ReadonlySet<string> => new Set(variables.map(({ key }) => key));
   const ofPipeline = keysOf(given.pipeline);
   const ofProject = keysOf(inScope(given.project, planned.environment?.name ?? null));
   const ofConfiguration = keysOf(planned.variables);

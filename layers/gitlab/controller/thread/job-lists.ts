@@ -5,9 +5,9 @@ import { isFinalView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
-import { allJobs, fullName, type JobState } from '../../pipelines/run/pipeline-state.ts';
+import { allJobs, fullName, type PipelineJobState } from '../../pipelines/run/pipeline-state.ts';
 import { LABELS } from '../../pipelines/run/record.ts';
-import { combine } from '../../pipelines/run/status.ts';
+import { combinedStatus } from '../../pipelines/run/status.ts';
 import { StoredRun } from '../../pipelines/run/stored-run.ts';
 import type { JobsPage } from './calls.ts';
 import { toCommitView } from './commit-view.ts';
@@ -63,13 +63,13 @@ function listOf(run: StoredRun): JobList {
   return {
     index: run.group.index,
     status: state.status,
-    stages: stages.map(([name, jobs]) => ({ name, status: combine(jobs) })),
+    stages: stages.map(([name, jobs]) => ({ name, status: combinedStatus(jobs) })),
     ...(commit && { commit }),
     items: allJobs(state).map(toPipelineJobView),
   };
 }
 
-function toPipelineJobView(job: JobState): PipelineJobView {
+function toPipelineJobView(job: PipelineJobState): PipelineJobView {
   const { planned, path, status, optional, view, child } = job;
   const { kind, stage, needs, when, environment, confirmation } = planned;
   const lastAttempt = lastAttemptTimes(view?.attempts ?? []);
@@ -96,7 +96,7 @@ function toPipelineJobView(job: JobState): PipelineJobView {
 }
 
 /** Returns when a job ended, or null. A trigger job that waits for its child pipeline ends with that one's last job. */
-function finishedAt({ planned, status, view, child }: JobState): string | null {
+function finishedAt({ planned, status, view, child }: PipelineJobState): string | null {
   if (view === null || !isFinalView(view) || status === 'running' || status === 'manual') return null;
   const inner = child !== null && planned.kind === 'trigger' && planned.strategy !== null ? child.jobs : [];
   return (

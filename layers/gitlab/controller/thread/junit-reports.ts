@@ -8,7 +8,7 @@ import { outputFolder } from '../../pipelines/run/job-outputs.ts';
 import { allJobs, fullName, type PipelineState } from '../../pipelines/run/pipeline-state.ts';
 import {
   isRejectedRequest,
-  type JUnitReports as Reports,
+  type JUnitRecordRequest as Reports,
   recordJUnit,
 } from '../../../test-runs/run/record/record-junit.ts';
 
@@ -22,7 +22,7 @@ interface ReportOptions {
 type ReportDescription = Pick<Reports, 'name' | 'branch'> & { readonly hasIdentity: boolean };
 
 /** Records `artifacts:reports:junit` of the jobs of one pipeline as test runs, one after the other. */
-export class JUnitReports {
+export class JUnitRecorder {
   readonly #client: QuorateClient;
   readonly #options: ReportOptions;
   readonly #seen = new Set<string>();

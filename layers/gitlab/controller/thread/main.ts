@@ -7,7 +7,7 @@ import type { Fetch } from '../../../../src/client/http/transport.ts';
 import { createLightFetch } from '../../../../node/client/light-fetch.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { connectToParent } from '../../../../node/platform/threads/thread-calls.ts';
-import type { Access, NodeCalls, ThreadCalls, ThreadData } from './calls.ts';
+import type { PipelineAccess, NodeCalls, ThreadCalls, ThreadData } from './calls.ts';
 import { decide } from './decide.ts';
 import { Drive } from './drive.ts';
 import { readJobDefinition } from './job-definition.ts';
@@ -46,7 +46,7 @@ parent.serve<ThreadCalls>({
 /**
  * Returns a client that does not repeat refused requests itself, so that a project over its quota is noticed at once.
  */
-function clientFor({ token }: Access): QuorateClient {
+function clientFor({ token }: PipelineAccess): QuorateClient {
   return new QuorateClient({ urls: [url], token, fetch: limited, busyMs: 0, unreachableMs: 0, onWarning() {} });
 }
 

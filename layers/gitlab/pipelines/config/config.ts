@@ -36,11 +36,11 @@ export type ConfigRoot =
     };
 
 /** Everything that is needed to load a configuration. */
-export interface ConfigRequest {
+export interface PipelineConfigRequest {
   readonly root: ConfigRoot;
   /** The values for `spec:inputs` of the root file. Text is converted to the declared type. */
   readonly inputs: JsonMap;
-  readonly repository: Repository;
+  readonly repository: RepositoryFiles;
   readonly others: OtherSources;
   /** The variables for the locations of includes and for `expand_vars`. Private variables are left out. */
   readonly variables: ReadonlyMap<string, string>;
@@ -49,11 +49,11 @@ export interface ConfigRequest {
    * @param repository the repository of the including file, in which `exists` searches
    * @throws Rejection for an invalid rule
    */
-  readonly allowsInclude: (rules: readonly JsonMap[], repository: Repository) => Promise<boolean>;
+  readonly allowsInclude: (rules: readonly JsonMap[], repository: RepositoryFiles) => Promise<boolean>;
 }
 
 /** The files of a project at one commit or in a working copy. Paths are relative to its root, with `/` in between. */
-export interface Repository {
+export interface RepositoryFiles {
   /** Returns the sorted paths of all files and symbolic links. */
   paths(): Promise<readonly string[]>;
   /** Returns the content of a file, or null if there is no such file. */
@@ -68,7 +68,7 @@ export interface Repository {
  */
 export interface OtherSources {
   /** Opens another project at a ref, or at its default branch if `ref` is null. */
-  project(path: string, ref: string | null): Promise<Repository>;
+  project(path: string, ref: string | null): Promise<RepositoryFiles>;
   remote(url: string): Promise<Uint8Array>;
   /** Reads one of GitLab's own templates, such as `Jobs/SAST.gitlab-ci.yml`. */
   template(name: string): Promise<Uint8Array>;
@@ -76,5 +76,5 @@ export interface OtherSources {
    * Opens the project that contains a component.
    * @param version a ref, `~latest` or the beginning of a version
    */
-  component(host: string, path: string, version: string): Promise<Repository>;
+  component(host: string, path: string, version: string): Promise<RepositoryFiles>;
 }

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
-import type { ConfigRequest, Repository } from './config.ts';
+import type { PipelineConfigRequest, RepositoryFiles } from './config.ts';
 import { reject } from './problem.ts';
 
 /** The project in which the local includes of a file are searched. */
 export interface Origin {
-  readonly repository: Repository;
+  readonly repository: RepositoryFiles;
   /** The text that precedes the project's paths in messages. */
   readonly prefix: string;
   /** The values for `$[[ component.name ]]` and the like. */
@@ -44,7 +44,7 @@ export interface Include {
 export async function findIncluded(
   include: Include,
   origin: Origin | null,
-  request: ConfigRequest,
+  request: PipelineConfigRequest,
 ): Promise<readonly ConfigFile[]> {
   const { location } = include;
   switch (include.kind) {
@@ -90,7 +90,7 @@ async function findLocal(location: string, origin: Origin): Promise<readonly Con
 
 async function findInProject(
   { location, ref, files }: Include,
-  request: ConfigRequest,
+  request: PipelineConfigRequest,
 ): Promise<readonly ConfigFile[]> {
   if (files.length === 0) reject(`include of the project \`${location}\` must specify the file`);
   const path = location.replace(/^\//, '');
@@ -99,7 +99,7 @@ async function findInProject(
   return files.map((file) => fileIn(origin, yamlName(file)));
 }
 
-async function readRemote({ location, integrity }: Include, { others }: ConfigRequest): Promise<Uint8Array> {
+async function readRemote({ location, integrity }: Include, { others }: PipelineConfigRequest): Promise<Uint8Array> {
   const bytes = await others.remote(location);
   const actual = `sha256-${hash('sha256', bytes, 'base64')}`;
   if (integrity !== null && integrity !== actual)
@@ -107,7 +107,7 @@ async function readRemote({ location, integrity }: Include, { others }: ConfigRe
   return bytes;
 }
 
-async function findComponent(location: string, request: ConfigRequest): Promise<ConfigFile> {
+async function findComponent(location: string, request: PipelineConfigRequest): Promise<ConfigFile> {
   const [, host, path, name, reference] = /^([^/@]+)\/([^@]+)\/([^/@]+)@(.+)$/.exec(location) ?? [];
   if (!host || !path || !name || !reference)
     reject(`component \`${location}\` should have the form HOST/PROJECT/NAME@VERSION`);
@@ -128,7 +128,7 @@ async function findComponent(location: string, request: ConfigRequest): Promise<
   reject(`component \`${location}\`: content not found`);
 }
 
-function findArtifact({ location, job }: Include, origin: Origin | null, { root }: ConfigRequest): ConfigFile {
+function findArtifact({ location, job }: Include, origin: Origin | null, { root }: PipelineConfigRequest): ConfigFile {
   if (root.kind !== 'trigger')
     reject('including configs from artifacts is only allowed when triggering child pipelines');
   if (job === null) reject('job must be provided when including configs from artifacts');
@@ -141,7 +141,7 @@ function findArtifact({ location, job }: Include, origin: Origin | null, { root 
  * Returns whether an include names the project and commit of this pipeline, which is how a project tests its own
  * components. Such files are read locally, because the commit may not be on the server yet.
  */
-function isOwnCommit(path: string, ref: string | null, { variables }: ConfigRequest): boolean {
+function isOwnCommit(path: string, ref: string | null, { variables }: PipelineConfigRequest): boolean {
   return path === variables.get('CI_PROJECT_PATH') && ref === variables.get('CI_COMMIT_SHA');
 }
 

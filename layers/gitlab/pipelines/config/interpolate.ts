@@ -9,7 +9,7 @@ import {
   scalarTree,
   type ScalarTree,
   stringOf,
-  textOf,
+  formatTree,
   type Tree,
 } from './tree.ts';
 
@@ -38,7 +38,7 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
       first[0] === text
         ? valueOf(first)
         : scalarTree(
-            replace(text, BLOCK, at, (block) => textOf(valueOf(block))),
+            replace(text, BLOCK, at, (block) => formatTree(valueOf(block))),
             at,
           );
     inserted += result.size;
@@ -51,7 +51,7 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
     if (tree.kind !== 'map') return listTree(mapAll(tree.items, visitItem).flat(), tree.at, tree.kind);
     const pairs = mapAll(
       tree.entries,
-      ([key, value]) => [textOf(insert(scalarTree(key, value.at))), visit(value)] as const,
+      ([key, value]) => [formatTree(insert(scalarTree(key, value.at))), visit(value)] as const,
     );
     return mapTree(pairs, tree.at);
   }

@@ -1,7 +1,7 @@
 import type { SchemaObject } from 'ajv';
-import type { Config, ConfigRequest } from './config.ts';
+import type { Config, PipelineConfigRequest } from './config.ts';
 import { normalize, normalizeKeywords } from './normalize.ts';
-import { failOn, mapAll, type Problem } from './problem.ts';
+import { failOn, mapAll, type ConfigProblem } from './problem.ts';
 import { resolveIncludes } from './resolve-includes.ts';
 import { resolveExtends, resolveReferences } from './reuse.ts';
 import { schemaAt } from './schema.ts';
@@ -24,14 +24,14 @@ const JOB_KEYWORDS = new Map<string, SchemaObject>(Object.entries(schemaAt('#/de
 interface Entry {
   readonly name: string;
   readonly tree: Tree;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
 }
 
 /**
  * Reads a configuration in the same steps as GitLab: inputs and includes, `extends`, `!reference`, validation.
  * @throws InvalidConfig with all problems of the first step that has any
  */
-export async function loadConfig(request: ConfigRequest): Promise<Config> {
+export async function loadConfig(request: PipelineConfigRequest): Promise<Config> {
   const root = resolveReferences(resolveExtends(await resolveIncludes(request)));
   const visible = [...entriesOf(root)].filter(([name, tree]) =>
     isGlobal(name, tree) ? !isNull(tree) : !name.startsWith('.'),
@@ -80,9 +80,9 @@ function readJob(name: string, written: Tree): Entry {
 }
 
 /** Returns the problems of all entries. An error in a template is reported only for the first job that uses it. */
-function withoutInherited(entries: readonly Entry[]): readonly Problem[] {
+function withoutInherited(entries: readonly Entry[]): readonly ConfigProblem[] {
   const reported = new Set<string>();
-  const positionKey = ({ file, line, column }: Problem): string => `${file}:${line}:${column}`;
+  const positionKey = ({ file, line, column }: ConfigProblem): string => `${file}:${line}:${column}`;
   return entries.flatMap(({ problems }) => {
     const own = problems.filter((problem) => !reported.has(positionKey(problem)));
     for (const problem of own) reported.add(positionKey(problem));

@@ -23,7 +23,7 @@ import {
   scalarTree,
   type ScalarTree,
   stringOf,
-  textOf,
+  formatTree,
   type Tree,
 } from './tree.ts';
 
@@ -169,7 +169,7 @@ function checkBlockPair({ start, key, sep = [], value }: CST.CollectionItem, at:
 
 function toReference(tree: Tree): Tree {
   if (tree.kind !== 'list' || tree.items.length === 0 || tree.items.some((item) => stringOf(item) === undefined)) {
-    fail(tree.at, `!reference ${textOf(tree)} is not valid: it must be an array of strings`);
+    fail(tree.at, `!reference ${formatTree(tree)} is not valid: it must be an array of strings`);
   }
   return { ...tree, kind: 'reference' };
 }

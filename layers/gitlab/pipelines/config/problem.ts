@@ -8,16 +8,16 @@ export interface Position {
 }
 
 /** An error or warning about a position in the configuration. */
-export interface Problem extends Position {
+export interface ConfigProblem extends Position {
   readonly message: string;
 }
 
 /** The error for a configuration from which GitLab would create no pipeline. */
 export class InvalidConfig extends Error {
   override readonly name = 'InvalidConfig';
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ConfigProblem[];
 
-  constructor(problems: readonly Problem[]) {
+  constructor(problems: readonly ConfigProblem[]) {
     super(problems.map(formatProblem).join('\n'));
     this.problems = problems;
   }
@@ -34,17 +34,17 @@ export class LimitExceeded extends InvalidConfig {
 }
 
 /** Formats a problem as compilers do, so that editors can jump to its position. */
-export function formatProblem({ file, line, column, message }: Problem): string {
+export function formatProblem({ file, line, column, message }: ConfigProblem): string {
   return `${file}:${line}:${column}: ${message}`;
 }
 
 /** Returns the problems of an `InvalidConfig`, and rethrows any other error. */
-export function configProblems(error: unknown): readonly Problem[] {
+export function configProblems(error: unknown): readonly ConfigProblem[] {
   if (error instanceof InvalidConfig) return error.problems;
   throw error;
 }
 
-export function distinctProblems(problems: readonly Problem[]): Problem[] {
+export function distinctProblems(problems: readonly ConfigProblem[]): ConfigProblem[] {
   return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
 }
 
@@ -54,7 +54,7 @@ export function fail(at: Position, message: string): never {
 }
 
 /** Throws an `InvalidConfig` with the distinct problems, if there are any. */
-export function failOn(problems: readonly Problem[]): void {
+export function failOn(problems: readonly ConfigProblem[]): void {
   if (problems.length === 0) return;
   throw new InvalidConfig(distinctProblems(problems));
 }
@@ -85,13 +85,13 @@ export async function awaitAll<Result>(promises: readonly Promise<Result>[]): Pr
   });
 }
 
-/** Throws a `Rejection` for an error whose position is not known here. `locate` adds the position. */
+/** Throws a `Rejection` for an error whose position is not known here. `locateRejection` adds the position. */
 export function reject(message: string): never {
   throw new Rejection('invalidRequest', message);
 }
 
 /** Runs `work`, and reports a `Rejection` from it as a problem at the given position. */
-export async function locate<Result>(at: Position, work: () => Promise<Result>): Promise<Result> {
+export async function locateRejection<Result>(at: Position, work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (error) {

@@ -1,11 +1,11 @@
 import { decodeText } from '../../../../src/base/decode-text.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { ConfigRequest, JsonMap, Repository } from './config.ts';
+import type { PipelineConfigRequest, JsonMap, RepositoryFiles } from './config.ts';
 import { type ConfigFile, fileIn, findIncluded, type Include, INCLUDE_KINDS, type Origin } from './find-included.ts';
 import { expandVariables, interpolate } from './interpolate.ts';
 import { normalizeKeywords } from './normalize.ts';
 import { parseYaml } from './parse-yaml.ts';
-import { awaitAll, fail, failOn, LimitExceeded, locate, type Position } from './problem.ts';
+import { awaitAll, fail, failOn, LimitExceeded, locateRejection, type Position } from './problem.ts';
 import { type GivenInputs, resolveInputs } from './resolve-inputs.ts';
 import {
   checkSize,
@@ -16,17 +16,17 @@ import {
   itemsOf,
   mapTree,
   type MapTree,
-  merge,
+  mergeMaps,
   scalarTree,
   stringOf,
-  textOf,
+  formatTree,
   toJsonMap,
   type Tree,
-  without,
+  withoutKey,
 } from './tree.ts';
 import { validate } from './validate.ts';
 
-const NO_FILES: Repository = { paths: async () => [], read: async () => null };
+const NO_FILES: RepositoryFiles = { paths: async () => [], read: async () => null };
 const HEADER_SCHEMA = {
   additionalProperties: false,
   properties: {
@@ -72,7 +72,7 @@ interface IncludeEntry extends Include {
 }
 
 /** Loads all files of a configuration, inserts their inputs, and merges them into one map. */
-export function resolveIncludes(request: ConfigRequest): Promise<MapTree> {
+export function resolveIncludes(request: PipelineConfigRequest): Promise<MapTree> {
   const { root, repository } = request;
   const origin = { repository, prefix: '' };
   const loader = new FileLoader(request);
@@ -85,11 +85,11 @@ export function resolveIncludes(request: ConfigRequest): Promise<MapTree> {
 }
 
 class FileLoader {
-  readonly #request: ConfigRequest;
+  readonly #request: PipelineConfigRequest;
   #files = 0;
   #values = 0;
 
-  constructor(request: ConfigRequest) {
+  constructor(request: PipelineConfigRequest) {
     this.#request = request;
   }
 
@@ -112,7 +112,7 @@ class FileLoader {
 
   async expand(body: MapTree, origin: Origin | null, parents: readonly Inclusion[]): Promise<MapTree> {
     const included = await this.#mapIncludes(body, origin, (inclusion) => this.load(inclusion, parents));
-    return merge([...included, without(body, 'include')], body.at);
+    return mergeMaps([...included, withoutKey(body, 'include')], body.at);
   }
 
   async #mapIncludes<Result>(
@@ -122,7 +122,7 @@ class FileLoader {
   ): Promise<readonly Result[]> {
     const entries = itemsOf(childOf(owner, 'include')).filter((entry) => !isNull(entry));
     const used = entries.map(async (entry) => {
-      const inclusions = await locate(entry.at, () => this.#find(entry, origin));
+      const inclusions = await locateRejection(entry.at, () => this.#find(entry, origin));
       return awaitAll(inclusions.map(use));
     });
     return (await awaitAll(used)).flat();
@@ -145,7 +145,7 @@ class FileLoader {
   }
 
   async #parse(file: ConfigFile, at: Position): Promise<readonly [Tree, Tree | undefined]> {
-    const text = await locate(at, async () => {
+    const text = await locateRejection(at, async () => {
       const bytes = await file.read();
       if (bytes.length <= LIMITS.pipelineFileBytes) return decodeText(bytes, `file \`${file.name}\``);
       fail(
@@ -167,7 +167,7 @@ class FileLoader {
       this.#parse(included.file, included.inputs.at),
     );
     const declared = joinInputs([...shared.map(([first]) => first), spec]);
-    const exposed = itemsOf(childOf(spec, 'component')).map(textOf);
+    const exposed = itemsOf(childOf(spec, 'component')).map(formatTree);
     const component = exposed.map(
       (key) => [key, scalarTree(file.origin?.component?.[key] ?? null, header.at)] as const,
     );
@@ -193,7 +193,7 @@ function joinInputs(specs: readonly (Tree | undefined)[]): ReadonlyMap<string, T
  * recursion.
  */
 function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void {
-  const inputsOf = ({ inputs }: Inclusion): string => textOf(mapTree(inputs.values, inputs.at));
+  const inputsOf = ({ inputs }: Inclusion): string => formatTree(mapTree(inputs.values, inputs.at));
   const start = parents.findIndex(
     (parent) => parent.file.name === inclusion.file.name && inputsOf(parent) === inputsOf(inclusion),
   );
@@ -204,7 +204,7 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
 
 /** Validates an entry of `include` and expands the variables in its location. */
 function readInclude(written: Tree, variables: ReadonlyMap<string, string>): IncludeEntry {
-  const expand = (tree: Tree): string => expandVariables(textOf(tree), tree.at, (key) => variables.get(key) ?? '');
+  const expand = (tree: Tree): string => expandVariables(formatTree(tree), tree.at, (key) => variables.get(key) ?? '');
   const entry =
     stringOf(written) === undefined
       ? normalizeKeywords(written)

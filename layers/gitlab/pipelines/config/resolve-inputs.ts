@@ -1,6 +1,6 @@
 import { RE2JS } from 're2js';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { Variables, type Variable } from '../../rules/job/variables.ts';
+import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { parseExpression } from '../variables/expression.ts';
 import type { Json } from './config.ts';
 import { BLOCK } from './interpolate.ts';
@@ -16,7 +16,7 @@ import {
   type MapTree,
   scalarTree,
   stringOf,
-  textOf,
+  formatTree,
   type Tree,
 } from './tree.ts';
 import { validate } from './validate.ts';
@@ -58,14 +58,14 @@ function applyRules(spec: Tree, values: ReadonlyMap<string, Tree>): Tree {
 function holds(condition: Tree | undefined, values: ReadonlyMap<string, Tree>): boolean {
   if (condition === undefined) return true;
   // The inputs are passed as variables, because a string literal in a condition cannot contain every character.
-  const variables: Variable[] = [];
-  const expression = textOf(condition).replaceAll(BLOCK, (_block, access: string) => {
+  const variables: CiVariable[] = [];
+  const expression = formatTree(condition).replaceAll(BLOCK, (_block, access: string) => {
     const name = access.trim().replace(/^inputs\./, '');
     const input = values.get(name) ?? fail(condition.at, `rule references undefined inputs: ${name}`);
     if (input.kind === 'scalar' && (input.value === null || typeof input.value === 'boolean'))
       return String(input.value);
     const key = `INPUT_${variables.length}`;
-    variables.push({ key, value: textOf(input), raw: true });
+    variables.push({ key, value: formatTree(input), raw: true });
     return `$${key}`;
   });
   try {
@@ -104,20 +104,22 @@ function convert(value: Tree, type: string, form: GivenInputs['form']): Tree {
 function findViolation(value: Tree, type: string, spec: Tree): string | null {
   const hasType = value.kind === 'scalar' ? typeof value.value === type : value.kind === 'list' && type === 'array';
   if (!hasType) return `is not ${type === 'array' ? 'an' : 'a'} ${type}`;
-  const options = itemsOf(childOf(spec, 'options')).map(textOf);
-  if (options.length > 0 && itemsOf(value).some((item) => !options.includes(textOf(item)))) {
-    return `\`${textOf(value)}\` cannot be used because it is not in the list of allowed options: ${options.join(', ')}`;
+  const options = itemsOf(childOf(spec, 'options')).map(formatTree);
+  if (options.length > 0 && itemsOf(value).some((item) => !options.includes(formatTree(item)))) {
+    return `\`${formatTree(value)}\` cannot be used because it is not in the list of allowed options: ${options.join(', ')}`;
   }
   const regex = childOf(spec, 'regex');
   if (regex === undefined) return null;
   if (type !== 'string') fail(regex.at, 'RegEx validation can only be used with string inputs');
-  return compile(regex).matcher(textOf(value)).find() ? null : `does not match required RegEx pattern ${textOf(regex)}`;
+  return compile(regex).matcher(formatTree(value)).find()
+    ? null
+    : `does not match required RegEx pattern ${formatTree(regex)}`;
 }
 
 function compile(regex: Tree): RE2JS {
   try {
-    return RE2JS.compile(textOf(regex));
+    return RE2JS.compile(formatTree(regex));
   } catch {
-    fail(regex.at, `invalid regular expression: ${textOf(regex)}`);
+    fail(regex.at, `invalid regular expression: ${formatTree(regex)}`);
   }
 }

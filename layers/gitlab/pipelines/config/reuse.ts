@@ -1,4 +1,4 @@
-import { fail, failOn, mapAll, type Problem } from './problem.ts';
+import { fail, failOn, mapAll, type ConfigProblem } from './problem.ts';
 import {
   checkDepth,
   checkSize,
@@ -8,11 +8,11 @@ import {
   type ListTree,
   mapTree,
   type MapTree,
-  merge,
+  mergeMaps,
   stringOf,
-  textOf,
+  formatTree,
   type Tree,
-  without,
+  withoutKey,
 } from './tree.ts';
 
 /** GitLab's limit on the length of a chain of `extends`. */
@@ -45,7 +45,7 @@ export function resolveExtends(root: MapTree): MapTree {
       checkSize(copied, keyword.at);
     }
     const extended = {
-      map: merge([...bases.map(({ map }) => map), without(own, 'extends')], own.at),
+      map: mergeMaps([...bases.map(({ map }) => map), withoutKey(own, 'extends')], own.at),
       levels: 1 + bases.reduce((most, { levels }) => Math.max(most, levels), 0),
     };
     resolved.set(name, extended);
@@ -72,7 +72,7 @@ function findBase(root: MapTree, extender: string, item: Tree): readonly [string
 export function resolveReferences(root: MapTree): Tree {
   const resolved = new Map<Tree, Tree>();
   const following = new Set<Tree>();
-  const problems: Problem[] = [];
+  const problems: ConfigProblem[] = [];
 
   function resolve(tree: Tree, depth: number): Tree {
     if (tree.kind === 'scalar') return tree;
@@ -100,10 +100,10 @@ export function resolveReferences(root: MapTree): Tree {
   }
 
   function follow(reference: ListTree, depth: number): Tree {
-    const target = reference.items.map(textOf).reduce<Tree | undefined>(childOf, root);
+    const target = reference.items.map(formatTree).reduce<Tree | undefined>(childOf, root);
     if (target === undefined || following.has(reference)) {
       const reason = target === undefined ? 'could not be found' : 'is part of a circular chain';
-      problems.push({ ...reference.at, message: `!reference ${textOf(reference)} ${reason}` });
+      problems.push({ ...reference.at, message: `!reference ${formatTree(reference)} ${reason}` });
       return reference;
     }
     following.add(reference);

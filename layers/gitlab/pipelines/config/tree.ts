@@ -101,13 +101,13 @@ export function stringOf(tree: Tree | undefined): string | undefined {
 }
 
 /** Formats a value as Ruby prints it. */
-export function textOf(tree: Tree): string {
+export function formatTree(tree: Tree): string {
   if (tree.kind === 'scalar') return tree.text;
   if (tree.kind === 'map') return JSON.stringify(toJson(tree));
   return `[${tree.items.map((item) => JSON.stringify(toJson(item))).join(', ')}]`;
 }
 
-export function without(map: MapTree, key: string): MapTree {
+export function withoutKey(map: MapTree, key: string): MapTree {
   return mapTree(
     map.entries.entries().filter(([name]) => name !== key),
     map.at,
@@ -118,14 +118,14 @@ export function without(map: MapTree, key: string): MapTree {
  * Merges maps deeply. A value that is not a map replaces the earlier ones, and a key keeps the place in the order where
  * it first appeared.
  */
-export function merge(maps: readonly MapTree[], at: Position): MapTree {
+export function mergeMaps(maps: readonly MapTree[], at: Position): MapTree {
   const pairs = maps.flatMap(({ entries }) => [...entries]);
   const byKey = Map.groupBy(pairs, ([key]) => key);
   const merged = new Map(pairs);
   for (const [key, last] of merged) {
     const values = (byKey.get(key) ?? []).map(([, value]) => value);
     const inner = values.slice(values.findLastIndex(({ kind }) => kind !== 'map') + 1) as MapTree[];
-    if (inner.length > 1) merged.set(key, merge(inner, last.at));
+    if (inner.length > 1) merged.set(key, mergeMaps(inner, last.at));
   }
   return mapTree(merged, at);
 }

@@ -1,5 +1,5 @@
 import { Ajv, type DefinedError, type ErrorObject, type SchemaObject } from 'ajv';
-import type { Problem } from './problem.ts';
+import type { ConfigProblem } from './problem.ts';
 import { schemaAt } from './schema.ts';
 import { positionIn, toJson, type Tree } from './tree.ts';
 
@@ -37,7 +37,7 @@ const ajv = createAjv();
  * Returns the problems of a value that does not fit a schema.
  * @param location how GitLab names the value in messages, such as `jobs:test`
  */
-export function validate(schema: SchemaObject, tree: Tree, location: string): readonly Problem[] {
+export function validate(schema: SchemaObject, tree: Tree, location: string): readonly ConfigProblem[] {
   return check(schema, toJson(tree)).map(({ path, reason, key }) => ({
     ...positionIn(tree, key === undefined ? path : [...path, key]),
     message: `${[location, ...path.filter((part) => !/^\d+$/.test(part))].join(':')} ${reason}`,

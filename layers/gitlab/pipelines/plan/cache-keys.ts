@@ -1,6 +1,6 @@
 import { createHash, hash } from 'node:crypto';
 import type { Variables } from '../../rules/job/variables.ts';
-import type { Repository } from '../config/config.ts';
+import type { RepositoryFiles } from '../config/config.ts';
 import type { CacheKeyword } from './keywords.ts';
 import { globMatcher } from './path-patterns.ts';
 
@@ -8,10 +8,10 @@ const DEFAULT_KEY = 'default';
 
 /** Computes the keys of caches, and reads each list of files only once. */
 export class CacheKeys {
-  readonly #repository: Repository;
+  readonly #repository: RepositoryFiles;
   readonly #hashes = new Map<string, Promise<string>>();
 
-  constructor(repository: Repository) {
+  constructor(repository: RepositoryFiles) {
     this.#repository = repository;
   }
 

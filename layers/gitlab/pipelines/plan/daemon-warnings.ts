@@ -1,17 +1,17 @@
 import { isDockerDaemon } from '../../../../src/content/images/docker-daemon.ts';
-import type { Problem } from '../config/problem.ts';
+import type { ConfigProblem } from '../config/problem.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { type ImageKeyword, listOf } from './keywords.ts';
 import type { ImageUser } from './unset-in-images.ts';
 
 /** A warning that a Docker daemon needs privileges. Only the cluster knows whether it would grant them. */
-export interface DaemonWarning extends Problem {
+export interface DaemonWarning extends ConfigProblem {
   /** The image of the service. */
   readonly daemon: string;
 }
 
-export function isDaemonWarning(problem: Problem): problem is DaemonWarning {
+export function isDaemonWarning(problem: ConfigProblem): problem is DaemonWarning {
   return 'daemon' in problem;
 }
 

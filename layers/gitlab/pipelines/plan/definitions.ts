@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import type { Config, KeyPath } from '../config/config.ts';
 import type { Findings } from './findings.ts';
 import {
@@ -24,7 +24,7 @@ export interface Definition {
 }
 
 /** One job that a definition yields. A definition with `parallel` yields several. */
-export interface Instance extends Variant {
+export interface JobInstance extends Variant {
   readonly definition: Definition;
 }
 
@@ -35,7 +35,7 @@ export interface Definitions {
   readonly stages: readonly string[];
   readonly jobs: ReadonlyMap<string, Definition>;
   /** The jobs by name, with `parallel` expanded. */
-  readonly instances: ReadonlyMap<string, Instance>;
+  readonly instances: ReadonlyMap<string, JobInstance>;
   /** The names of the instances of each definition. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
 }
@@ -45,7 +45,7 @@ interface Variant {
   readonly name: string;
   /** The job's index, from 1, among the instances of `parallel`, and their number. Null without `parallel`. */
   readonly node: { readonly index: number; readonly total: number } | null;
-  readonly matrix: readonly Variable[];
+  readonly matrix: readonly CiVariable[];
 }
 
 const DEFAULT_STAGES = ['build', 'test', 'deploy'];
@@ -60,7 +60,7 @@ export function readDefinitions(config: Config, findings: Findings): Definitions
   const globals = config.globals as GlobalKeywords;
   const listed = (globals.stages ?? DEFAULT_STAGES).filter((stage) => !isEdgeStage(stage));
   const jobs = new Map(config.jobs.entries().map(([name, job]) => [name, define(name, job, globals)]));
-  const instances = new Map<string, Instance>();
+  const instances = new Map<string, JobInstance>();
   const groups = new Map<string, readonly string[]>();
   for (const [name, definition] of jobs) {
     const variants =
@@ -130,18 +130,21 @@ export function interpolateMatrix(text: string, { matrix }: Variant): string {
   });
 }
 
-function expandMatrix(matrix: Matrix): readonly (readonly Variable[])[] {
+function expandMatrix(matrix: Matrix): readonly (readonly CiVariable[])[] {
   const entries = matrix.map((entry) => Object.entries(entry).map(([key, values]) => matrixAxis(key, listOf(values))));
   const sizes = entries.map((axes) => axes.reduce((size, axis) => size * axis.length, 1));
   if (sizes.reduce((sum, size) => sum + size, 0) > MAX_MATRIX_JOBS) {
     throw new Rejection('tooLarge', `matrix generates too many jobs (maximum is ${MAX_MATRIX_JOBS})`);
   }
   return entries.flatMap((axes) =>
-    axes.reduce<Variable[][]>((rows, axis) => rows.flatMap((row) => axis.map((variable) => [...row, variable])), [[]]),
+    axes.reduce<CiVariable[][]>(
+      (rows, axis) => rows.flatMap((row) => axis.map((variable) => [...row, variable])),
+      [[]],
+    ),
   );
 }
 
-function matrixAxis(key: string, values: readonly string[]): readonly Variable[] {
+function matrixAxis(key: string, values: readonly string[]): readonly CiVariable[] {
   if (values.length === 0) {
     throw new Rejection('invalidRequest', `matrix variable ${key} has no values`);
   }

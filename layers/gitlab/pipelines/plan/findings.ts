@@ -1,18 +1,18 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { Config, KeyPath } from '../config/config.ts';
-import { formatProblem, InvalidConfig, type Problem } from '../config/problem.ts';
+import { formatProblem, InvalidConfig, type ConfigProblem } from '../config/problem.ts';
 
 /** Collects the problems of a configuration, each once, so that all of them can be reported together. */
 export class Findings {
   readonly #config: Config;
-  readonly #problems = new Map<string, Problem>();
+  readonly #problems = new Map<string, ConfigProblem>();
 
   constructor(config: Config) {
     this.#config = config;
   }
 
   /** Returns the problems, sorted by file and line. */
-  list(): Problem[] {
+  list(): ConfigProblem[] {
     return [...this.#problems.values()].toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   }
 
@@ -50,7 +50,7 @@ export class Findings {
 }
 
 /** Formats the position of a keyword as `FILE:LINE`, for explanations. */
-export function placeOf(config: Config, path: KeyPath): string {
+export function formatFileAndLine(config: Config, path: KeyPath): string {
   const { file, line } = config.positionOf(path);
   return `${file}:${line}`;
 }

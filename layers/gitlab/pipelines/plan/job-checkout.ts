@@ -34,7 +34,7 @@ export interface Checkouts {
 }
 
 /** Returns the expanded value of a job's variable, or undefined if it is not set. */
-export type Lookup = (key: string) => string | undefined;
+export type JobVariableLookup = (key: string) => string | undefined;
 
 /** GitLab's default `GIT_DEPTH` for new projects. */
 const DEFAULT_DEPTH = 20;
@@ -42,24 +42,24 @@ export const SUBMODULE_STRATEGIES: readonly string[] = ['none', 'normal', 'recur
 const MAX_DEPTH = 2 ** 31 - 1;
 const EXCLUDE = /^:(?:\(exclude\)|[!^])/;
 
-export function lookupIn(variables: Variables): Lookup {
+export function lookupIn(variables: Variables): JobVariableLookup {
   // The server expands a value, and then the runner does.
   return (key) => variables.get(key) && variables.expand(variables.expand(`$${key}`));
 }
 
-function needsSources(valueOf: Lookup): boolean {
+function needsSources(valueOf: JobVariableLookup): boolean {
   return !['none', 'empty'].includes(valueOf('GIT_STRATEGY') ?? '');
 }
 
 /** Returns the depths that a job requests. As on the server, a `GIT_DEPTH` that is not a number means 0. */
-export function depthsOf(valueOf: Lookup): Depths {
+export function depthsOf(valueOf: JobVariableLookup): Depths {
   const clamp = (text: string): number => Math.min(Math.max(Number.parseInt(text, 10) || 0, 0), MAX_DEPTH);
   const depth = clamp(valueOf('GIT_DEPTH') ?? String(DEFAULT_DEPTH));
   const own = valueOf('GIT_SUBMODULE_DEPTH') ?? '';
   return { depth, submoduleDepth: /^\d+$/.test(own) ? clamp(own) : depth };
 }
 
-export function selectSubmodules(all: readonly SubmoduleInfo[], valueOf: Lookup): readonly SubmoduleInfo[] {
+export function selectSubmodules(all: readonly SubmoduleInfo[], valueOf: JobVariableLookup): readonly SubmoduleInfo[] {
   const strategy = valueOf('GIT_SUBMODULE_STRATEGY');
   const pathspecs = valueOf('GIT_SUBMODULE_PATHS')?.match(/\S+/g) ?? [];
   return all.filter(
@@ -74,7 +74,7 @@ export function selectSubmodules(all: readonly SubmoduleInfo[], valueOf: Lookup)
  * requests.
  * @throws Rejection `notFound` if the job would get fewer, `invalidRequest` for an unknown strategy
  */
-export function rootFor({ submodules, variants }: Checkouts, valueOf: Lookup): string | null {
+export function rootFor({ submodules, variants }: Checkouts, valueOf: JobVariableLookup): string | null {
   if (!needsSources(valueOf)) return null;
   const strategy = valueOf('GIT_SUBMODULE_STRATEGY') || 'none';
   if (!SUBMODULE_STRATEGIES.includes(strategy)) {

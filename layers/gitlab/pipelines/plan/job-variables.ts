@@ -1,12 +1,18 @@
-import { slugOf, Variables, type GivenVariables, type JobVariables, type Variable } from '../../rules/job/variables.ts';
-import type { Instance } from './definitions.ts';
+import {
+  slugOf,
+  Variables,
+  type GivenVariables,
+  type JobVariables,
+  type CiVariable,
+} from '../../rules/job/variables.ts';
+import type { JobInstance } from './definitions.ts';
 import { environmentSlug, guessTier } from './environment.ts';
-import { environmentOf, inherits, type Rule, variablesOf } from './keywords.ts';
+import { environmentOf, inherits, type Rule, variablesOfKeyword } from './keywords.ts';
 
 export interface VariableContext {
   readonly given: GivenVariables;
   /** The global variables, then those of the rule of the workflow. */
-  readonly inherited: readonly Variable[];
+  readonly inherited: readonly CiVariable[];
   readonly pipelineName: string | null;
 }
 
@@ -17,7 +23,7 @@ const GROUP_SUFFIX = /(?:[\s:]+(?:\[.*\]|\d+[\s:/\\]+\d+)){1,3}\s*$/;
  * Returns the variables that the conditions of a job can use. The slug of the environment is left out, because it is
  * only known once the job exists.
  */
-export function variablesForRules(context: VariableContext, instance: Instance): Variables {
+export function variablesForRules(context: VariableContext, instance: JobInstance): Variables {
   const job = jobVariables(context, instance, {});
   const predefined = job.predefined.filter(({ key }) => key !== 'CI_ENVIRONMENT_SLUG');
   return Variables.ofJob(context.given, { ...job, predefined });
@@ -27,14 +33,14 @@ export function variablesForRules(context: VariableContext, instance: Instance):
  * Returns the variables and the environment that belong to one job.
  * @param rule the rule that matched
  */
-export function jobVariables(context: VariableContext, instance: Instance, rule: Rule): JobVariables {
+export function jobVariables(context: VariableContext, instance: JobInstance, rule: Rule): JobVariables {
   const { keywords } = instance.definition;
   const inherited = context.inherited.filter(({ key }) => inherits(keywords.inherit?.variables, key));
   const written = [
     ...inherited,
-    ...variablesOf(keywords.variables),
+    ...variablesOfKeyword(keywords.variables),
     ...instance.matrix,
-    ...variablesOf(rule.variables),
+    ...variablesOfKeyword(rule.variables),
   ];
   const job = {
     predefined: predefinedOf(context, instance, rule),
@@ -57,9 +63,9 @@ export function jobVariables(context: VariableContext, instance: Instance, rule:
 
 function predefinedOf(
   { pipelineName }: VariableContext,
-  { name, node, definition }: Instance,
+  { name, node, definition }: JobInstance,
   rule: Rule,
-): readonly Variable[] {
+): readonly CiVariable[] {
   const when = rule.when ?? definition.keywords.when;
   return literals({
     CI_JOB_NAME: name,
@@ -73,7 +79,7 @@ function predefinedOf(
   });
 }
 
-function literals(values: Readonly<Record<string, string | number | null>>): readonly Variable[] {
+function literals(values: Readonly<Record<string, string | number | null>>): readonly CiVariable[] {
   return Object.entries(values)
     .filter(([, value]) => value !== null)
     .map(([key, value]) => ({ key, value: String(value), raw: true }));

@@ -1,8 +1,8 @@
 // These types describe the keywords that planning reads, in the shapes that GitLab's schema guarantees.
 import type { Json } from '../config/config.ts';
 import type { KeptFiles } from '../../rules/job/ci-job.ts';
-import type { Variable } from '../../rules/job/variables.ts';
-import type { Plan, PlannedJob } from './plan.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
+import type { PipelinePlan, PlannedJob } from './plan.ts';
 
 type OneOrMany<T> = T | readonly T[];
 type ByName<T> = Readonly<Record<string, T>>;
@@ -135,8 +135,8 @@ interface TriggerKeyword {
 }
 
 interface AutoCancel {
-  readonly on_new_commit?: Plan['onNewCommit'];
-  readonly on_job_failure?: Plan['onJobFailure'];
+  readonly on_new_commit?: PipelinePlan['onNewCommit'];
+  readonly on_job_failure?: PipelinePlan['onJobFailure'];
 }
 
 type Inheritance = boolean | readonly string[];
@@ -160,7 +160,7 @@ export function inherits(inheritance: Inheritance | undefined, key: string): boo
   return isList(inheritance) ? inheritance.includes(key) : inheritance !== false;
 }
 
-export function variablesOf(keyword: VariablesKeyword = {}): readonly Variable[] {
+export function variablesOfKeyword(keyword: VariablesKeyword = {}): readonly CiVariable[] {
   return Object.entries(keyword).map(([key, written]) => {
     const { value = '', expand = true } = typeof written === 'object' ? written : { value: written };
     return expand ? { key, value } : { key, value, raw: true };

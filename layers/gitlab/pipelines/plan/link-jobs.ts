@@ -1,4 +1,4 @@
-import { checkCycles, type GraphContext, instancesOf, type Need } from './needs.ts';
+import { checkCycles, type GraphContext, instancesOf, type ResolvedNeed } from './needs.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from './plan.ts';
 
 type Links = 'needs' | 'dependencies';
@@ -6,7 +6,7 @@ type Links = 'needs' | 'dependencies';
 /** A job of the pipeline, before it is known which other jobs the pipeline has. */
 export interface UnlinkedJob {
   readonly job: Omit<ScriptJob, Links> | Omit<TriggerJob, Links>;
-  readonly needs: readonly Need[] | null;
+  readonly needs: readonly ResolvedNeed[] | null;
 }
 
 const MAX_NEEDS = 50;
@@ -54,7 +54,7 @@ function selectDependencies(
 function checkPresence(
   { findings }: GraphContext,
   job: string,
-  needs: readonly Need[],
+  needs: readonly ResolvedNeed[],
   present: ReadonlyMap<string, number>,
 ): void {
   const excess = needs[MAX_NEEDS];

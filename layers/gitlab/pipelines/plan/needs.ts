@@ -1,12 +1,18 @@
 import { findCycle } from '../../../../src/base/find-cycle.ts';
 import { isObject } from '../../../../src/base/checks.ts';
 import type { KeyPath } from '../config/config.ts';
-import { type Definition, type Definitions, type Instance, interpolateMatrix, expandParallel } from './definitions.ts';
+import {
+  type Definition,
+  type Definitions,
+  type JobInstance,
+  interpolateMatrix,
+  expandParallel,
+} from './definitions.ts';
 import type { Findings } from './findings.ts';
 import { type JobKeywords, listOf, needsOf, triggerOf } from './keywords.ts';
 
 /** An entry of `needs` that refers to one job of the same pipeline. */
-export interface Need {
+export interface ResolvedNeed {
   readonly name: string;
   readonly artifacts: boolean;
   readonly optional: boolean;
@@ -23,10 +29,10 @@ export interface GraphContext extends Definitions {
  */
 export function resolveNeeds(
   context: GraphContext,
-  instance: Instance,
+  instance: JobInstance,
   needs: JobKeywords['needs'],
   owner: KeyPath,
-): readonly Need[] {
+): readonly ResolvedNeed[] {
   return needsOf(needs).flatMap(({ job, parallel, pipeline, project, artifacts = true, optional = false }, index) => {
     if (job === undefined || pipeline !== undefined || project !== undefined) return [];
     const path = [...owner, 'needs', index];
@@ -44,7 +50,7 @@ export function instancesOf({ groups }: Definitions, name: string): readonly str
 
 /** Checks the references between all defined jobs. */
 export function checkReferences(context: GraphContext): void {
-  const graph = new Map<string, readonly Need[]>();
+  const graph = new Map<string, readonly ResolvedNeed[]>();
   for (const instance of context.instances.values()) {
     const { definition } = instance;
     const { name, keywords } = definition;
@@ -59,7 +65,7 @@ export function checkReferences(context: GraphContext): void {
   checkCycles(context.findings, graph);
 }
 
-export function checkCycles(findings: Findings, graph: ReadonlyMap<string, readonly Need[]>): void {
+export function checkCycles(findings: Findings, graph: ReadonlyMap<string, readonly ResolvedNeed[]>): void {
   const cycle = findCycle(new Map(graph.entries().map(([job, needs]) => [job, needs.map(({ name }) => name)])));
   if (cycle === null) return;
   const [first, second] = cycle;
@@ -68,7 +74,7 @@ export function checkCycles(findings: Findings, graph: ReadonlyMap<string, reado
   findings.add(path ?? [first], `the pipeline has circular dependencies: ${detail}`);
 }
 
-function checkNeeds(context: GraphContext, definition: Definition, needs: readonly Need[]): void {
+function checkNeeds(context: GraphContext, definition: Definition, needs: readonly ResolvedNeed[]): void {
   const seen = new Set<string>();
   for (const { name, optional, path } of needs) {
     if (seen.has(name)) context.findings.add(path, `${definition.name} has the following needs duplicated: ${name}`);
@@ -77,7 +83,7 @@ function checkNeeds(context: GraphContext, definition: Definition, needs: readon
   }
 }
 
-function checkDependencies(context: GraphContext, definition: Definition, needs: readonly Need[]): void {
+function checkDependencies(context: GraphContext, definition: Definition, needs: readonly ResolvedNeed[]): void {
   const { name, keywords } = definition;
   const needed = new Set(needs.flatMap((need) => [need.name, context.instances.get(need.name)?.definition.name]));
   for (const [index, dependency] of listOf(keywords.dependencies).entries()) {

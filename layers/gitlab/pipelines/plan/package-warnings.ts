@@ -1,4 +1,4 @@
-import type { Problem } from '../config/problem.ts';
+import type { ConfigProblem } from '../config/problem.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import type { PlannedJob } from './plan.ts';
@@ -11,7 +11,10 @@ const PACKAGE_COMMAND =
  * Returns a warning for each job that was written for an image, and would change the packages of the machine if it ran
  * without that image.
  */
-export function packageWarnings({ config, jobs: definitions }: Definitions, jobs: readonly PlannedJob[]): Problem[] {
+export function packageWarnings(
+  { config, jobs: definitions }: Definitions,
+  jobs: readonly PlannedJob[],
+): ConfigProblem[] {
   const warnings = new Findings(config);
   for (const job of jobs) {
     if (job.kind !== 'script' || job.image === null) continue;

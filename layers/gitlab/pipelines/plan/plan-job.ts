@@ -1,19 +1,19 @@
 import type { Config } from '../config/config.ts';
 import { Variables } from '../../rules/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
-import type { Definition, Instance } from './definitions.ts';
+import type { Definition, JobInstance } from './definitions.ts';
 import { durationMs } from './duration.ts';
 import { jobVariables, type VariableContext, variablesForRules } from './job-variables.ts';
 import { type JobKeywords, listOf, type Rule, triggerOf } from './keywords.ts';
 import type { UnlinkedJob } from './link-jobs.ts';
-import { type GraphContext, type Need, resolveNeeds } from './needs.ts';
+import { type GraphContext, type ResolvedNeed, resolveNeeds } from './needs.ts';
 import type { PlannedJob, TriggerJob } from './plan.ts';
 import { decideByPolicy, type PolicyContext } from './policy.ts';
-import { type Decision, decideByRules, type Inclusion } from './rules.ts';
+import { type InclusionDecision, decideByRules, type Inclusion } from './rules.ts';
 import { scriptFieldsOf } from './script-job.ts';
 import { unsupportedTrigger } from './support.ts';
 
-export interface JobContext extends GraphContext, PolicyContext, VariableContext {
+export interface JobPlanningContext extends GraphContext, PolicyContext, VariableContext {
   readonly cacheKeys: CacheKeys;
 }
 
@@ -24,7 +24,7 @@ type Behaviour = Pick<PlannedJob, 'when' | 'startInMs' | 'allowFailure' | 'inter
  * Decides whether the job is in the pipeline.
  * @throws Rejection
  */
-export async function decideJob(context: JobContext, instance: Instance): Promise<Decision> {
+export async function decideJob(context: JobPlanningContext, instance: JobInstance): Promise<InclusionDecision> {
   const { name, keywords } = instance.definition;
   const variables = variablesForRules(context, instance);
   if (keywords.rules === undefined) return decideByPolicy(context, instance.definition, variables);
@@ -35,7 +35,11 @@ export async function decideJob(context: JobContext, instance: Instance): Promis
  * Plans a job that is in the pipeline, except for its links to other jobs.
  * @throws Rejection
  */
-export async function planJob(context: JobContext, instance: Instance, inclusion: Inclusion): Promise<UnlinkedJob> {
+export async function planJob(
+  context: JobPlanningContext,
+  instance: JobInstance,
+  inclusion: Inclusion,
+): Promise<UnlinkedJob> {
   const { definition } = instance;
   const own = jobVariables(context, instance, inclusion.rule);
   const variables = Variables.ofJob(context.given, own);
@@ -84,13 +88,17 @@ function behaviourOf(keywords: JobKeywords, rule: Rule): Behaviour {
   };
 }
 
-function effectiveNeeds(context: JobContext, instance: Instance, { rule, path }: Inclusion): readonly Need[] | null {
+function effectiveNeeds(
+  context: JobPlanningContext,
+  instance: JobInstance,
+  { rule, path }: Inclusion,
+): readonly ResolvedNeed[] | null {
   const { name, keywords } = instance.definition;
   if (rule.needs !== undefined) return resolveNeeds(context, instance, rule.needs, path);
   return keywords.needs === undefined ? null : resolveNeeds(context, instance, keywords.needs, [name]);
 }
 
-function checkVariables({ findings }: JobContext, { name, keywords }: Definition, variables: Variables): void {
+function checkVariables({ findings }: JobPlanningContext, { name, keywords }: Definition, variables: Variables): void {
   const cycle = variables.cycle();
   if (cycle === null) return;
   const own = cycle.find((key) => keywords.variables?.[key] !== undefined);

@@ -1,25 +1,25 @@
-import { Variables, type Variable } from '../../rules/job/variables.ts';
+import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import type { Config } from '../config/config.ts';
 import { loadConfig } from '../config/load-config.ts';
-import type { Problem } from '../config/problem.ts';
+import type { ConfigProblem } from '../config/problem.ts';
 import { CacheKeys } from './cache-keys.ts';
 import { checkKeywords } from './check-keywords.ts';
 import { daemonWarnings } from './daemon-warnings.ts';
 import { isEdgeStage, readDefinitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { jobVariables } from './job-variables.ts';
-import { type Rule, variablesOf } from './keywords.ts';
+import { type Rule, variablesOfKeyword } from './keywords.ts';
 import { linkJobs, type UnlinkedJob } from './link-jobs.ts';
 import { checkReferences, type GraphContext } from './needs.ts';
 import { packageWarnings } from './package-warnings.ts';
-import { decideJob, type JobContext, planJob, triggerFieldsOf } from './plan-job.ts';
-import type { Plan, Planned, PlannedJob, PlanRequest, TriggerJob } from './plan.ts';
+import { decideJob, type JobPlanningContext, planJob, triggerFieldsOf } from './plan-job.ts';
+import type { PipelinePlan, PlanningResult, PlannedJob, PlanRequest, TriggerJob } from './plan.ts';
 import { eventOf } from './policy.ts';
 import {
   allowsInclude,
   Conditions,
   decideByRules,
-  type Decision,
+  type InclusionDecision,
   includedWithoutRule,
   type RuleContext,
 } from './rules.ts';
@@ -27,7 +27,7 @@ import { warningsOf } from './support.ts';
 import { imageUsersOf, imageWarnings } from './unset-in-images.ts';
 
 interface Checked {
-  readonly warnings: Problem[];
+  readonly warnings: ConfigProblem[];
   /** The number of defined jobs, counting each instance of `parallel`. */
   readonly jobs: number;
   readonly children: TriggerJob['target'][];
@@ -39,7 +39,7 @@ type WorkflowContext = GraphContext & RuleContext;
  * Determines the jobs that GitLab would create for an event.
  * @throws InvalidConfig
  */
-export async function planPipeline(request: PlanRequest): Promise<Planned> {
+export async function planPipeline(request: PlanRequest): Promise<PlanningResult> {
   const defined = { ...(await loadDefinitions(request)), conditions: new Conditions(request) };
   const workflow = await decideWorkflow(defined, request);
   if (workflow.kind === 'excluded') return { plan: null, reason: workflow.reason, excluded: [], warnings: [] };
@@ -61,7 +61,11 @@ export async function planPipeline(request: PlanRequest): Promise<Planned> {
 export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   const defined = await loadDefinitions(request);
   const triggers = [...defined.jobs.values()].filter(({ kind }) => kind === 'trigger');
-  const context = { given: request.variables, inherited: variablesOf(defined.globals.variables), pipelineName: null };
+  const context = {
+    given: request.variables,
+    inherited: variablesOfKeyword(defined.globals.variables),
+    pipelineName: null,
+  };
   const users = Array.from(defined.instances.values(), (instance) => ({
     definition: instance.definition.name,
     variables: Variables.ofJob(request.variables, jobVariables(context, instance, {})),
@@ -78,7 +82,11 @@ export async function checkPipeline(request: PlanRequest): Promise<Checked> {
   };
 }
 
-function containerWarnings(context: JobContext, request: PlanRequest, jobs: readonly PlannedJob[]): Problem[] {
+function containerWarnings(
+  context: JobPlanningContext,
+  request: PlanRequest,
+  jobs: readonly PlannedJob[],
+): ConfigProblem[] {
   if (request.images === 'ignore') return packageWarnings(context, jobs);
   const users = imageUsersOf(jobs, request.variables).values().toArray();
   return [...imageWarnings(context, users), ...daemonWarnings(context, users)];
@@ -105,18 +113,18 @@ function loadWithIncludes(request: PlanRequest): Promise<Config> {
   });
 }
 
-async function decideWorkflow(context: WorkflowContext, request: PlanRequest): Promise<Decision> {
+async function decideWorkflow(context: WorkflowContext, request: PlanRequest): Promise<InclusionDecision> {
   const { workflow, variables } = context.globals;
   if (workflow?.rules === undefined) return includedWithoutRule('there are no workflow:rules');
-  const known = pipelineVariables(request, variablesOf(variables));
+  const known = pipelineVariables(request, variablesOfKeyword(variables));
   const decision = await decideByRules(context, workflow.rules, ['workflow', 'rules'], known);
   context.findings.throwIfAny();
   return { ...decision, reason: `workflow: ${decision.reason}` };
 }
 
-function jobContextOf(context: WorkflowContext, request: PlanRequest, workflowRule: Rule): JobContext {
+function jobContextOf(context: WorkflowContext, request: PlanRequest, workflowRule: Rule): JobPlanningContext {
   const { globals, findings } = context;
-  const inherited = [...variablesOf(globals.variables), ...variablesOf(workflowRule.variables)];
+  const inherited = [...variablesOfKeyword(globals.variables), ...variablesOfKeyword(workflowRule.variables)];
   const variables = pipelineVariables(request, inherited);
   const name = findings.attempt(['workflow', 'name'], () => variables.expand(globals.workflow?.name ?? ''));
   return {
@@ -129,9 +137,11 @@ function jobContextOf(context: WorkflowContext, request: PlanRequest, workflowRu
   };
 }
 
-async function planJobs(context: JobContext): Promise<Pick<Plan, 'jobs'> & Pick<Planned, 'excluded'>> {
+async function planJobs(
+  context: JobPlanningContext,
+): Promise<Pick<PipelinePlan, 'jobs'> & Pick<PlanningResult, 'excluded'>> {
   const included: UnlinkedJob[] = [];
-  const excluded: Planned['excluded'][number][] = [];
+  const excluded: PlanningResult['excluded'][number][] = [];
   const byStage = Map.groupBy(context.instances.values(), ({ definition }) => definition.stage);
   for (const instance of context.stages.flatMap((stage) => byStage.get(stage) ?? [])) {
     try {
@@ -149,7 +159,11 @@ async function planJobs(context: JobContext): Promise<Pick<Plan, 'jobs'> & Pick<
   return { jobs, excluded };
 }
 
-function planOf({ globals, pipelineName }: JobContext, workflowRule: Rule, jobs: readonly PlannedJob[]): Plan {
+function planOf(
+  { globals, pipelineName }: JobPlanningContext,
+  workflowRule: Rule,
+  jobs: readonly PlannedJob[],
+): PipelinePlan {
   const autoCancel = { ...globals.workflow?.auto_cancel, ...workflowRule.auto_cancel };
   return {
     name: pipelineName,
@@ -161,6 +175,6 @@ function planOf({ globals, pipelineName }: JobContext, workflowRule: Rule, jobs:
   };
 }
 
-function pipelineVariables(request: PlanRequest, configured: readonly Variable[]): Variables {
+function pipelineVariables(request: PlanRequest, configured: readonly CiVariable[]): Variables {
   return Variables.ofJob(request.variables, { predefined: [], variables: configured, environment: null });
 }

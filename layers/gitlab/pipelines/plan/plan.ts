@@ -1,12 +1,12 @@
-import type { Cache, Image, KeptFiles, Service } from '../../rules/job/ci-job.ts';
-import type { GivenVariables, JobVariables, Variable } from '../../rules/job/variables.ts';
-import type { ConfigRoot, Json, JsonMap, OtherSources, Repository } from '../config/config.ts';
-import type { Position, Problem } from '../config/problem.ts';
+import type { Cache, Image, KeptFiles, CiService } from '../../rules/job/ci-job.ts';
+import type { GivenVariables, JobVariables, CiVariable } from '../../rules/job/variables.ts';
+import type { ConfigRoot, Json, JsonMap, OtherSources, RepositoryFiles } from '../config/config.ts';
+import type { Position, ConfigProblem } from '../config/problem.ts';
 
 export interface PlanRequest {
   readonly root: ConfigRoot;
   readonly inputs: JsonMap;
-  readonly repository: Repository;
+  readonly repository: RepositoryFiles;
   readonly others: OtherSources;
   readonly variables: GivenVariables;
   /** Whether jobs run in their images. With `ignore`, the images need not be valid. */
@@ -21,22 +21,22 @@ export interface PlanRequest {
    * A callback for when a rule needs the value of a variable that is in a secret. Unless it throws, the rule is
    * reported as invalid.
    */
-  readonly onUnknownValue?: ((variable: Variable) => void) | undefined;
+  readonly onUnknownValue?: ((variable: CiVariable) => void) | undefined;
 }
 
 /** The result of planning a pipeline for an event. */
-export interface Planned {
+export interface PlanningResult {
   /** The plan, or null if the event creates no pipeline. */
-  readonly plan: Plan | null;
+  readonly plan: PipelinePlan | null;
   /** The reason why the event creates a pipeline, or does not. */
   readonly reason: string;
   readonly excluded: readonly { readonly name: string; readonly stage: string; readonly reason: string }[];
   /** The warnings, such as those about keywords that have no effect here and images whose variables are not set. */
-  readonly warnings: readonly Problem[];
+  readonly warnings: readonly ConfigProblem[];
 }
 
 /** The jobs that a configuration has for one event. It is stored as JSON. */
-export interface Plan {
+export interface PipelinePlan {
   readonly name: string | null;
   /** The stages that have jobs, in their order. */
   readonly stages: readonly string[];
@@ -88,7 +88,7 @@ export interface ScriptJob extends AnyJob {
   readonly script: readonly string[];
   readonly afterScript: readonly string[];
   readonly image: Image | null;
-  readonly services: readonly Service[];
+  readonly services: readonly CiService[];
   readonly tags: readonly string[];
   readonly timeoutMs: number | null;
   /** The conditions for retrying. `when` is `['always']` if the configuration has neither `when` nor `exit_codes`. */

@@ -2,9 +2,9 @@
 import { parsePattern } from '../variables/expression.ts';
 import type { Variables } from '../../rules/job/variables.ts';
 import type { Definition } from './definitions.ts';
-import { placeOf } from './findings.ts';
+import { formatFileAndLine } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';
-import { type Decision, includedWithoutRule, type RuleContext } from './rules.ts';
+import { type InclusionDecision, includedWithoutRule, type RuleContext } from './rules.ts';
 
 /** The properties of an event that `only:refs` and `except:refs` can select. */
 export interface TriggerEvent {
@@ -46,7 +46,7 @@ export async function decideByPolicy(
   context: PolicyContext,
   { name, keywords }: Definition,
   variables: Variables,
-): Promise<Decision> {
+): Promise<InclusionDecision> {
   if (!keywords.only && !context.globals.workflow?.rules && context.event.kind === 'merge request') {
     return { kind: 'excluded', reason: 'without rules or workflow:rules, a job runs only for branches and tags' };
   }
@@ -56,7 +56,7 @@ export async function decideByPolicy(
     const required = keyword === 'only';
     const policy = { ...(required && { refs: DEFAULT_REFS }), ...policyOf(keywords[keyword]) };
     const keys = KEYS.filter((key) => key in policy);
-    const subject = `${keyword} at ${placeOf(context.config, [name, keyword])}`;
+    const subject = `${keyword} at ${formatFileAndLine(context.config, [name, keyword])}`;
     for (const key of keys) {
       if ((await matchesKey(context, policy, key, variables)) === required) continue;
       return {

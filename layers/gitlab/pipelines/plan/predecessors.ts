@@ -1,12 +1,12 @@
-import type { Plan, PlannedJob } from './plan.ts';
+import type { PipelinePlan, PlannedJob } from './plan.ts';
 
 /** Returns all jobs that the given jobs wait for, directly or through others. */
-export function predecessorsOf(plan: Plan, jobs: Iterable<PlannedJob>): ReadonlySet<PlannedJob> {
+export function predecessorsOf(plan: PipelinePlan, jobs: Iterable<PlannedJob>): ReadonlySet<PlannedJob> {
   return predecessorSearch(plan)(jobs);
 }
 
 /** Returns the kept jobs without their links to the others. They still run in the order of the whole pipeline. */
-export function detachJobs(plan: Plan, kept: ReadonlySet<PlannedJob>): readonly PlannedJob[] {
+export function detachJobs(plan: PipelinePlan, kept: ReadonlySet<PlannedJob>): readonly PlannedJob[] {
   const jobs = plan.jobs.filter((job) => kept.has(job));
   const names = new Set(jobs.map(({ name }) => name));
   const search = predecessorSearch(plan);
@@ -31,7 +31,7 @@ export function detachJobs(plan: Plan, kept: ReadonlySet<PlannedJob>): readonly 
 }
 
 /** Returns a function that finds the predecessors of jobs. Each call visits a job and its needs at most once. */
-function predecessorSearch(plan: Plan): (jobs: Iterable<PlannedJob>) => ReadonlySet<PlannedJob> {
+function predecessorSearch(plan: PipelinePlan): (jobs: Iterable<PlannedJob>) => ReadonlySet<PlannedJob> {
   const named = new Map(plan.jobs.map((job) => [job.name, job]));
   const stageStarts = new Map<string, number>();
   for (const [index, { stage }] of plan.jobs.entries()) stageStarts.getOrInsert(stage, index);

@@ -1,7 +1,7 @@
 import type { Variables } from '../../rules/job/variables.ts';
-import type { Config, KeyPath, Repository } from '../config/config.ts';
+import type { Config, KeyPath, RepositoryFiles } from '../config/config.ts';
 import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
-import { type Findings, placeOf } from './findings.ts';
+import { type Findings, formatFileAndLine } from './findings.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
 import { matchesGlobs, matchesRegexp } from './path-patterns.ts';
 import type { PlanRequest } from './plan.ts';
@@ -13,7 +13,7 @@ export interface RuleContext {
 }
 
 /** Whether a job or a pipeline is created. The reason quotes conditions as written, so it has no private value. */
-export type Decision = Inclusion | { readonly kind: 'excluded'; readonly reason: string };
+export type InclusionDecision = Inclusion | { readonly kind: 'excluded'; readonly reason: string };
 
 export interface Inclusion {
   readonly kind: 'included';
@@ -40,11 +40,11 @@ export async function decideByRules(
   rules: readonly Rule[],
   path: KeyPath,
   variables: Variables,
-): Promise<Decision> {
+): Promise<InclusionDecision> {
   const misses: string[] = [];
   for (const [index, rule] of rules.entries()) {
     const rulePath = [...path, index];
-    const place = placeOf(config, rulePath);
+    const place = formatFileAndLine(config, rulePath);
     try {
       const unmet = await conditions.unmetClause(rule, variables);
       if (unmet === null) return decideByMatch(rule, rulePath, place);
@@ -78,7 +78,7 @@ export async function allowsInclude(
   return false;
 }
 
-function decideByMatch(rule: Rule, path: KeyPath, place: string): Decision {
+function decideByMatch(rule: Rule, path: KeyPath, place: string): InclusionDecision {
   const clauses = CLAUSES.filter((clause) => clause in rule).map((clause) => quoteClause(rule, clause));
   const reason = `the rule at ${place} matches (${clauses.join('; ') || 'no condition'})`;
   if (rule.when === 'never') return { kind: 'excluded', reason: `${reason} and has when: never` };
@@ -137,7 +137,7 @@ export class Conditions {
     });
   }
 
-  async #repositoryOf({ project, ref }: FileCondition): Promise<Repository> {
+  async #repositoryOf({ project, ref }: FileCondition): Promise<RepositoryFiles> {
     return project === undefined ? this.#sources.repository : this.#sources.others.project(project, ref ?? null);
   }
 }

@@ -1,4 +1,4 @@
-import { type Cache, type Image, type KeptFiles, selectsFiles, type Service } from '../../rules/job/ci-job.ts';
+import { type Cache, type Image, type KeptFiles, selectsFiles, type CiService } from '../../rules/job/ci-job.ts';
 import type { Variables } from '../../rules/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition } from './definitions.ts';
@@ -10,7 +10,7 @@ import {
   type JobKeywords,
   listOf,
   needsOf,
-  variablesOf,
+  variablesOfKeyword,
 } from './keywords.ts';
 import type { PlannedJob, ScriptJob } from './plan.ts';
 import { unsupportedScript } from './support.ts';
@@ -63,13 +63,13 @@ function imageOf(image: string | ImageKeyword): Image {
   return { name: image.name, entrypoint: image.entrypoint ?? null, user, ...(platform && { platform }) };
 }
 
-function serviceOf(service: string | ImageKeyword): Service {
+function serviceOf(service: string | ImageKeyword): CiService {
   if (typeof service === 'string') return serviceOf({ name: service });
   return {
     ...imageOf(service),
     aliases: service.alias?.match(/[^\s,]+/g) ?? [],
     command: service.command ?? null,
-    variables: variablesOf(service.variables),
+    variables: variablesOfKeyword(service.variables),
   };
 }
 

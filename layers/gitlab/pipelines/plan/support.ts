@@ -1,6 +1,6 @@
 // This module reports the keywords that depend on a GitLab server or on its runners.
 import { isObject } from '../../../../src/base/checks.ts';
-import type { Problem } from '../config/problem.ts';
+import type { ConfigProblem } from '../config/problem.ts';
 import type { Definition, Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { isList, needsOf } from './keywords.ts';
@@ -42,7 +42,7 @@ export function unsupportedTrigger({ keywords }: Definition): string {
 }
 
 /** Returns a warning for each ignored or unsupported keyword of the jobs. */
-export function warningsOf({ config }: Definitions, jobs: Iterable<Definition>): Problem[] {
+export function warningsOf({ config }: Definitions, jobs: Iterable<Definition>): ConfigProblem[] {
   const warnings = new Findings(config);
   for (const definition of jobs) {
     const warn = (keyword: string, message: string): void => {

@@ -1,6 +1,6 @@
 // Variables that GitLab or the settings of a project would set may be empty here, which makes the names of images
 // wrong.
-import type { Problem } from '../config/problem.ts';
+import type { ConfigProblem } from '../config/problem.ts';
 import { type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
@@ -51,7 +51,7 @@ export function whyNoImage(name: string, { variables, known }: Omit<ImageUser, '
  * Returns warnings about unset variables that make an image invalid, and about unset variables of a server in any
  * image.
  */
-export function imageWarnings({ config, jobs }: Definitions, users: Iterable<ImageUser>): Problem[] {
+export function imageWarnings({ config, jobs }: Definitions, users: Iterable<ImageUser>): ConfigProblem[] {
   const warnings = new Findings(config);
   for (const user of users) {
     const definition = jobs.get(user.definition);

@@ -1,5 +1,5 @@
 // This module finds what a push or a merge request has changed, and the commits that it is compared with.
-import type { Values } from '../../rules/job/variables.ts';
+import type { VariableValues } from '../../rules/job/variables.ts';
 import { type Checkout, SHALLOW_ADVICE } from './checkout.ts';
 
 /** GitLab's value for a commit that does not exist, such as the one before a new branch. */
@@ -7,16 +7,16 @@ export const NO_COMMIT = '0'.repeat(40);
 
 export interface ChangesRequest {
   /** All predefined variables of the pipeline. */
-  readonly event: Values;
+  readonly event: VariableValues;
   /** The variables that the user or a workflow has set. A base commit among them replaces the one from git. */
-  readonly described: Values;
+  readonly described: VariableValues;
   /** The paths that the user has specified, which replace those from git. */
   readonly paths: readonly string[] | undefined;
   readonly warn: (message: string) => void;
 }
 
 /** Returns the variables with the commits that scripts compare with to find what the event has changed. */
-export async function baseVariables(checkout: Checkout, event: Values): Promise<Values> {
+export async function baseVariables(checkout: Checkout, event: VariableValues): Promise<VariableValues> {
   const target = targetOf(event);
   const base = target === null ? null : await checkout.baseWith(target);
   const pushed = await pushedCommit(checkout, event);
@@ -70,17 +70,17 @@ async function missingBase(checkout: Checkout, commit: string): Promise<string> 
 function targetOf({
   CI_PIPELINE_SOURCE: source,
   CI_MERGE_REQUEST_TARGET_BRANCH_NAME: target = '',
-}: Values): string | null {
+}: VariableValues): string | null {
   return source === 'merge_request_event' ? target : null;
 }
 
 /** Returns the branch of a push, or null for any other event. */
-function branchOf({ CI_PIPELINE_SOURCE: source, CI_COMMIT_BRANCH: branch }: Values): string | null {
+function branchOf({ CI_PIPELINE_SOURCE: source, CI_COMMIT_BRANCH: branch }: VariableValues): string | null {
   return source === 'push' && branch ? branch : null;
 }
 
 /** Returns the commit of the pushed branch on `origin`, or null for a new branch and for other events. */
-async function pushedCommit(checkout: Checkout, event: Values): Promise<string | null> {
+async function pushedCommit(checkout: Checkout, event: VariableValues): Promise<string | null> {
   const branch = branchOf(event);
   return branch && checkout.query('rev-parse', '--quiet', '--verify', `refs/remotes/origin/${branch}`);
 }

@@ -5,7 +5,7 @@ import type { Digest } from '../../../../src/content/cas/digest.ts';
 import { type KnownDigests, type ScannedEntry, stampOf } from '../../../../node/blobs/trees/index.ts';
 import type { DigestCache } from '../../../../node/client/digest-cache.ts';
 import { askGit, plainGit } from '../../../../node/client/git.ts';
-import { type Contents, scanWritten, temporaryFolder } from './scratch.ts';
+import { type CheckoutContents, scanWritten, temporaryFolder } from './scratch.ts';
 
 /** A file, symbolic link or submodule in a tree of git. */
 export interface GitEntry {
@@ -34,7 +34,10 @@ const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+
  * Checks out the files as a new clone has them: only the `.gitattributes` of the tree convert them. A file whose digest
  * is remembered is written only if it must be uploaded.
  */
-export async function checkOutFiles(cleanup: AsyncDisposableStack, request: CheckOutRequest): Promise<Contents> {
+export async function checkOutFiles(
+  cleanup: AsyncDisposableStack,
+  request: CheckOutRequest,
+): Promise<CheckoutContents> {
   const { source, repository, listed, digests } = request;
   const folder = await temporaryFolder(cleanup);
   const write = async (paths: readonly string[]): Promise<void> => {
@@ -104,7 +107,7 @@ async function withLfsFiles(
   entries: readonly ScannedEntry[],
   paths: ReadonlySet<string>,
   source: string,
-): Promise<Contents> {
+): Promise<CheckoutContents> {
   if (paths.size === 0) return { entries, warnings: [] };
   const store = await findLfsStore(source);
   const missing: string[] = [];

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { DigestCache } from '../../../../node/client/digest-cache.ts';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
-import { askGit, git, parseRemote, type Remote } from '../../../../node/client/git.ts';
+import { askGit, git, parseRemote, type GitRemote } from '../../../../node/client/git.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import type { Repository } from '../config/config.ts';
-import type { Contents } from './scratch.ts';
-import { Snapshot } from './snapshot.ts';
+import type { RepositoryFiles } from '../config/config.ts';
+import type { CheckoutContents } from './scratch.ts';
+import { GitSnapshot } from './snapshot.ts';
 
 export const CONFIG_FILE = '.gitlab-ci.yml';
 export const SHALLOW_ADVICE = 'it is shallow; run git fetch --unshallow, or check it out with fetch-depth: 0';
@@ -27,7 +27,7 @@ export class Checkout implements AsyncDisposable {
   /** The id of the commit, or null if the folder is not the root of a repository or that has no commit. */
   readonly commit: string | null;
   readonly #cleanup = new AsyncDisposableStack();
-  #snapshot: Promise<Snapshot | null> | undefined;
+  #snapshot: Promise<GitSnapshot | null> | undefined;
 
   private constructor(folder: string, ref: string | null, commit: string | null) {
     this.folder = folder;
@@ -57,21 +57,21 @@ export class Checkout implements AsyncDisposable {
   }
 
   /** Returns the files as they were at the first call, or null if git does not track the folder. */
-  snapshot(): Promise<Snapshot | null> {
+  snapshot(): Promise<GitSnapshot | null> {
     const { folder, ref, commit } = this;
     return (this.#snapshot ??=
       ref === null || commit === null
-        ? Snapshot.ofWorkingCopy(this.#cleanup, folder)
-        : Snapshot.ofCommit(folder, commit));
+        ? GitSnapshot.ofWorkingCopy(this.#cleanup, folder)
+        : GitSnapshot.ofCommit(folder, commit));
   }
 
   /** Returns the files as the server would have them. */
-  async files(): Promise<Repository> {
+  async files(): Promise<RepositoryFiles> {
     return (await this.snapshot()) ?? folderRepository(this.folder);
   }
 
   /** Returns the files as a runner would write them, with an empty folder for each submodule. */
-  async contents(digests: DigestCache): Promise<Contents> {
+  async contents(digests: DigestCache): Promise<CheckoutContents> {
     const snapshot = await this.snapshot();
     if (snapshot === null)
       return { entries: await folderRepository(this.folder).entries(), warnings: [], known: digests };
@@ -89,7 +89,7 @@ export class Checkout implements AsyncDisposable {
     return this.commit === null ? null : askGit(this.folder, args);
   }
 
-  async remote(): Promise<Remote | null> {
+  async remote(): Promise<GitRemote | null> {
     return parseRemote((await this.query('config', 'remote.origin.url')) ?? '');
   }
 

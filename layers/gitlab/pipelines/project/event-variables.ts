@@ -1,7 +1,7 @@
 import { basename, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { slugOf, type Values } from '../../rules/job/variables.ts';
-import { askGit, NO_REMOTE, type Remote } from '../../../../node/client/git.ts';
+import { slugOf, type VariableValues } from '../../rules/job/variables.ts';
+import { askGit, NO_REMOTE, type GitRemote } from '../../../../node/client/git.ts';
 import { baseVariables, NO_COMMIT } from './changes.ts';
 import { type Checkout, isBareRepository } from './checkout.ts';
 
@@ -18,7 +18,11 @@ const FIRST_PIPELINE_AT = Date.UTC(2026, 0);
  * Returns GitLab's predefined variables of a pipeline.
  * @param given the variables that the user has set
  */
-export async function eventVariables(checkout: Checkout, remote: Remote | null, given: Values): Promise<Values> {
+export async function eventVariables(
+  checkout: Checkout,
+  remote: GitRemote | null,
+  given: VariableValues,
+): Promise<VariableValues> {
   const now = Date.now();
   const [ref, commit, user] = await Promise.all([
     refVariables(checkout, given),
@@ -50,12 +54,12 @@ export async function eventVariables(checkout: Checkout, remote: Remote | null, 
  * Returns a stand-in remote for a project without a server, named after its folder. By convention, the folder of a bare
  * repository ends in `.git`, which is dropped.
  */
-async function localRemote({ folder }: Checkout): Promise<Pick<Remote, 'web' | 'path'>> {
+async function localRemote({ folder }: Checkout): Promise<Pick<GitRemote, 'web' | 'path'>> {
   const name = (await isBareRepository(folder)) ? basename(folder, '.git') : basename(folder);
   return { web: NO_REMOTE.web, path: `${NO_REMOTE.group}/${name}` };
 }
 
-async function refVariables(checkout: Checkout, given: Values): Promise<Values> {
+async function refVariables(checkout: Checkout, given: VariableValues): Promise<VariableValues> {
   const [full, defaultBranch] = await Promise.all([
     findFullRef(checkout),
     given['CI_DEFAULT_BRANCH'] ?? findDefaultBranch(checkout),
@@ -127,7 +131,7 @@ async function findDefaultBranch({ folder }: Checkout): Promise<string> {
   return (await firstOf('refs/heads/main', 'refs/heads/master')) ?? 'main';
 }
 
-async function commitVariables(checkout: Checkout, given: Values): Promise<Values> {
+async function commitVariables(checkout: Checkout, given: VariableValues): Promise<VariableValues> {
   const commit = checkout.commit ?? NO_COMMIT;
   const shown = await checkout.query(
     'log',
@@ -152,7 +156,7 @@ async function commitVariables(checkout: Checkout, given: Values): Promise<Value
   };
 }
 
-async function userVariables(checkout: Checkout): Promise<Values> {
+async function userVariables(checkout: Checkout): Promise<VariableValues> {
   const [name, email] = await Promise.all([
     checkout.query('config', 'user.name'),
     checkout.query('config', 'user.email'),
@@ -160,7 +164,7 @@ async function userVariables(checkout: Checkout): Promise<Values> {
   return { ...(name !== null && { GITLAB_USER_NAME: name }), ...(email !== null && { GITLAB_USER_EMAIL: email }) };
 }
 
-function projectVariables(remote: Pick<Remote, 'web' | 'path'>, given: Values): Values {
+function projectVariables(remote: Pick<GitRemote, 'web' | 'path'>, given: VariableValues): VariableValues {
   const known = given['CI_PROJECT_PATH'] ?? remote.path;
   const { CI_PROJECT_NAME: name = posix.basename(known), CI_PROJECT_NAMESPACE: namespace = posix.dirname(known) } =
     given;
@@ -188,7 +192,7 @@ function projectVariables(remote: Pick<Remote, 'web' | 'path'>, given: Values): 
   };
 }
 
-function mergeRequestDetails(known: Values): Values {
+function mergeRequestDetails(known: VariableValues): VariableValues {
   const { CI_PROJECT_PATH: path = '', CI_PROJECT_URL: url = '', CI_COMMIT_TITLE: title = '' } = known;
   const isDefaultBranch = (key: string): string => String(known[key] === known['CI_DEFAULT_BRANCH']);
   return {
@@ -214,6 +218,6 @@ function mergeRequestDetails(known: Values): Values {
  * Returns whether the commit message asks for no pipeline. Schedules, triggers and pipelines that a user starts ignore
  * the message.
  */
-export function asksToSkip({ CI_PIPELINE_SOURCE: source, CI_COMMIT_MESSAGE: message = '' }: Values): boolean {
+export function asksToSkip({ CI_PIPELINE_SOURCE: source, CI_COMMIT_MESSAGE: message = '' }: VariableValues): boolean {
   return (source === 'push' || source === 'merge_request_event') && /\[(?:ci[ _-]skip|skip[ _-]ci)\]/i.test(message);
 }

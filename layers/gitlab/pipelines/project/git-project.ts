@@ -1,7 +1,7 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { askGit, git, gitPaths } from '../../../../node/client/git.ts';
-import type { Repository } from '../config/config.ts';
+import type { RepositoryFiles } from '../config/config.ts';
 import { reject } from '../config/problem.ts';
 
 export interface Revision {
@@ -27,7 +27,7 @@ const RELEASE = /^v?\d+\.\d+\.\d+$/;
  * Fetches one commit, without the files that are too big to be included.
  * @throws Rejection
  */
-export async function fetchProject({ url, path, folder, signal }: Fetch, revision: Revision): Promise<Repository> {
+export async function fetchProject({ url, path, folder, signal }: Fetch, revision: Revision): Promise<RepositoryFiles> {
   const timeout = AbortSignal.timeout(LIMITS.pipelineFetchMs);
   const run = (...args: string[]): Promise<Buffer> => git(folder, args, { signal: AbortSignal.any([signal, timeout]) });
   try {
@@ -49,7 +49,7 @@ export async function fetchProject({ url, path, folder, signal }: Fetch, revisio
  * Opens a commit of a local clone.
  * @throws Rejection
  */
-export async function openClone(folder: string, revision: Revision): Promise<Repository> {
+export async function openClone(folder: string, revision: Revision): Promise<RepositoryFiles> {
   const ref = await resolveRef(revision, () => git(folder, ['for-each-ref']));
   return openCommit(folder, ref, [ref, `origin/${ref}`]);
 }
@@ -76,7 +76,7 @@ async function resolveRef({ kind, name }: Revision, listRefs: () => Promise<Buff
   return newest ?? (name === '~latest' ? reject('`~latest` needs a tag such as 1.0.0') : name);
 }
 
-async function openCommit(folder: string, ref: string, candidates: readonly string[]): Promise<Repository> {
+async function openCommit(folder: string, ref: string, candidates: readonly string[]): Promise<RepositoryFiles> {
   const found = await Promise.all(
     candidates.map((candidate) => askGit(folder, ['rev-parse', '--verify', `${candidate}^{commit}`])),
   );

@@ -6,9 +6,9 @@ import type { Checkout } from './checkout.ts';
 import { divideIndex } from './divide-index.ts';
 import type { PackCatalog } from './packs/pack-catalog.ts';
 import { type PackedHistory, packHistory } from './packs/pack-history.ts';
-import { borrowObjects, type Contents, emptyRepository, scanWritten } from './scratch.ts';
+import { borrowObjects, type CheckoutContents, emptyRepository, scanWritten } from './scratch.ts';
 
-export interface HistoryRequest {
+export interface GitFolderRequest {
   /** The number of commits. 0 stands for all commits, with all branches and tags. */
   readonly depth: number;
   /** The refs that point to the commit, such as `refs/remotes/origin/main`. */
@@ -23,7 +23,7 @@ export interface HistoryRequest {
 }
 
 /** The contents of a `.git` folder for jobs. */
-export interface History extends Contents {
+export interface GitFolderContents extends CheckoutContents {
   /**
    * The packs to reuse and to record, or null if the entries have all objects and no later pipeline will use their
    * pack.
@@ -31,7 +31,7 @@ export interface History extends Contents {
   readonly packs: PackedHistory | null;
 }
 
-interface Fetched extends Pick<History, 'packs' | 'warnings'> {
+interface Fetched extends Pick<GitFolderContents, 'packs' | 'warnings'> {
   /** The working tree of a new repository. */
   readonly copy: string;
 }
@@ -76,8 +76,8 @@ const TEMPORARY_REF = 'refs/quorate/head';
 export async function historyOf(
   cleanup: AsyncDisposableStack,
   checkout: Checkout,
-  request: HistoryRequest,
-): Promise<History> {
+  request: GitFolderRequest,
+): Promise<GitFolderContents> {
   const { commit } = checkout;
   if (commit === null) return { entries: [], warnings: [], packs: null };
   const { copy, warnings, packs } = await fetchAvailable(cleanup, checkout, commit, request);
@@ -102,7 +102,7 @@ async function fetchAvailable(
   cleanup: AsyncDisposableStack,
   checkout: Checkout,
   commit: string,
-  { depth, catalog, key }: HistoryRequest,
+  { depth, catalog, key }: GitFolderRequest,
 ): Promise<Fetched> {
   const source = checkout.folder;
   const isLarge = await hasManyObjects(checkout);

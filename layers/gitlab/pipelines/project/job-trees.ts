@@ -7,29 +7,29 @@ import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
 import { digester } from '../../../../node/blobs/bytes/index.ts';
 import { describeAt, type FolderFile, type FolderTree, hashEntries } from '../../../../node/blobs/trees/index.ts';
 import { DigestCache } from '../../../../node/client/digest-cache.ts';
-import type { Values } from '../../rules/job/variables.ts';
+import type { VariableValues } from '../../rules/job/variables.ts';
 import {
   type Checkouts,
   type CheckoutVariant,
   type Depths,
   depthsOf,
-  type Lookup,
+  type JobVariableLookup,
   selectSubmodules,
   SUBMODULE_STRATEGIES,
   type SubmoduleInfo,
 } from '../plan/job-checkout.ts';
 import { Checkout } from './checkout.ts';
-import { historyOf, type HistoryRequest } from './history.ts';
+import { historyOf, type GitFolderRequest } from './history.ts';
 import type { Project } from './open-project.ts';
 import type { StoredPack } from './packs/pack-catalog.ts';
 import type { PackedHistory } from './packs/pack-history.ts';
-import { type Contents, temporaryFolder } from './scratch.ts';
+import { type CheckoutContents, temporaryFolder } from './scratch.ts';
 import type { Gitlink } from './snapshot.ts';
 
 /**
  * The trees that the jobs of a pipeline get. `files` lacks the git packs that the cluster has from earlier pipelines.
  */
-export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directories'> {
+export interface CheckoutTrees extends Checkouts, Pick<FolderTree, 'files' | 'directories'> {
   /** The files of the project and of all submodules, without the history. */
   readonly content: readonly TreeEntry[];
   readonly warnings: readonly string[];
@@ -43,10 +43,10 @@ export interface JobTrees extends Checkouts, Pick<FolderTree, 'files' | 'directo
 }
 
 export interface TreesRequest {
-  readonly jobs: readonly Lookup[];
+  readonly jobs: readonly JobVariableLookup[];
   /** The path of the project in each tree. */
   readonly at: string;
-  readonly catalog: HistoryRequest['catalog'];
+  readonly catalog: GitFolderRequest['catalog'];
   /** Whether every member that may advance the pipeline writes scripts that join the parts of the project's index. */
   readonly canJoinIndex: boolean;
 }
@@ -75,7 +75,7 @@ export async function buildJobTrees(
   cleanup: AsyncDisposableStack,
   source: Source,
   request: TreesRequest,
-): Promise<JobTrees> {
+): Promise<CheckoutTrees> {
   const found = await findSubmodules(cleanup, source.checkout);
   const available = found.filter((submodule) => submodule.checkout !== null);
   const submodules = found.filter(({ isSkipped }) => !isSkipped).map(toSubmoduleInfo);
@@ -118,15 +118,15 @@ function toSubmoduleInfo(submodule: Submodule): SubmoduleInfo {
  * included, because dotenv reports and generated pipelines may set it later.
  */
 function requestedVariants(
-  jobs: readonly Lookup[],
+  jobs: readonly JobVariableLookup[],
   all: readonly SubmoduleInfo[],
 ): readonly (Depths & { paths: string[] })[] {
   const strategies = SUBMODULE_STRATEGIES.map(
-    (strategy): Lookup =>
+    (strategy): JobVariableLookup =>
       (key) =>
         key === 'GIT_SUBMODULE_STRATEGY' ? strategy : undefined,
   );
-  const pathsOf = (job: Lookup): string[] =>
+  const pathsOf = (job: JobVariableLookup): string[] =>
     selectSubmodules(all, job).flatMap(({ path, problem }) => (problem === null ? path : []));
   const common = strategies.map(pathsOf);
   const requests = jobs.flatMap((job) => [...common, pathsOf(job)].map((paths) => ({ ...depthsOf(job), paths })));
@@ -135,7 +135,7 @@ function requestedVariants(
 
 /** Returns the refs that GitLab lets a runner fetch for an event. */
 function fetchedRefs(
-  { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: Values,
+  { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: VariableValues,
   depth: number,
 ): readonly string[] {
   // With all branches, a merge request also gets its source branch.
@@ -156,7 +156,7 @@ class Parts {
   readonly #source: Source;
   readonly #digests: DigestCache;
   readonly #request: TreesRequest;
-  readonly #hashed: Contents[] = [];
+  readonly #hashed: CheckoutContents[] = [];
   readonly #private: readonly string[];
   readonly #histories = new Map<string, Promise<readonly TreeEntry[]>>();
 
@@ -207,7 +207,7 @@ class Parts {
   #gitFolder(
     path: string,
     checkout: Checkout,
-    request: Omit<HistoryRequest, 'catalog' | 'key'>,
+    request: Omit<GitFolderRequest, 'catalog' | 'key'>,
   ): Promise<readonly TreeEntry[]> {
     const { at, catalog } = this.#request;
     const key = JSON.stringify([this.#source.event['CI_PROJECT_PATH'], path, request.depth]);
@@ -221,7 +221,7 @@ class Parts {
     });
   }
 
-  async #hash(folder: string, contents: Contents): Promise<readonly TreeEntry[]> {
+  async #hash(folder: string, contents: CheckoutContents): Promise<readonly TreeEntry[]> {
     const { entries, warnings, known } = contents;
     const prefix = posix.join(this.#request.at, folder);
     const placed = entries

@@ -1,9 +1,9 @@
 import { posix, relative, resolve } from 'node:path';
-import type { GivenVariables, Variable, Values } from '../../rules/job/variables.ts';
+import type { GivenVariables, CiVariable, VariableValues } from '../../rules/job/variables.ts';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
-import type { Remote } from '../../../../node/client/git.ts';
+import type { GitRemote } from '../../../../node/client/git.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import type { OtherSources, Repository } from '../config/config.ts';
+import type { OtherSources, RepositoryFiles } from '../config/config.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { ProjectVariable, VariablesFile } from '../variables/project-variables.ts';
@@ -20,10 +20,10 @@ export interface SourceSettings {
   /** The hosts from which includes may be fetched. */
   readonly allowedHosts?: readonly string[] | undefined;
   /** Local folders that replace included projects, by the path of the project. */
-  readonly projectFolders?: Values;
+  readonly projectFolders?: VariableValues;
 }
 
-export interface ProjectSettings extends SourceSettings {
+export interface OpenProjectOptions extends SourceSettings {
   /** The project of the cluster, as far as it is known. */
   readonly project?: string | undefined;
   /** The variables that the cluster stores for the project. Those of files override them. */
@@ -39,23 +39,23 @@ export interface ProjectSettings extends SourceSettings {
   /** The changed paths for `rules:changes`. By default they come from git. */
   readonly changed?: readonly string[] | undefined;
   /** The variables of this pipeline. They may also describe the event, as `CI_COMMIT_TAG` does. */
-  readonly variables?: readonly Variable[];
+  readonly variables?: readonly CiVariable[];
   /** The names of the secrets of the cluster that jobs get as variables. */
   readonly secrets?: readonly string[] | undefined;
   /** The values for `spec:inputs`. */
-  readonly inputs?: Values;
+  readonly inputs?: VariableValues;
   readonly images?: PlanRequest['images'];
 }
 
 /** A project and the event that triggers its pipeline. Disposing it removes its temporary files. */
 export interface Project extends AsyncDisposable {
   readonly checkout: Checkout;
-  readonly event: Values;
+  readonly event: VariableValues;
   /** Whether the message of the commit asks for no pipeline. */
   readonly isSkipped: boolean;
   readonly request: PlanRequest;
   /** The variables of the project: from its settings and from files, and those that stand for secrets of the cluster. */
-  readonly variables: { readonly files: readonly Variable[]; readonly secrets: readonly Variable[] };
+  readonly variables: { readonly files: readonly CiVariable[]; readonly secrets: readonly CiVariable[] };
   /** The names of protected variables that this ref does not get. */
   readonly withheld: readonly string[];
   /** The paths of the files that must not be uploaded, because private variables were read from them. */
@@ -71,7 +71,7 @@ export interface Project extends AsyncDisposable {
  * @param env provides TMPDIR, the user's cache folder, the event of a workflow, and the proxy variables for includes
  * @throws UsageError
  */
-export async function openProject(settings: ProjectSettings, env: NodeJS.ProcessEnv): Promise<Project> {
+export async function openProject(settings: OpenProjectOptions, env: NodeJS.ProcessEnv): Promise<Project> {
   const { storedVariables = [], variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
   const { checkout, path, repository } = await openCheckout(cleanup, settings);
@@ -124,7 +124,7 @@ export async function openProject(settings: ProjectSettings, env: NodeJS.Process
 }
 
 export function otherSourcesOf(
-  remote: Remote | null,
+  remote: GitRemote | null,
   { allowedHosts: allowed = [], projectFolders: folders = {} }: SourceSettings,
   env: NodeJS.ProcessEnv,
 ): OtherSources & AsyncDisposable {
@@ -134,15 +134,15 @@ export function otherSourcesOf(
 /** Returns the checkout, the path of the configuration in it, and the files that the configuration can include. */
 async function openCheckout(
   cleanup: AsyncDisposableStack,
-  { directory, file = CONFIG_FILE, ref }: ProjectSettings,
-): Promise<{ readonly checkout: Checkout; readonly path: string; readonly repository: Repository }> {
+  { directory, file = CONFIG_FILE, ref }: OpenProjectOptions,
+): Promise<{ readonly checkout: Checkout; readonly path: string; readonly repository: RepositoryFiles }> {
   const folder = await findProject(directory, file);
   const path = relative(folder, resolve(folder, file));
   const checkout = cleanup.use(await Checkout.open(folder, ref ?? null));
   const files = await checkout.files();
   // A configuration for local runs may be ignored by git.
   const config = (await files.read(path)) ?? (checkout.ref === null ? await folderRepository(folder).read(path) : null);
-  const repository: Repository = {
+  const repository: RepositoryFiles = {
     paths: () => files.paths(),
     read: async (other) => (other === path ? config : files.read(other)),
   };
@@ -153,11 +153,11 @@ async function openCheckout(
   );
 }
 
-function describesEvent(variable: Variable): boolean {
+function describesEvent(variable: CiVariable): boolean {
   return EVENT_VARIABLE.test(variable.key) && !variable.private && variable.scope === undefined;
 }
 
-function givenEvent(variables: readonly Variable[], { mergeRequest }: ProjectSettings): Values {
+function givenEvent(variables: readonly CiVariable[], { mergeRequest }: OpenProjectOptions): VariableValues {
   return {
     ...(mergeRequest !== undefined && {
       CI_PIPELINE_SOURCE: 'merge_request_event',

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
-import type { OtherSources, Repository } from '../config/config.ts';
+import type { OtherSources, RepositoryFiles } from '../config/config.ts';
 import { reject } from '../config/problem.ts';
 import { download } from './download.ts';
 import { fetchProject, openClone, type Revision } from './git-project.ts';
@@ -32,7 +32,7 @@ export function openOtherSources(options: OtherSourcesOptions, env: NodeJS.Proce
 class Sources implements OtherSources, AsyncDisposable {
   readonly #env: NodeJS.ProcessEnv;
   readonly #options: OtherSourcesOptions;
-  readonly #projects = new Map<string, Promise<Repository>>();
+  readonly #projects = new Map<string, Promise<RepositoryFiles>>();
   readonly #files = new Map<string, Promise<Uint8Array>>();
   readonly #temporary: string[] = [];
   readonly #closing = new AbortController();
@@ -42,11 +42,11 @@ class Sources implements OtherSources, AsyncDisposable {
     this.#options = options;
   }
 
-  project(path: string, ref: string | null): Promise<Repository> {
+  project(path: string, ref: string | null): Promise<RepositoryFiles> {
     return this.#open(this.#options.server, path, { kind: 'ref', name: ref ?? 'HEAD' });
   }
 
-  component(host: string, path: string, version: string): Promise<Repository> {
+  component(host: string, path: string, version: string): Promise<RepositoryFiles> {
     const { server } = this.#options;
     const named = `https://${host}/`;
     const isOwn = server !== null && addressOf(server)?.hostname === addressOf(named)?.hostname;
@@ -81,7 +81,7 @@ class Sources implements OtherSources, AsyncDisposable {
     await Promise.all(this.#temporary.map((folder) => rm(folder, { recursive: true, force: true })));
   }
 
-  #open(server: string | null, path: string, revision: Revision): Promise<Repository> {
+  #open(server: string | null, path: string, revision: Revision): Promise<RepositoryFiles> {
     return this.#projects.getOrInsertComputed(JSON.stringify([server, path, revision]), async () => {
       const folder = this.#folderOf(path);
       if (folder === undefined) return this.#fetch(server, path, revision);
@@ -90,7 +90,7 @@ class Sources implements OtherSources, AsyncDisposable {
     });
   }
 
-  async #fetch(server: string | null, path: string, revision: Revision): Promise<Repository> {
+  async #fetch(server: string | null, path: string, revision: Revision): Promise<RepositoryFiles> {
     if (!PLAIN_PATH.test(path)) reject(`\`${path}\` is not the path of a project`);
     const remedy = `specify a local copy with --include-project ${path}=DIR`;
     const address = server === null ? null : addressOf(server);

@@ -5,7 +5,7 @@ import { type KnownDigests, scanFolder, type ScannedEntry } from '../../../../no
 import { plainGit } from '../../../../node/client/git.ts';
 
 /** Files for jobs, and how they differ from those that GitLab would give them. */
-export interface Contents {
+export interface CheckoutContents {
   readonly entries: readonly ScannedEntry[];
   readonly warnings: readonly string[];
   /** The digests that are already known. A file with a known digest may not exist until `write` is called for it. */

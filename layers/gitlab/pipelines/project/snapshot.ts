@@ -4,9 +4,9 @@ import { join, resolve } from 'node:path';
 import { errorMessage } from '../../../../src/base/errors.ts';
 import type { DigestCache } from '../../../../node/client/digest-cache.ts';
 import { askGit, git, plainGit } from '../../../../node/client/git.ts';
-import type { Repository } from '../config/config.ts';
+import type { RepositoryFiles } from '../config/config.ts';
 import { checkOutFiles, type GitEntry } from './check-out-files.ts';
-import { borrowObjects, type Contents, emptyRepository, temporaryFolder } from './scratch.ts';
+import { borrowObjects, type CheckoutContents, emptyRepository, temporaryFolder } from './scratch.ts';
 
 /** The commit that a tree has in the place of a submodule. */
 export interface Gitlink {
@@ -39,7 +39,7 @@ const NO_REPOSITORY = /not a git repository|spawn git ENOENT/;
 const LISTED_ENTRY = /(\d+) (\w+) (\w+)\t([^\0]+)\0/g;
 
 /** A tree of git: that of a commit, or the one that committing a working copy would give. */
-export class Snapshot implements Repository {
+export class GitSnapshot implements RepositoryFiles {
   readonly tree: string;
   readonly #location: Location;
   #listed: Promise<readonly GitEntry[]> | undefined;
@@ -49,9 +49,9 @@ export class Snapshot implements Repository {
     this.tree = tree;
   }
 
-  static async ofCommit(folder: string, commit: string): Promise<Snapshot> {
+  static async ofCommit(folder: string, commit: string): Promise<GitSnapshot> {
     const [tree = '', objects = ''] = await revParse(folder, `${commit}^{tree}`, '--git-path', 'objects');
-    return new Snapshot({ folder, objects: resolve(folder, objects) }, tree);
+    return new GitSnapshot({ folder, objects: resolve(folder, objects) }, tree);
   }
 
   /**
@@ -59,7 +59,7 @@ export class Snapshot implements Repository {
    * @returns null if the folder is outside of a repository, or ignored
    * @throws Rejection `invalidRequest` if git cannot read the repository, such as that of another user
    */
-  static async ofWorkingCopy(cleanup: AsyncDisposableStack, folder: string): Promise<Snapshot | null> {
+  static async ofWorkingCopy(cleanup: AsyncDisposableStack, folder: string): Promise<GitSnapshot | null> {
     const query = ['--is-inside-work-tree', '--show-prefix', '--git-path', 'index', '--git-path', 'objects'];
     const [isInside, prefix = '', ownIndex = '', ownObjects = ''] = await revParse(folder, ...query).catch(
       (error: unknown) => {
@@ -83,7 +83,7 @@ export class Snapshot implements Repository {
     const env = { GIT_INDEX_FILE: index, GIT_OBJECT_DIRECTORY: objects };
     await git(folder, [...ADD_SETTINGS, 'add', '--all', ...(isSparse === 'true' ? ['--sparse'] : []), '.'], { env });
     const tree = await git(folder, [...ADD_SETTINGS, 'write-tree', '--missing-ok', `--prefix=${prefix}`], { env });
-    return new Snapshot({ folder, objects }, tree.toString().trim());
+    return new GitSnapshot({ folder, objects }, tree.toString().trim());
   }
 
   async paths(): Promise<readonly string[]> {
@@ -117,7 +117,7 @@ export class Snapshot implements Repository {
   }
 
   /** Returns the files as a new clone has them. */
-  async checkOut(cleanup: AsyncDisposableStack, digests: DigestCache): Promise<Contents> {
+  async checkOut(cleanup: AsyncDisposableStack, digests: DigestCache): Promise<CheckoutContents> {
     const [repository, listed] = await Promise.all([emptyRepository(cleanup, this.tree), this.#list()]);
     await borrowObjects(join(repository, '.git/objects'), this.#location.objects);
     await plainGit(repository, ['read-tree', this.tree]);

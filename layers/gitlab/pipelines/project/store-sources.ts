@@ -7,7 +7,7 @@ import {
   type MissingBlobs,
   sendBlobs,
 } from '../../../../node/client/upload-folder.ts';
-import type { JobTrees } from './job-trees.ts';
+import type { CheckoutTrees } from './job-trees.ts';
 
 /** The number of blobs up to which asking for all at once costs less than a request for each level of folders. */
 const FEW_BLOBS = 1000;
@@ -19,7 +19,7 @@ const FEW_BLOBS = 1000;
  */
 export async function storeSources<Kept>(
   client: QuorateClient,
-  trees: JobTrees,
+  trees: CheckoutTrees,
   keep: () => Promise<Kept>,
   call: CallOptions,
 ): Promise<Kept> {

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { errorMessage } from '../../../../src/base/errors.ts';
 import { askGit, parseRemote } from '../../../../node/client/git.ts';
 import { readText } from '../../../../node/client/read-input.ts';
-import type { Values } from '../../rules/job/variables.ts';
+import type { VariableValues } from '../../rules/job/variables.ts';
 import { type Checkout, commitOf } from './checkout.ts';
 
 const side = z.object({
@@ -75,9 +75,9 @@ type Relation = 'eventCommit' | 'sameRepository' | 'unrelated';
 export async function workflowVariables(
   checkout: Checkout,
   env: NodeJS.ProcessEnv,
-  given: Values,
+  given: VariableValues,
   warn: (message: string) => void,
-): Promise<Values> {
+): Promise<VariableValues> {
   const { GITHUB_EVENT_PATH: file, GITHUB_ACTOR: actor } = env;
   if (!file) return {};
   let event: Payload;
@@ -142,7 +142,10 @@ async function relationOf({ folder, commit }: Checkout, env: NodeJS.ProcessEnv, 
 }
 
 /** Returns the variables for the branch or tag of the event, or none if the event is about neither. */
-function refVariables({ GITHUB_EVENT_NAME: name, GITHUB_REF: ref = '' }: NodeJS.ProcessEnv, event: Payload): Values {
+function refVariables(
+  { GITHUB_EVENT_NAME: name, GITHUB_REF: ref = '' }: NodeJS.ProcessEnv,
+  event: Payload,
+): VariableValues {
   // For a schedule, some versions of Gitea give the name of the branch without `refs/heads/`.
   const [, kind, short] = /^(?:refs\/(heads|tags)\/|(?!refs\/))(.+)$/.exec(ref) ?? [];
   if (short === undefined) return {};
@@ -152,7 +155,7 @@ function refVariables({ GITHUB_EVENT_NAME: name, GITHUB_REF: ref = '' }: NodeJS.
   return { ...common, CI_COMMIT_BRANCH: short, ...(before && { CI_COMMIT_BEFORE_SHA: before }) };
 }
 
-async function mergeRequestVariables(checkout: Checkout, request: PullRequest): Promise<Values> {
+async function mergeRequestVariables(checkout: Checkout, request: PullRequest): Promise<VariableValues> {
   const { head, base, labels, milestone } = request;
   const description = Array.from(request.body ?? '');
   const isFork = head.repo?.full_name !== base.repo?.full_name;
@@ -183,7 +186,7 @@ async function mergeRequestVariables(checkout: Checkout, request: PullRequest): 
  * Returns the variables with the commits that a merge request compares. By default, GitHub checks out the result of the
  * merge, while Gitea and Forgejo check out the source branch.
  */
-async function comparedCommits(checkout: Checkout, { head, base }: PullRequest): Promise<Values> {
+async function comparedCommits(checkout: Checkout, { head, base }: PullRequest): Promise<VariableValues> {
   const [target, source] = await parentsOf(checkout);
   if (target === undefined || source !== head.sha)
     return { CI_MERGE_REQUEST_DIFF_BASE_SHA: (await checkout.baseWith(base.sha)) ?? base.sha };

@@ -1,12 +1,12 @@
 import { Rejection } from '../../../../src/base/errors.ts';
-import { InvalidConfig, type Problem } from '../config/problem.ts';
-import type { Planned, PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
+import { InvalidConfig, type ConfigProblem } from '../config/problem.ts';
+import type { PlanningResult, PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { type ImageUser, imageUsersOf, whyNoImage } from '../plan/unset-in-images.ts';
 import { isGenerated, planChild } from '../run/child-pipeline.ts';
 import { isNamed, outcomeOfTrigger } from '../run/pipeline-state.ts';
 import type { PipelineRecord, RunRecord } from '../run/record.ts';
-import { combine, type Outcome, outcomesOf, startOrder } from '../run/status.ts';
-import { type PipelineJobView, type PipelineView, plannedViews } from './pipeline-view.ts';
+import { combinedStatus, type PipelineJobOutcome, outcomesOf, startOrder } from '../run/status.ts';
+import { type PipelineJobReport, type PipelineReport, plannedViews } from './pipeline-report.ts';
 
 interface Forecast {
   readonly request: PlanRequest;
@@ -14,10 +14,10 @@ interface Forecast {
   /** The names of the trigger jobs above the pipeline. */
   readonly above: readonly string[];
   /** The list that collects the warnings of child pipelines. */
-  readonly warnings: Problem[];
+  readonly warnings: ConfigProblem[];
 }
 
-type Child = Pick<PipelineJobView, 'child' | 'error'>;
+type Child = Pick<PipelineJobReport, 'child' | 'error'>;
 
 /**
  * Predicts what would happen if every script succeeded, without contacting a cluster.
@@ -25,17 +25,17 @@ type Child = Pick<PipelineJobView, 'child' | 'error'>;
  */
 export async function forecastRun(
   request: PlanRequest,
-  { plan, excluded, played }: Planned & Pick<RunRecord, 'played'>,
-): Promise<{ readonly pipeline: PipelineView | null; readonly warnings: readonly Problem[] }> {
+  { plan, excluded, played }: PlanningResult & Pick<RunRecord, 'played'>,
+): Promise<{ readonly pipeline: PipelineReport | null; readonly warnings: readonly ConfigProblem[] }> {
   const context: Forecast = { request, played, above: [], warnings: [] };
   const pipeline = plan && (await forecast({ plan, variables: request.variables, excluded }, context));
   return { pipeline, warnings: context.warnings };
 }
 
 async function forecast(
-  pipeline: PipelineRecord & Pick<Planned, 'excluded'>,
+  pipeline: PipelineRecord & Pick<PlanningResult, 'excluded'>,
   context: Forecast,
-): Promise<PipelineView> {
+): Promise<PipelineReport> {
   const { plan, excluded } = pipeline;
   const children = new Map<PlannedJob, Child>();
   const users = context.request.images === 'ignore' ? null : imageUsersOf(plan.jobs, pipeline.variables);
@@ -45,7 +45,7 @@ async function forecast(
       job.kind === 'script' ? failureOf(job, users?.get(job.name)) : await childOf(job, pipeline, context),
     );
   }
-  const ends = new Map<PlannedJob, Outcome>();
+  const ends = new Map<PlannedJob, PipelineJobOutcome>();
   const starts = startOrder(plan, (job, status) => {
     const isPlayed = context.played.some((name) => isNamed({ planned: job, path: [...context.above, job.name] }, name));
     return status === 'ready' || isPlayed ? ends.getOrInsert(job, endOf(job, children.get(job) ?? {})) : null;
@@ -56,10 +56,16 @@ async function forecast(
     ...viewOf(job, outcomes.get(job.name)?.status ?? 'blocked'),
     ...children.get(job),
   }));
-  return { ...(plan.name !== null && { name: plan.name }), jobs, starts, ends: combine(outcomes.values()), excluded };
+  return {
+    ...(plan.name !== null && { name: plan.name }),
+    jobs,
+    starts,
+    ends: combinedStatus(outcomes.values()),
+    excluded,
+  };
 }
 
-function endOf(job: PlannedJob, { child, error }: Child): Outcome {
+function endOf(job: PlannedJob, { child, error }: Child): PipelineJobOutcome {
   if (job.kind === 'trigger' && child) return outcomeOfTrigger(job, child.ends);
   return { status: error === undefined ? 'success' : 'failed', optional: job.allowFailure === true };
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
 import type { StoredFolder } from '../../../../node/client/stored-folder.ts';
-import { makeWhole } from '../../../../node/client/write-whole.ts';
+import { makeFolderAtomically } from '../../../../node/client/write-whole.ts';
 import { throwIfArtifactsGone } from '../run/gone-content.ts';
 import { outputFolder } from '../run/job-outputs.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
@@ -29,7 +29,7 @@ export async function saveArtifacts(client: QuorateClient, state: PipelineState,
         if (stored === null) return;
         const outputs = await outputFolder(client, job.view, '.');
         const list = await outputs?.read(kind + ATTRIBUTES_SUFFIX, 'gitlabAttributesBytes');
-        await makeWhole(target, async (empty) => {
+        await makeFolderAtomically(target, async (empty) => {
           await stored.writeTo(empty);
           if (list) await setAttributes(stored, empty, list);
         });

@@ -45,7 +45,7 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
     const state = run.state();
     onState?.(state);
     const obsolete = obsoleteJobs(state).filter((id) => !cancelled.has(id));
-    await forEach(obsolete, (id) => run.cancelJob(id));
+    await forEachWithRetry(obsolete, (id) => run.cancelJob(id));
     for (const id of obsolete) cancelled.add(id);
     const due = dueJobs(state, run.record.played);
     const untried = due.filter((located) => !postponed.has(idOf(located)));
@@ -53,7 +53,7 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
     const stuck = untried.find((located) => started.has(idOf(located)));
     if (stuck !== undefined)
       throw new Rejection('wrongState', `${fullName(stuck.job)} is due although it was submitted`);
-    await forEach(untried, async (located) => {
+    await forEachWithRetry(untried, async (located) => {
       const result = await start(located);
       if (result === 'postponed') postponed.add(idOf(located));
       else started.add(idOf(located));
@@ -80,7 +80,7 @@ export async function observe({ run, changes }: Pick<Advancing, 'run' | 'changes
 }
 
 function reload(run: StoredRun, changed: readonly string[] | 'all'): Promise<void> {
-  return changed === 'all' ? retryRequest(() => run.reload()) : forEach(changed, (id) => run.reloadJob(id));
+  return changed === 'all' ? retryRequest(() => run.reload()) : forEachWithRetry(changed, (id) => run.reloadJob(id));
 }
 
 /**
@@ -107,7 +107,10 @@ function obsoleteJobs(state: PipelineState): readonly string[] {
 }
 
 /** Runs a step for each item with limited concurrency, and repeats a step that fails temporarily. */
-export async function forEach<Item>(items: readonly Item[], step: (item: Item) => Promise<void>): Promise<void> {
+export async function forEachWithRetry<Item>(
+  items: readonly Item[],
+  step: (item: Item) => Promise<void>,
+): Promise<void> {
   if (items.length === 0) return;
   await Readable.from(items).forEach((item: Item) => retryRequest(() => step(item)), {
     concurrency: MAX_CONCURRENT_REQUESTS,

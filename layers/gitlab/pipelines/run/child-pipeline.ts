@@ -2,20 +2,20 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
-import type { Plan, Planned, PlanRequest, TriggerJob } from '../plan/plan.ts';
+import type { PipelinePlan, PlanningResult, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
-import { rawOnlyIfNeeded, Variables, type GivenVariables, type Variable } from '../../rules/job/variables.ts';
-import { numberOf, type Start } from './job-spec.ts';
+import { rawOnlyIfNeeded, Variables, type GivenVariables, type CiVariable } from '../../rules/job/variables.ts';
+import { derivedNumericId, type PipelineJobStart } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
-export interface ChildSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
+export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
   /** The variables of the project whose values this process knows. */
-  readonly known: readonly Variable[];
+  readonly known: readonly CiVariable[];
 }
 
-type Trigger = Pick<Start<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
+type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
 
 /**
  * Plans the child pipeline of a trigger job.
@@ -23,8 +23,8 @@ type Trigger = Pick<Start<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
  */
 export async function planChild(
   trigger: Trigger,
-  { readArtifact, known, ...sources }: ChildSources,
-): Promise<Planned & { readonly plan: Plan; readonly variables: GivenVariables }> {
+  { readArtifact, known, ...sources }: ChildConfigSources,
+): Promise<PlanningResult & { readonly plan: PipelinePlan; readonly variables: GivenVariables }> {
   const { target } = trigger.job;
   if (target.kind === 'unsupported') throw new Rejection('invalidRequest', target.reason);
   if (trigger.path.length > LIMITS.pipelineChildDepth) {
@@ -49,7 +49,7 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
   const predefined = [
     ...given.predefined,
     { key: 'CI_PIPELINE_SOURCE', value: 'parent_pipeline' },
-    { key: 'CI_PIPELINE_ID', value: numberOf(given, job.name) },
+    { key: 'CI_PIPELINE_ID', value: derivedNumericId(given, job.name) },
     { key: 'CI_UPSTREAM_PIPELINE_ID', value: own.expand('$CI_PIPELINE_ID') },
   ];
   return { predefined, project: given.project, pipeline: forwarded.flatMap((variable) => forward(variable, own)) };
@@ -59,7 +59,7 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
  * Returns a variable as the child pipeline gets it, expanded with the values of the parent. References to private and
  * file variables stay, because the child has those too.
  */
-function forward(variable: Variable, own: Variables): readonly Variable[] {
+function forward(variable: CiVariable, own: Variables): readonly CiVariable[] {
   if (variable.raw) return [variable];
   // The parent turns `${HOST_${TARGET}}` into a reference, which the child expands.
   if (hasNestedReference(variable, own)) return [{ ...variable, value: own.expand(variable.value) }];
@@ -74,7 +74,7 @@ function forward(variable: Variable, own: Variables): readonly Variable[] {
   return [{ ...variable, value: written.join('') }];
 }
 
-function hasNestedReference({ value }: Variable, own: Variables): boolean {
+function hasNestedReference({ value }: CiVariable, own: Variables): boolean {
   const texts = new Set([value]);
   // The loop also visits the texts that it adds.
   for (const text of texts) {

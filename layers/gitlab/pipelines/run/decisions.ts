@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { holdsResourceGroup } from './job-spec.ts';
 import {
@@ -9,7 +9,7 @@ import {
   fullName,
   isNamed,
   isPlayable,
-  type JobState,
+  type PipelineJobState,
   hashJobPath,
   type PipelineState,
 } from './pipeline-state.ts';
@@ -31,7 +31,7 @@ export interface Decided {
  * Returns the manual jobs of this name that can start now.
  * @throws UsageError or Rejection `wrongState` if there are none
  */
-export function playableJobs(state: PipelineState, name: string): readonly JobState[] {
+export function playableJobs(state: PipelineState, name: string): readonly PipelineJobState[] {
   const named = allJobs(state).filter((job) => isNamed(job, name));
   const playable = named.filter(isPlayable);
   if (playable.length > 0) return playable;
@@ -45,7 +45,11 @@ export function playableJobs(state: PipelineState, name: string): readonly JobSt
  * Returns the decisions that play the jobs. A job that is played again keeps the earlier variables for which it gets no
  * new value.
  */
-export function decidePlay({ decisions }: Run, jobs: readonly JobState[], variables: readonly Variable[]): Decided {
+export function decidePlay(
+  { decisions }: Run,
+  jobs: readonly PipelineJobState[],
+  variables: readonly CiVariable[],
+): Decided {
   const played = { ...decisions.played };
   for (const { path, generation, resetWith } of jobs) {
     const kept = (resetWith ?? []).filter(({ key }) => !variables.some((given) => given.key === key));
@@ -88,14 +92,14 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
 }
 
 /** Returns the manual jobs that had ended, and that a retry of the pipeline has reset instead of starting them. */
-export function resetJobs(before: PipelineState, after: PipelineState): readonly JobState[] {
+export function resetJobs(before: PipelineState, after: PipelineState): readonly PipelineJobState[] {
   const ended = new Set(allJobs(before).flatMap((job) => (job.view === null ? [] : fullName(job))));
   return allJobs(after).filter(
     (job) => job.resetWith !== null && job.playedWith === null && job.view === null && ended.has(fullName(job)),
   );
 }
 
-function withNextGeneration(decisions: Decisions, jobs: readonly JobState[]): Decisions {
+function withNextGeneration(decisions: Decisions, jobs: readonly PipelineJobState[]): Decisions {
   const retried = { ...decisions.retried };
   const played = { ...decisions.played };
   for (const { path, generation, view, playedWith, resetWith } of jobs) {
@@ -108,7 +112,7 @@ function withNextGeneration(decisions: Decisions, jobs: readonly JobState[]): De
 }
 
 /** Withdraws the plays of the manual jobs among those that are retried. */
-function withManualJobsReset(decisions: Decisions, jobs: readonly JobState[]): Decisions {
+function withManualJobsReset(decisions: Decisions, jobs: readonly PipelineJobState[]): Decisions {
   const played = { ...decisions.played };
   const reset = { ...decisions.reset };
   for (const job of jobs) {
@@ -131,7 +135,7 @@ function withManualJobsReset(decisions: Decisions, jobs: readonly JobState[]): D
  * Returns the failed and cancelled jobs that a retry of the whole pipeline considers. A manual trigger job keeps its
  * child, whose jobs were played with it and are retried only by name.
  */
-function failedJobs({ jobs }: PipelineState): readonly JobState[] {
+function failedJobs({ jobs }: PipelineState): readonly PipelineJobState[] {
   return jobs.flatMap((job) => {
     if (job.child !== null && isManual(job)) return [];
     if (job.child !== null && !hasReleased(job)) return failedJobs(job.child);
@@ -140,7 +144,7 @@ function failedJobs({ jobs }: PipelineState): readonly JobState[] {
 }
 
 /** Returns whether the job is a manual one that was submitted, or has such a job in its child pipeline. */
-function includesManualRun(job: JobState): boolean {
+function includesManualRun(job: PipelineJobState): boolean {
   const jobs = [job, ...(job.child === null ? [] : allJobs(job.child))];
   return jobs.some((candidate) => isManual(candidate) && candidate.view !== null);
 }
@@ -149,7 +153,7 @@ function includesManualRun(job: JobState): boolean {
  * Explains why a retry of the whole pipeline starts no job.
  * @param selected the failed jobs that the retry has considered
  */
-function whyNothingIsRetried(state: PipelineState, selected: readonly JobState[]): string {
+function whyNothingIsRetried(state: PipelineState, selected: readonly PipelineJobState[]): string {
   const omitted = failedJobs(state).find((job) => !selected.includes(job));
   if (omitted !== undefined)
     return `retrying ${fullName(omitted)} repeats a manual job, so it runs again only if you retry it by name`;
@@ -160,15 +164,15 @@ function whyNothingIsRetried(state: PipelineState, selected: readonly JobState[]
   return `${fullName(left)} belongs to a manual trigger job, so it runs again only if you retry it by name`;
 }
 
-function isManual({ planned }: JobState): boolean {
+function isManual({ planned }: PipelineJobState): boolean {
   return planned.when === 'manual';
 }
 
-function hasFailed({ status }: JobState): boolean {
+function hasFailed({ status }: PipelineJobState): boolean {
   return status === 'failed' || status === 'canceled';
 }
 
-function retryableJobs(state: PipelineState, name: string): readonly JobState[] {
+function retryableJobs(state: PipelineState, name: string): readonly PipelineJobState[] {
   const named = allJobs(state).filter((job) => isNamed(job, name));
   if (named[0] === undefined) throw new UsageError(`the pipeline has no job ${name}`);
   const ended = named.filter((job) => job.status !== 'skipped' && hasEnded(job.status) && !hasRunningChild(job));
@@ -184,7 +188,7 @@ function retryableJobs(state: PipelineState, name: string): readonly JobState[] 
   throw new Rejection('wrongState', `${fullName(holder)} has released its resource group: retry that job instead`);
 }
 
-function hasRunningChild({ child }: JobState): boolean {
+function hasRunningChild({ child }: PipelineJobState): boolean {
   return child !== null && allJobs(child).some(({ status }) => status === 'running' || status === 'ready');
 }
 
@@ -192,6 +196,6 @@ function hasRunningChild({ child }: JobState): boolean {
  * Returns whether a trigger job has released its resource group. The jobs of its child must then not run again on their
  * own, because nothing holds the group for them.
  */
-function hasReleased({ planned, status }: JobState): boolean {
+function hasReleased({ planned, status }: PipelineJobState): boolean {
   return holdsResourceGroup(planned) && hasEnded(status);
 }

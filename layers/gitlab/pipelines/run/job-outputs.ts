@@ -7,7 +7,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { REGISTRY_PLACEHOLDER } from '../../../../src/content/images/image-name.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 
@@ -46,10 +46,10 @@ async function forAnyMachine(client: QuorateClient, job: JobView | null, text: s
  * Reads the variables in the dotenv reports of a job.
  * @throws Rejection for a report that GitLab refuses
  */
-export async function readDotenv(client: QuorateClient, job: JobView): Promise<readonly Variable[]> {
+export async function readDotenv(client: QuorateClient, job: JobView): Promise<readonly CiVariable[]> {
   const folder = await outputFolder(client, job, posix.join(FOLDERS.reports, 'dotenv'));
   if (folder === null) return [];
-  const variables: Variable[] = [];
+  const variables: CiVariable[] = [];
   for (const path of await folder.paths()) {
     const what = `the dotenv report ${path} of ${job.spec.name}`;
     const bytes = await folder.read(path, 'pipelineDotenvBytes');
@@ -63,7 +63,7 @@ export async function readDotenv(client: QuorateClient, job: JobView): Promise<r
 }
 
 /** Parses a dotenv report in GitLab's format, which has neither quotes nor values of several lines. */
-export function parseDotenvReport(text: string, what: string): readonly Variable[] {
+export function parseDotenvReport(text: string, what: string): readonly CiVariable[] {
   return text.split('\n').flatMap((line, index) => {
     if (/^\s*(?:#|$)/.test(line)) return [];
     const [, key, value = ''] = /^\s*(\w+)\s*=(.*)$/s.exec(line) ?? [];

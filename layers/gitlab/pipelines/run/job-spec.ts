@@ -10,7 +10,7 @@ import { shorten } from '../../../../src/base/text.ts';
 import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
-import { type GivenVariables, slugOf, type Variable, Variables } from '../../rules/job/variables.ts';
+import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
@@ -24,19 +24,19 @@ import { LABELS, RETENTION, type RunRecord } from './record.ts';
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
 /** Everything that the spec of a due job is built from. */
-export interface Start<Job extends PlannedJob = PlannedJob> {
+export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly run: Pick<RunRecord, 'settings' | 'sources'>;
   readonly job: Job;
   readonly path: readonly string[];
   readonly given: GivenVariables;
   /** The ids of the jobs whose artifacts this job gets. */
   readonly artifactsFrom: readonly string[];
-  readonly dotenv: readonly Variable[];
+  readonly dotenv: readonly CiVariable[];
   readonly now: number;
 }
 
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
-export interface Placement {
+export interface SubmissionChoices {
   /**
    * Whether a runner must have the job's tags. With `ignore`, any runner may run the job that has the system,
    * architecture and GPU that the tags name.
@@ -56,7 +56,7 @@ export interface Placement {
  * Builds the spec of a job that runs a script.
  * @throws Rejection when the cluster cannot run such a job
  */
-export function scriptSpec(start: Start<ScriptJob>, placement: Placement): JobSpec {
+export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: SubmissionChoices): JobSpec {
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const ciJob = ciJobOf(start);
@@ -98,7 +98,7 @@ function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobS
 }
 
 /** Returns the job as a GitLab server would send it to a runner. */
-function ciJobOf(start: Start<ScriptJob>): CiJob {
+function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
   const { job, run, artifactsFrom } = start;
   const { images, defaultImage, template } = run.settings;
   const variables = variablesOf(start);
@@ -140,7 +140,7 @@ function ciJobOf(start: Start<ScriptJob>): CiJob {
  * Builds the spec of a trigger job, which only records its child. If the job has a resource group to hold, it runs
  * until it is cancelled.
  */
-export function triggerSpec(start: Start, child: string): JobSpec {
+export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
   const common = { ...commonFields(start), ...waitingFields(start) };
   const command = holdsResourceGroup(start.job) ? ['sleep', String(LIMITS.pipelineTtlMs / 1000)] : ['true'];
   return { ...common, command, labels: { ...common.labels, [LABELS.child]: child }, timeout: RETENTION };
@@ -155,12 +155,12 @@ export function holdsResourceGroup(job: PlannedJob): boolean {
  * Builds the spec of a stand-in for a job that cannot start, so that the failure and its reason are stored like any
  * other.
  */
-export function failureSpec(start: Pick<Start, 'run' | 'job' | 'path'>, reason: string): JobSpec {
+export function failureSpec(start: Pick<PipelineJobStart, 'run' | 'job' | 'path'>, reason: string): JobSpec {
   const stdin = `${reason.slice(0, LIMITS.specBytes / 8).toWellFormed()}\n`;
   return { ...commonFields(start), command: ['sh', '-c', 'cat; exit 1'], stdin };
 }
 
-function commonFields({ run, job, path }: Pick<Start, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
+function commonFields({ run, job, path }: Pick<PipelineJobStart, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
   const { access: _, ...template } = run.settings.template;
   const { infeasible } = run.settings;
   const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
@@ -179,7 +179,7 @@ function commonFields({ run, job, path }: Pick<Start, 'run' | 'job' | 'path'>): 
   };
 }
 
-function waitingFields({ job, given, now }: Start): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
+function waitingFields({ job, given, now }: PipelineJobStart): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
   const group = `${new Variables(given.predefined).expand('$CI_PROJECT_PATH')}/${job.resourceGroup}`;
   return {
     ...(job.startInMs > 0 && { notBefore: new Date(now + job.startInMs).toISOString() }),
@@ -188,14 +188,14 @@ function waitingFields({ job, given, now }: Start): Pick<JobSpec, 'notBefore' | 
 }
 
 /** Returns a number for `CI_JOB_ID` or the id of a child pipeline, which every process derives in the same way. */
-export function numberOf({ predefined }: GivenVariables, name: string): string {
+export function derivedNumericId({ predefined }: GivenVariables, name: string): string {
   const pipeline = new Variables(predefined).expand('$CI_PIPELINE_ID');
   return String(hash('sha256', `${pipeline} ${name}`, 'buffer').readUIntBE(0, 5));
 }
 
-function variablesOf({ given, job, dotenv }: Start<ScriptJob>): Variables {
+function variablesOf({ given, job, dotenv }: PipelineJobStart<ScriptJob>): Variables {
   const own = {
-    CI_JOB_ID: numberOf(given, job.name),
+    CI_JOB_ID: derivedNumericId(given, job.name),
     ...(job.image && { CI_JOB_IMAGE: job.image.name }),
     ...(job.environment?.url && { CI_ENVIRONMENT_URL: job.environment.url }),
   };
@@ -212,7 +212,7 @@ function constraintOf(tag: string): string {
  * Returns whether the ref is protected. Only the variables of the event are read, because the configuration can
  * override the variable for its jobs.
  */
-function hasProtectedRef({ given }: Start): boolean {
+function hasProtectedRef({ given }: PipelineJobStart): boolean {
   return new Variables(given.predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
 }
 

@@ -5,9 +5,9 @@ import { FEATURES, levelHas } from '../../../../src/base/features.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
-import { Variables, type Variable } from '../../rules/job/variables.ts';
+import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
-import type { Repository } from '../config/config.ts';
+import type { RepositoryFiles } from '../config/config.ts';
 import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
@@ -15,8 +15,8 @@ import { withRegistry } from '../variables/registry-variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
-import { failureSpec, type Placement, scriptSpec, type Start, triggerSpec } from './job-spec.ts';
-import { allPipelines, type JobState, type PipelineState } from './pipeline-state.ts';
+import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
+import { allPipelines, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -27,7 +27,7 @@ export interface ActivePipeline {
   readonly starter: JobStarter;
 }
 
-type Due<Job extends PlannedJob> = Start<Job> & Pick<JobState, 'generation'>;
+type Due<Job extends PlannedJob> = PipelineJobStart<Job> & Pick<PipelineJobState, 'generation'>;
 
 const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
 
@@ -39,11 +39,11 @@ export class JobStarter {
    * The access that jobs ask for. It becomes undefined if the token does not allow jobs with access to their project,
    * so that they run without it.
    */
-  #access: Placement['access'] = 'project';
+  #access: SubmissionChoices['access'] = 'project';
   readonly #extra: Pick<JobSpec, 'awaitedBy'>;
   #level: number;
   /** The variables of dotenv reports, by the id and the attempt of the job that has reported them. */
-  readonly #dotenv = new Map<string, readonly Variable[]>();
+  readonly #dotenv = new Map<string, readonly CiVariable[]>();
 
   /**
    * @param extra further fields for the jobs that run a script
@@ -67,8 +67,8 @@ export class JobStarter {
    */
   async start(
     pipeline: PipelineState,
-    { planned: job, path, generation, playedWith }: JobState,
-    manual: readonly Variable[] = playedWith ?? [],
+    { planned: job, path, generation, playedWith }: PipelineJobState,
+    manual: readonly CiVariable[] = playedWith ?? [],
   ): Promise<void> {
     // The plan may have been made before the cluster chose the project.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
@@ -97,7 +97,7 @@ export class JobStarter {
    */
   async #startScript(
     start: Due<ScriptJob>,
-    placement: Placement = { tags: 'require', level: this.#level },
+    placement: SubmissionChoices = { tags: 'require', level: this.#level },
   ): Promise<void> {
     const access = this.#access;
     const spec = scriptSpec(start, { ...placement, access });
@@ -130,7 +130,7 @@ export class JobStarter {
     }
   }
 
-  async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, JobState>): Promise<void> {
+  async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, PipelineJobState>): Promise<void> {
     const { client, record, group } = this.#run;
     const { plan, variables } = await planChild(start, {
       repository: await uploadedRepository(this.#run),
@@ -148,7 +148,7 @@ export class JobStarter {
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, child)));
   }
 
-  #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly JobState[] {
+  #fromOtherPipelines({ pipelineNeeds }: ScriptJob, variables: Variables): readonly PipelineJobState[] {
     return pipelineNeeds.flatMap((need) => {
       const id = variables.expand(need.pipeline);
       const name = variables.expand(need.job);
@@ -161,9 +161,11 @@ export class JobStarter {
     });
   }
 
-  async #inputsFrom(dependencies: readonly JobState[]): Promise<Pick<Start, 'artifactsFrom' | 'dotenv'>> {
+  async #inputsFrom(
+    dependencies: readonly PipelineJobState[],
+  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'dotenv'>> {
     const artifactsFrom = new Set<string>();
-    const dotenv: Variable[] = [];
+    const dotenv: CiVariable[] = [];
     for (const { planned, view } of dependencies) {
       if (planned.kind !== 'script' || view === null || !isFinalView(view)) continue;
       if (planned.artifacts !== null) artifactsFrom.add(view.id);
@@ -179,7 +181,7 @@ export class JobStarter {
 }
 
 /** Returns the files of the project as they were uploaded. The working copy may have changed since. */
-export async function uploadedRepository({ client, record }: StoredRun): Promise<Repository> {
+export async function uploadedRepository({ client, record }: StoredRun): Promise<RepositoryFiles> {
   const folder = await StoredFolder.open(client, parseName(record.sources), FOLDERS.checkout).catch(throwIfSourcesGone);
   assert(folder !== null, 'the sources have the folder of the project');
   let paths: readonly string[] | undefined;

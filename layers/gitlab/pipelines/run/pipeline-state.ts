@@ -1,32 +1,32 @@
 import { hash } from 'node:crypto';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { assert } from '../../../../src/base/errors.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import { exitCodeOfJob } from '../../../../node/client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
 import type { PipelineRecord } from './record.ts';
-import { combine, type Outcome, outcomesOf, type Status } from './status.ts';
+import { combinedStatus, type PipelineJobOutcome, outcomesOf, type Status } from './status.ts';
 
 /** The state of a pipeline. It is not stored, but follows from the plan and from the jobs in the cluster. */
 export interface PipelineState extends PipelineRecord {
   readonly status: Status;
   readonly isStopped: boolean;
-  readonly jobs: readonly JobState[];
+  readonly jobs: readonly PipelineJobState[];
 }
 
-export interface JobState extends Outcome {
+export interface PipelineJobState extends PipelineJobOutcome {
   readonly planned: PlannedJob;
   /** The names of the trigger jobs above this job, followed by its own. */
   readonly path: readonly string[];
   /** The number of times that this job and the trigger jobs above it were retried. */
   readonly generation: number;
   /** The variables with which the job was played through the cluster, or null if it was not. */
-  readonly playedWith: readonly Variable[] | null;
+  readonly playedWith: readonly CiVariable[] | null;
   /**
    * The variables that the job keeps for its next play, or null if no retry of the pipeline has reset it to a manual
    * job.
    */
-  readonly resetWith: readonly Variable[] | null;
+  readonly resetWith: readonly CiVariable[] | null;
   /** The job in the cluster, or null if it was not submitted. */
   readonly view: JobView | null;
   readonly child: PipelineState | null;
@@ -35,7 +35,7 @@ export interface JobState extends Outcome {
 /** A job, and the pipeline or child pipeline that contains it. */
 export interface LocatedJob {
   readonly pipeline: PipelineState;
-  readonly job: JobState;
+  readonly job: PipelineJobState;
 }
 
 /** A job that is in the cluster, with the record of its child pipeline if it has one. */
@@ -63,13 +63,13 @@ export interface Decisions {
 /** The variables of a manual job in one generation. */
 interface Play {
   readonly generation: number;
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
 }
 
 export const NO_DECISIONS: Decisions = { retried: {}, played: {} };
 
-type JobIdentity = Pick<JobState, 'path' | 'generation'>;
-type Instance = JobIdentity & Pick<JobState, 'planned' | 'playedWith' | 'resetWith'>;
+type JobIdentity = Pick<PipelineJobState, 'path' | 'generation'>;
+type Instance = JobIdentity & Pick<PipelineJobState, 'planned' | 'playedWith' | 'resetWith'>;
 
 /** What the cluster knows about a run. Together with the plan, this determines its state. */
 export interface Facts {
@@ -84,14 +84,14 @@ export interface Facts {
  * Computes the state of a pipeline and its children.
  * @param above the trigger job, if the pipeline is a child
  */
-export function stateOf(
+export function computePipelineState(
   record: PipelineRecord,
   facts: Facts,
   above: JobIdentity = { path: [], generation: 0 },
 ): PipelineState {
   const { plan, variables } = record;
   const { isStopped, decisions } = facts;
-  const known = new Map<PlannedJob, JobState>();
+  const known = new Map<PlannedJob, PipelineJobState>();
   const played = new Set<PlannedJob>();
   const instances = plan.jobs.map((planned): Instance => {
     const path = [...above.path, planned.name];
@@ -100,7 +100,7 @@ export function stateOf(
     const play = decisions.played[key];
     const reset = decisions.reset?.[key];
     const playedWith = play?.generation === generation ? play.variables : null;
-    let resetWith: JobState['resetWith'] = null;
+    let resetWith: PipelineJobState['resetWith'] = null;
     if (reset !== undefined) resetWith = reset.generation === generation ? reset.variables : [];
     const instance = { planned, path, generation, playedWith, resetWith };
     if (playedWith !== null) played.add(planned);
@@ -111,13 +111,13 @@ export function stateOf(
   });
   const hasFailed = known.values().some(({ status, optional }) => status === 'failed' && !optional);
   if (hasFailed && plan.onJobFailure === 'all' && !isStopped)
-    return stateOf(record, { ...facts, isStopped: true }, above);
+    return computePipelineState(record, { ...facts, isStopped: true }, above);
   const outcomes = outcomesOf(
     plan,
     (job) => known.get(job) ?? null,
     (job) => played.has(job),
   );
-  const jobs = instances.map((instance): JobState => {
+  const jobs = instances.map((instance): PipelineJobState => {
     const { planned } = instance;
     const outcome = outcomes.get(planned.name);
     assert(outcome !== undefined, 'each job has an outcome');
@@ -125,10 +125,10 @@ export function stateOf(
       isStopped && (outcome.status !== 'skipped' || planned.when === 'always') ? 'canceled' : outcome.status;
     return known.get(planned) ?? { ...outcome, status, ...instance, view: null, child: null };
   });
-  return { plan, variables, status: combine(jobs), isStopped, jobs };
+  return { plan, variables, status: combinedStatus(jobs), isStopped, jobs };
 }
 
-function submittedState(instance: Instance, submitted: Submitted, facts: Facts): JobState {
+function submittedState(instance: Instance, submitted: Submitted, facts: Facts): PipelineJobState {
   const { planned } = instance;
   const { view } = submitted;
   const { allowFailure } = planned;
@@ -139,7 +139,7 @@ function submittedState(instance: Instance, submitted: Submitted, facts: Facts):
   const own = { ...instance, view, optional, status: statusOf(view), child: null };
   // A child begins when the delay of its trigger job is over, and that job has its resource group.
   if (planned.kind !== 'trigger' || submitted.child === null || !hasStarted(view)) return own;
-  const child = stateOf(submitted.child, facts, instance);
+  const child = computePipelineState(submitted.child, facts, instance);
   return { ...own, child, ...outcomeOfTrigger(planned, child.status) };
 }
 
@@ -147,7 +147,7 @@ function submittedState(instance: Instance, submitted: Submitted, facts: Facts):
  * Returns the outcome of a trigger job.
  * @param child the status of its child pipeline
  */
-export function outcomeOfTrigger({ strategy, allowFailure }: TriggerJob, child: Status): Outcome {
+export function outcomeOfTrigger({ strategy, allowFailure }: TriggerJob, child: Status): PipelineJobOutcome {
   const optional = allowFailure === true;
   if (strategy === null) return { status: 'success', optional };
   if (child === 'manual') return { status: 'manual', optional: false };
@@ -170,12 +170,12 @@ export function hashJobPath(path: readonly string[]): string {
 }
 
 /** Returns the name of a job that users see and type. */
-export function fullName({ path }: Pick<JobState, 'path'>): string {
+export function fullName({ path }: Pick<PipelineJobState, 'path'>): string {
   return path.join(' > ');
 }
 
 /** Returns whether a name selects this job: its full name, or the name of its `parallel` definition. */
-export function isNamed({ path, planned }: Pick<JobState, 'path' | 'planned'>, name: string): boolean {
+export function isNamed({ path, planned }: Pick<PipelineJobState, 'path' | 'planned'>, name: string): boolean {
   return [planned.name, planned.definition].some((own) => fullName({ path: path.with(-1, own) }) === name);
 }
 
@@ -184,7 +184,7 @@ export function allPipelines(pipeline: PipelineState): readonly PipelineState[] 
 }
 
 /** Returns the jobs of a pipeline, with each trigger job followed by the jobs of its child. */
-export function allJobs({ jobs }: PipelineState): readonly JobState[] {
+export function allJobs({ jobs }: PipelineState): readonly PipelineJobState[] {
   return jobs.flatMap((job) => (job.child === null ? [job] : [job, ...allJobs(job.child)]));
 }
 
@@ -193,6 +193,6 @@ export function locateJobs(state: PipelineState): readonly LocatedJob[] {
   return allPipelines(state).flatMap((pipeline) => pipeline.jobs.map((job) => ({ pipeline, job })));
 }
 
-export function isPlayable({ status, view }: JobState): boolean {
+export function isPlayable({ status, view }: PipelineJobState): boolean {
   return status === 'manual' && view === null;
 }

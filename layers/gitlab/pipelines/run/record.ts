@@ -9,10 +9,10 @@ import { parseName } from '../../../../src/content/cas/digest.ts';
 import { PIPELINE_SPACE } from '../../../../src/content/content-name.ts';
 import type { GivenVariables } from '../../rules/job/variables.ts';
 import { CHILD_LABEL, GROUP_LABELS } from '../../rules/pipelines/pipeline.ts';
-import { download, putBlob } from '../../../../node/client/stored-content.ts';
+import { downloadBlob, putBlob } from '../../../../node/client/stored-content.ts';
 import { readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { PipelinePlan } from '../plan/plan.ts';
 
 // This module defines what the cluster stores of a pipeline besides its group and its jobs
 // (docs/internals/formats.md#pipelines).
@@ -37,7 +37,7 @@ export const LABELS = {
 
 /** One pipeline, which may be a child. */
 export interface PipelineRecord {
-  readonly plan: Plan;
+  readonly plan: PipelinePlan;
   /** The given variables. The value of a private variable only says where its secret is. */
   readonly variables: GivenVariables;
 }
@@ -86,12 +86,12 @@ export async function storeRecord(client: QuorateClient, project: string | undef
   const bytes = Buffer.from(JSON.stringify({ version: VERSION, ...record }));
   if (bytes.length > LIMITS.pipelineRecordBytes) throw tooLarge();
   const digest = await putBlob(client, bytes);
-  await keep(client, project, digest, 'blob');
+  await keepPipelineContent(client, project, digest, 'blob');
   return digest;
 }
 
 /** Keeps content for as long as a pipeline can be continued, unless it has to give way after the pipeline has ended. */
-export async function keep(
+export async function keepPipelineContent(
   { names }: QuorateClient,
   project: string | undefined,
   digest: string,
@@ -106,7 +106,7 @@ export async function keep(
  */
 export async function readRecord<Stored extends object>(client: QuorateClient, digest: string): Promise<Stored> {
   const { hash } = parseName(digest);
-  const chunks = download(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone));
+  const chunks = downloadBlob(hash, (offset) => client.blobs.get(hash, { offset }).catch(throwGone));
   const text = (await readAtMost(chunks, LIMITS.pipelineRecordBytes, tooLarge)).toString();
   const record = JSON.parse(text) as Stored & { readonly version: number };
   if (record.version === VERSION) return record;

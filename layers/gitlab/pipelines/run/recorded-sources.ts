@@ -1,6 +1,6 @@
-import { placeOf } from '../../rules/job/stored-values.ts';
-import type { Variable } from '../../rules/job/variables.ts';
-import type { OtherSources, Repository } from '../config/config.ts';
+import { secretLocationOf } from '../../rules/job/stored-values.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
+import type { OtherSources, RepositoryFiles } from '../config/config.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import type { RecordedSources, RunRecord } from './record.ts';
 
@@ -10,7 +10,7 @@ export interface LocalSources {
   /** Returns the paths that changed since a ref, for `compare_to`. */
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
   /** The project variables, which rules need because the record does not contain private values. */
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
   readonly onUnknownValue?: PlanRequest['onUnknownValue'];
 }
 
@@ -62,8 +62,8 @@ export function recordedSourcesOf({ recorded = {}, secrets }: Pick<RunRecord, 'r
     if (answer === undefined) throw new NotRecorded(what);
     return answer as Answer;
   });
-  const onUnknownValue = (variable: Variable): void => {
-    if (secrets.includes(placeOf(variable).secret)) throw new NotRecorded(`the value of ${variable.key}`);
+  const onUnknownValue = (variable: CiVariable): void => {
+    if (secrets.includes(secretLocationOf(variable).secret)) throw new NotRecorded(`the value of ${variable.key}`);
   };
   return { others, changesSince: changes, variables: [], onUnknownValue };
 }
@@ -102,8 +102,8 @@ async function repositoryOf(
   ask: Ask,
   question: Question,
   what: string,
-  open: (real: OtherSources) => Promise<Repository>,
-): Promise<Repository> {
+  open: (real: OtherSources) => Promise<RepositoryFiles>,
+): Promise<RepositoryFiles> {
   const commit = await ask(question, what, async ({ others }) => (await open(others)).commit ?? null);
   return {
     ...(commit !== null && { commit }),

@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
-import type { Plan, PlannedJob } from '../plan/plan.ts';
+import type { PipelinePlan, PlannedJob } from '../plan/plan.ts';
 
 // This module implements GitLab's rules for when a job starts and how a pipeline ends.
 
@@ -10,7 +10,7 @@ import type { Plan, PlannedJob } from '../plan/plan.ts';
  */
 export type Status = 'blocked' | 'ready' | 'manual' | 'running' | 'success' | 'failed' | 'canceled' | 'skipped';
 
-export interface Outcome {
+export interface PipelineJobOutcome {
   readonly status: Status;
   /** Whether other jobs continue even if this one fails or waits to be played. */
   readonly optional: boolean;
@@ -20,7 +20,7 @@ export interface Outcome {
  * Removes `skipsEarly` from a plan if the level lacks it. A leader of version 0.4 ignores the field, and would not
  * start a job that a newer command expects to start.
  */
-export function planForLevel(plan: Plan, level: number): Plan {
+export function planForLevel(plan: PipelinePlan, level: number): PipelinePlan {
   return levelHas(level, 'earlySkips') ? plan : { ...plan, skipsEarly: undefined };
 }
 
@@ -30,13 +30,13 @@ export function planForLevel(plan: Plan, level: number): Plan {
  * @param isPlayed returns whether a manual job was played, and so is due like any other
  */
 export function outcomesOf(
-  plan: Plan,
-  submitted: (job: PlannedJob) => Outcome | null,
+  plan: PipelinePlan,
+  submitted: (job: PlannedJob) => PipelineJobOutcome | null,
   isPlayed: (job: PlannedJob) => boolean = () => false,
-): ReadonlyMap<string, Outcome> {
-  const outcomes = new Map<string, Outcome>();
+): ReadonlyMap<string, PipelineJobOutcome> {
+  const outcomes = new Map<string, PipelineJobOutcome>();
   const named = new Map(plan.jobs.map((job) => [job.name, job]));
-  const outcomeOf = (name: string, earlier: Status): Outcome =>
+  const outcomeOf = (name: string, earlier: Status): PipelineJobOutcome =>
     outcomes.getOrInsertComputed(name, () => {
       const job = named.get(name);
       assert(job !== undefined, 'a plan has all jobs that are needed');
@@ -51,7 +51,7 @@ export function outcomesOf(
       return { status: status === 'manual' && isPlayed(job) ? 'ready' : status, optional: job.allowFailure === true };
     });
   for (const stage of Map.groupBy(plan.jobs, (job) => job.stage).values()) {
-    const earlier = combine(outcomes.values());
+    const earlier = combinedStatus(outcomes.values());
     for (const { name } of stage) outcomeOf(name, earlier);
   }
   return outcomes;
@@ -62,10 +62,10 @@ export function outcomesOf(
  * @param endOf returns the outcome of a job that is due, or null if it does not start
  */
 export function startOrder(
-  plan: Plan,
-  endOf: (job: PlannedJob, status: 'ready' | 'manual') => Outcome | null,
+  plan: PipelinePlan,
+  endOf: (job: PlannedJob, status: 'ready' | 'manual') => PipelineJobOutcome | null,
 ): readonly (readonly string[])[] {
-  const ended = new Map<PlannedJob, Outcome>();
+  const ended = new Map<PlannedJob, PipelineJobOutcome>();
   const rounds: string[][] = [];
   for (;;) {
     const outcomes = outcomesOf(plan, (job) => ended.get(job) ?? null);
@@ -83,7 +83,7 @@ export function startOrder(
 }
 
 /** Returns the combined status of several jobs, such as those of a pipeline. */
-export function combine(outcomes: Iterable<Outcome>): Status {
+export function combinedStatus(outcomes: Iterable<PipelineJobOutcome>): Status {
   const all = new Set(Iterator.from(outcomes).map(effectOf));
   if (all.has('ready')) return 'running';
   const order = ['running', 'manual', 'blocked', 'failed', 'canceled', 'success', 'skipped'] as const;
@@ -94,7 +94,7 @@ export function hasEnded(status: Status): boolean {
   return status === 'success' || status === 'failed' || status === 'canceled' || status === 'skipped';
 }
 
-function effectOf({ status, optional }: Outcome): Status {
+function effectOf({ status, optional }: PipelineJobOutcome): Status {
   if (!optional) return status;
   if (status === 'manual') return 'skipped';
   return status === 'failed' || status === 'canceled' ? 'success' : status;
@@ -103,8 +103,8 @@ function effectOf({ status, optional }: Outcome): Status {
 /**
  * Returns the combined status of the needs of a job. Unlike in a stage, one job that did not run makes it `skipped`.
  */
-function statusOfNeeds({ skipsEarly }: Plan, needs: readonly Outcome[]): Status {
-  const status = combine(needs);
+function statusOfNeeds({ skipsEarly }: PipelinePlan, needs: readonly PipelineJobOutcome[]): Status {
+  const status = combinedStatus(needs);
   const isDecided = skipsEarly === true || hasEnded(status);
   return isDecided && needs.some((need) => effectOf(need) === 'skipped') ? 'skipped' : status;
 }

@@ -7,11 +7,11 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { deleteSecrets } from '../variables/private-variables.ts';
 import {
   type Decisions,
-  type JobState,
+  type PipelineJobState,
   hashJobPath,
   NO_DECISIONS,
   type PipelineState,
-  stateOf,
+  computePipelineState,
   type Submitted,
 } from './pipeline-state.ts';
 import { LABELS, type PipelineRecord, readRecord, RETENTION, type RunRecord } from './record.ts';
@@ -57,7 +57,11 @@ export class StoredRun {
    */
   state(proposed?: Decisions): PipelineState {
     const isStopped = proposed === undefined && this.#group.state !== 'open';
-    return stateOf(this.record, { submitted: this.#submitted, decisions: proposed ?? this.#decisions, isStopped });
+    return computePipelineState(this.record, {
+      submitted: this.#submitted,
+      decisions: proposed ?? this.#decisions,
+      isStopped,
+    });
   }
 
   async reload(): Promise<void> {
@@ -84,7 +88,7 @@ export class StoredRun {
   }
 
   /** Submits a job, unless another process has submitted it or has cancelled the pipeline. */
-  async submit({ path, generation }: Pick<JobState, 'path' | 'generation'>, spec: JobSpec): Promise<void> {
+  async submit({ path, generation }: Pick<PipelineJobState, 'path' | 'generation'>, spec: JobSpec): Promise<void> {
     const key = hashJobPath(path);
     const { id: group, project } = this.#group;
     const labels = {

@@ -1,13 +1,13 @@
 import { RE2JS, RE2JSException } from 're2js';
 import { isSecretOfVariable } from '../../../../src/access/secret.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Variables, Variable } from '../../rules/job/variables.ts';
+import type { Variables, CiVariable } from '../../rules/job/variables.ts';
 
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
 export type Expression = (variables: Variables) => boolean;
 
-/** A value in an expression. A `Variable` stands for a value that only a secret of the cluster has. */
-type Value = string | boolean | null | RE2JS | Variable;
+/** A value in an expression. A `CiVariable` stands for a value that only a secret of the cluster has. */
+type Value = string | boolean | null | RE2JS | CiVariable;
 type Term = (variables: Variables) => Value;
 
 const MAX_TOKENS = 200;
@@ -29,9 +29,9 @@ const OPERATORS: readonly Readonly<Record<string, (left: Value, right: () => Val
 
 /** The error for an expression that needs the value of a variable that is in a secret. */
 export class UnknownValue extends Rejection {
-  readonly variable: Variable;
+  readonly variable: CiVariable;
 
-  constructor(variable: Variable) {
+  constructor(variable: CiVariable) {
     const advice = isSecretOfVariable(variable.value)
       ? 'make it public in the pipeline settings, or pass it with --variables-file'
       : 'pass it with --variables-file instead of --secret, also for play and resume';
@@ -117,7 +117,7 @@ function parseLiteral(token: string): Value {
   return pattern;
 }
 
-function valueOf(variable: Variable | undefined): Value {
+function valueOf(variable: CiVariable | undefined): Value {
   return variable?.stored ? variable : (variable?.value ?? null);
 }
 

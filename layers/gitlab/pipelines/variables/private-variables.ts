@@ -3,8 +3,8 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { placeOf, storedAt } from '../../rules/job/stored-values.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import { secretLocationOf, storedAt } from '../../rules/job/stored-values.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 
 // The number of secrets is limited, so the private variables of one environment scope share them.
 
@@ -14,7 +14,7 @@ const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
 /** Variables whose private values were replaced by references, and the contents of the secrets that they refer to. */
 export interface Concealed {
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
   readonly secrets: ReadonlyMap<string, string>;
 }
 
@@ -22,10 +22,10 @@ export interface Concealed {
  * Moves the values of private variables into new secrets, and leaves references in their place.
  * @throws Rejection `tooLarge`
  */
-export function concealPrivate(given: readonly Variable[]): Concealed {
+export function concealPrivate(given: readonly CiVariable[]): Concealed {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
-  const variables = given.map((variable): Variable => {
+  const variables = given.map((variable): CiVariable => {
     if (!variable.private || variable.stored) return variable;
     const { key, value, scope } = variable;
     const fits = (before = HEADING): boolean => Buffer.byteLength(`${before}\n${value}`) <= LIMITS.secretBytes;
@@ -44,14 +44,14 @@ export function concealPrivate(given: readonly Variable[]): Concealed {
 }
 
 /** Returns the variable for a secret that already exists in the project of the cluster. */
-export function variableOfSecret(name: string): Variable {
+export function variableOfSecret(name: string): CiVariable {
   return { key: name, value: name, private: true, stored: true };
 }
 
 /** Reverses `concealPrivate` for the variables that are known, so that rules can compare their values. */
-export function revealPrivate(concealed: readonly Variable[], known: readonly Variable[]): readonly Variable[] {
+export function revealPrivate(concealed: readonly CiVariable[], known: readonly CiVariable[]): readonly CiVariable[] {
   return concealed.map((variable) => {
-    if (!variable.private || placeOf(variable).lines === null) return variable;
+    if (!variable.private || secretLocationOf(variable).lines === null) return variable;
     const { key, scope } = variable;
     return (
       known.findLast((candidate) => candidate.private && candidate.key === key && candidate.scope === scope) ?? variable

@@ -4,7 +4,7 @@ import { MASKED_BYTES_MIN, maskedLines } from '../../../../src/access/secret.ts'
 import type { PipelineSettingsView } from '../../api/pipeline-view.ts';
 import type { PipelineSettingsChange } from '../../../../src/client/resources/pipelines-client.ts';
 import { storedAt } from '../../rules/job/stored-values.ts';
-import type { Variable } from '../../rules/job/variables.ts';
+import type { CiVariable } from '../../rules/job/variables.ts';
 import { ALL_ENVIRONMENTS } from '../../rules/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { yamlDocument } from '../../../../node/client/yaml-document.ts';
@@ -12,7 +12,7 @@ import { yamlDocument } from '../../../../node/client/yaml-document.ts';
 // This module reads the variables of a project from files or stored settings. Its messages never quote the files, which
 // contain secrets.
 
-export interface ProjectVariable extends Variable {
+export interface ProjectVariable extends CiVariable {
   /** Whether only pipelines of protected refs get the variable. */
   readonly protected?: true;
 }
@@ -67,7 +67,7 @@ export function parseVariablesFile(written: string, file: string): readonly Proj
   });
 }
 
-function parseDotenv(text: string, file: string): readonly Variable[] {
+function parseDotenv(text: string, file: string): readonly CiVariable[] {
   // Node's `parseEnv` skips what it does not understand, so such lines are rejected first.
   const rest = text.replaceAll(ASSIGNMENT, (found) => found.replaceAll(/./g, '')).split('\n');
   const wrong = rest.findIndex((line) => HAS_CONTENT.test(line));

@@ -2,9 +2,9 @@ import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { REGISTRY_PLACEHOLDER } from '../../../../src/content/images/image-name.ts';
 import { projectPart } from '../../../../src/content/images/repository.ts';
 import { PASSWORD } from '../../rules/job/cluster-registry.ts';
-import { type GivenVariables, type Variable, Variables } from '../../rules/job/variables.ts';
+import { type GivenVariables, type CiVariable, Variables } from '../../rules/job/variables.ts';
 
-const USER: Variable = { key: 'CI_REGISTRY_USER', value: 'gitlab-ci-token' };
+const USER: CiVariable = { key: 'CI_REGISTRY_USER', value: 'gitlab-ci-token' };
 /** Matches one shell command with its pipes and continued lines. */
 const COMMAND = /(?:\\\n|(?!\|\|)[^\n;&])+/g;
 const LOGIN = /\b(?:docker|podman|buildah|skopeo) login\b/;

@@ -1,4 +1,4 @@
-import type { Variable } from './variables.ts';
+import type { CiVariable } from './variables.ts';
 
 /**
  * A job as a runner of GitLab gets it, from a server or from a local pipeline. Its texts may refer to its variables.
@@ -6,9 +6,9 @@ import type { Variable } from './variables.ts';
  */
 export interface CiJob {
   /** The variables, of which the last one with each key counts. Private ones are stored in secrets. */
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
   /** Values of private variables that may appear in names and keys, because GitLab does not mask them. */
-  readonly unmasked: readonly Variable[];
+  readonly unmasked: readonly CiVariable[];
   /** The keys of the variables that the job's services get. Their values may contain private ones. */
   readonly publicKeys: readonly string[];
   /** The audience of each identity token of the cluster, by the variable that gets the token. */
@@ -29,7 +29,7 @@ export interface CiJob {
   /** Returns the name in the cluster of the cache with an expanded key. No name may be the beginning of another one. */
   readonly cacheName: (key: string, cache: Cache) => string;
   readonly image: Image | null;
-  readonly services: readonly Service[];
+  readonly services: readonly CiService[];
   /** The reason why the cluster has refused privileges for the job's Docker daemons, which then run without them. */
   readonly whyUnprivileged?: string | undefined;
   /** Returns the name under which the cluster finds an image, and the secret with the credentials for it. */
@@ -42,10 +42,10 @@ export interface CiJob {
 }
 
 /** Where a job gets its sources. With `uploaded`, its inputs have the checkout in `FOLDERS.checkout`. */
-export type Sources = { readonly kind: 'none' | 'uploaded' } | Repository;
+export type Sources = { readonly kind: 'none' | 'uploaded' } | FetchedRepository;
 
 /** A git repository that the job fetches itself. */
-export interface Repository {
+export interface FetchedRepository {
   readonly kind: 'repository';
   /** The URL, without credentials. */
   readonly url: string;
@@ -67,10 +67,10 @@ export interface Image {
   readonly platform?: string;
 }
 
-export interface Service extends Image {
+export interface CiService extends Image {
   readonly aliases: readonly string[];
   readonly command: readonly string[] | null;
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
 }
 
 /** A selection of the project's files for artifacts or a cache, and the result of the job after which it is kept. */

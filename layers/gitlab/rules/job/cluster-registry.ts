@@ -3,7 +3,7 @@
 import { quote } from '../../../../src/base/text.ts';
 import { REGISTRY_PLACEHOLDER } from '../../../../src/content/images/image-name.ts';
 import { storedAt } from './stored-values.ts';
-import type { Variable } from './variables.ts';
+import type { CiVariable } from './variables.ts';
 
 /**
  * The file in the work folder with the address that the job has used. Later jobs read it to recognise that address in
@@ -21,7 +21,7 @@ export const PASSWORD = storedAt({ key: 'CI_REGISTRY_PASSWORD', value: '' }, { s
 export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${PASSWORD.value}=$QUORATE_TOKEN`;
 export const RECORD_REGISTRY = `printf %s "$_registry" >${REGISTRY_ADDRESS_FILE} || return`;
 
-export function isJobToken({ value }: Variable): boolean {
+export function isJobToken({ value }: CiVariable): boolean {
   return value === PASSWORD.value;
 }
 

@@ -2,14 +2,14 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import { architectureOf } from '../../../../src/content/images/platform.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { CiJob, Image, Service } from './ci-job.ts';
+import type { CiJob, Image, CiService } from './ci-job.ts';
 import { runnerKeys } from './runner-variables.ts';
-import { type Part, type Variable, Variables } from './variables.ts';
+import { type ValuePart, type CiVariable, Variables } from './variables.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
 /** Two views of all variables of a job. */
-export interface Views {
+export interface VariableViews {
   /** The view in which private values are unknown. */
   readonly variables: Variables;
   /** The view for expanding names, which also has the private values that GitLab does not mask. */
@@ -34,7 +34,7 @@ export interface Containers {
   readonly warningsWithoutHelper: readonly string[];
 }
 
-type OwnVariables = ReadonlyMap<string, readonly Part[]>;
+type OwnVariables = ReadonlyMap<string, readonly ValuePart[]>;
 
 const NO_CONTAINERS = {
   fields: {},
@@ -49,7 +49,7 @@ const NO_CONTAINERS = {
  * Translates the image and the services of a job.
  * @throws Rejection `invalidRequest`
  */
-export function containersOf(job: CiJob, views: Views, level: number): Containers {
+export function containersOf(job: CiJob, views: VariableViews, level: number): Containers {
   const { variables, names } = views;
   const name = publicText(job.image?.name ?? '', names);
   if (job.image === null || name === '') {
@@ -77,8 +77,8 @@ export function containersOf(job: CiJob, views: Views, level: number): Container
   };
 }
 
-function ownVariablesOf({ variables }: Service, ofJob: Variables): OwnVariables {
-  const partsOf = (own: Variable): readonly Part[] => {
+function ownVariablesOf({ variables }: CiService, ofJob: Variables): OwnVariables {
+  const partsOf = (own: CiVariable): readonly ValuePart[] => {
     if (own.raw) return [own.value];
     // In `PASSWORD: $PASSWORD`, the reference means the variable of the job.
     const others = variables.filter(({ key }) => key !== own.key);
@@ -88,7 +88,7 @@ function ownVariablesOf({ variables }: Service, ofJob: Variables): OwnVariables 
 }
 
 /** Returns the values of a service's variables that are public and known in advance. */
-function knownVariablesOf(service: Service, { publicKeys }: CiJob, ofJob: Variables): Record<string, string> {
+function knownVariablesOf(service: CiService, { publicKeys }: CiJob, ofJob: Variables): Record<string, string> {
   const shared = new Set([...runnerKeys(), ...publicKeys]);
   const all = new Map([
     ...[...ofJob]
@@ -103,7 +103,7 @@ function knownVariablesOf(service: Service, { publicKeys }: CiJob, ofJob: Variab
   return known;
 }
 
-function serviceOf(service: Service, job: CiJob, { variables, names }: Views): ServiceSpec {
+function serviceOf(service: CiService, job: CiJob, { variables, names }: VariableViews): ServiceSpec {
   const { findImage } = job;
   const { name: image, credentials } = findImage(publicText(service.name, names));
   const [alias, ...aliases] = service.aliases.map((written) => publicText(written, names));
@@ -133,7 +133,7 @@ function withheldWarnings(keys: readonly string[]): readonly string[] {
   return keys.length > 0 ? [`services do not get variables with private values: ${[...new Set(keys)].join(', ')}`] : [];
 }
 
-function isPrivatePart(part: Part): boolean {
+function isPrivatePart(part: ValuePart): boolean {
   return typeof part !== 'string' && part.private === true;
 }
 

@@ -2,7 +2,7 @@ import { levelHas } from '../../../../src/base/features.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { BUILDS_FOLDER } from '../../../../src/jobs/isolation.ts';
 import type { CiJob } from './ci-job.ts';
-import type { Settings } from './settings.ts';
+import type { CiJobSettings } from './settings.ts';
 
 /** Where a job has its project. */
 export interface ProjectFolder {
@@ -20,7 +20,7 @@ export interface ProjectFolder {
 /** The maximum length of a folder's name. It is below the limits of file systems, and leaves room for `.tmp`. */
 const NAME_LENGTH_MAX = 200;
 
-export function projectFolderOf(job: CiJob, settings: Settings, level: number): ProjectFolder {
+export function projectFolderOf(job: CiJob, settings: CiJobSettings, level: number): ProjectFolder {
   const path = [BUILDS_FOLDER, settings.clonePath ?? safePath(job.projectPath)].filter((part) => part !== '').join('/');
   // The script may replace the project's folder, which a mount point does not allow.
   const isMounted = levelHas(level, 'spec.buildsFolder') && path !== BUILDS_FOLDER;

@@ -1,7 +1,7 @@
 // This module defines the variables that a runner adds to those of a job.
 import type { CiJob } from './ci-job.ts';
 import { type Support, SUPPORTED } from './support.ts';
-import { type Variable, Variables } from './variables.ts';
+import { type CiVariable, Variables } from './variables.ts';
 
 type Job = Pick<CiJob, 'identities' | 'image' | 'machine' | 'timeoutMs'>;
 
@@ -55,12 +55,12 @@ export function runnerKeys(): readonly string[] {
 /**
  * Returns placeholders for the variables that the script sets. References to them stay unexpanded, like those to files.
  */
-export function variablesOfScript(identities: readonly string[]): readonly Variable[] {
+export function variablesOfScript(identities: readonly string[]): readonly CiVariable[] {
   return [...OF_SCRIPT, ...identities].map((key) => ({ key, value: '', file: true }));
 }
 
 /** Returns the given variables together with those of the runner. They expand by the rules of a runner. */
-export function withRunnerVariables(given: readonly Variable[], job: Job): Variables {
+export function withRunnerVariables(given: readonly CiVariable[], job: Job): Variables {
   const isShared = job.image === null && job.machine === 'shared';
   const defaults = {
     CI_CONCURRENT_ID: '0',

@@ -10,7 +10,7 @@ type Table = typeof READ_VARIABLES;
 type Name = { [Key in keyof Table]: Table[Key]['state'] extends 'supported' ? Key : never }[keyof Table];
 
 /** What the variables of a job ask of its runner. */
-export interface Settings {
+export interface CiJobSettings {
   readonly needsSources: boolean;
   readonly checksOut: boolean;
   /** The project's folder relative to `CI_BUILDS_DIR`, or null for the default folder. */
@@ -50,7 +50,7 @@ const FALSE = /^(?:0|f|F|false|False|FALSE)$/;
  * default with a warning.
  * @throws Rejection `invalidRequest` for the other invalid values
  */
-export function readSettings(variables: Variables, sources: Sources['kind']): Settings {
+export function readSettings(variables: Variables, sources: Sources['kind']): CiJobSettings {
   const read = new Reader(variables);
   const strategy = read.choice('GIT_STRATEGY', ['fetch', 'clone', 'none', 'empty']);
   const needsSources = sources !== 'none' && strategy !== 'none' && strategy !== 'empty';

@@ -3,9 +3,9 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { findCycle } from '../../../../src/base/find-cycle.ts';
 
 /** The values of variables by their names. */
-export type Values = Readonly<Record<string, string>>;
+export type VariableValues = Readonly<Record<string, string>>;
 
-export interface Variable {
+export interface CiVariable {
   readonly key: string;
   readonly value: string;
   /** Whether references in the value stay unexpanded. */
@@ -26,25 +26,25 @@ export interface Variable {
 /** The variables that do not come from the configuration. If a key occurs twice, the last one counts. */
 export interface GivenVariables {
   /** The variables that GitLab sets for the event. The configuration overrides them. */
-  readonly predefined: readonly Variable[];
+  readonly predefined: readonly CiVariable[];
   /** The variables of the project's settings. They override the configuration. */
-  readonly project: readonly Variable[];
+  readonly project: readonly CiVariable[];
   /** The variables that were given for this pipeline, or forwarded by its parent. They override all others. */
-  readonly pipeline: readonly Variable[];
+  readonly pipeline: readonly CiVariable[];
 }
 
 /** What determines the variables of one job, besides the given ones. */
 export interface JobVariables {
   /** The variables that GitLab sets for this job, such as `CI_JOB_NAME`, `CI_NODE_INDEX` and `CI_ENVIRONMENT_NAME`. */
-  readonly predefined: readonly Variable[];
+  readonly predefined: readonly CiVariable[];
   /** The unexpanded variables from the configuration: global, workflow, job, matrix and rule. Each key occurs once. */
-  readonly variables: readonly Variable[];
+  readonly variables: readonly CiVariable[];
   /** The environment of the job. Its name is expanded, but not its URL, which may use variables of dotenv reports. */
   readonly environment: { readonly name: string; readonly action: string; readonly url: string | null } | null;
 }
 
 /** A part of a value: text, or a variable whose value is known only where the job runs. */
-export type Part = string | Variable;
+export type ValuePart = string | CiVariable;
 
 /**
  * The references that a GitLab server and a runner each replace. Only a server knows `%NAME%`. A runner gets the
@@ -58,13 +58,13 @@ const REFERENCES = {
 
 /** The variables of a job or a pipeline, with GitLab's expansion of nested references. */
 export class Variables {
-  readonly #all: ReadonlyMap<string, Variable>;
-  readonly #expanded = new Map<string, readonly Part[]>();
+  readonly #all: ReadonlyMap<string, CiVariable>;
+  readonly #expanded = new Map<string, readonly ValuePart[]>();
   readonly #expanding = new Set<string>();
   readonly #pattern: RegExp;
 
   /** If a key occurs twice in `given`, the last one counts. */
-  constructor(given: readonly Variable[], rules: keyof typeof REFERENCES = 'server') {
+  constructor(given: readonly CiVariable[], rules: keyof typeof REFERENCES = 'server') {
     this.#pattern = REFERENCES[rules];
     this.#all = new Map(given.map((variable) => [variable.key, variable]));
   }
@@ -73,22 +73,22 @@ export class Variables {
    * Combines the variables of a job in GitLab's order of precedence.
    * @param dotenv the variables from the reports of its dependencies
    */
-  static ofJob(given: GivenVariables, job: JobVariables, dotenv: readonly Variable[] = []): Variables {
+  static ofJob(given: GivenVariables, job: JobVariables, dotenv: readonly CiVariable[] = []): Variables {
     const project = inScope(given.project, job.environment?.name ?? null);
     const predefined = [...given.predefined, ...job.predefined].map(rawOnlyIfNeeded);
-    const all = new Map<string, Variable>();
+    const all = new Map<string, CiVariable>();
     for (const variable of [predefined, job.variables, dotenv, project, given.pipeline].flat()) {
       all.set(variable.key, override(all.get(variable.key), variable));
     }
     return new Variables([...all.values()]);
   }
 
-  [Symbol.iterator](): Iterator<Variable> {
+  [Symbol.iterator](): Iterator<CiVariable> {
     return this.#all.values();
   }
 
   /** Returns a variable as it was written, without expanding it. */
-  get(key: string): Variable | undefined {
+  get(key: string): CiVariable | undefined {
     return this.#all.get(key);
   }
 
@@ -97,7 +97,7 @@ export class Variables {
    * empty.
    * @throws Rejection `tooLarge`
    */
-  parts(text: string): readonly Part[] {
+  parts(text: string): readonly ValuePart[] {
     return this.#replace(text, (key, written) => this.#reference(key, written, (variable) => this.partsOf(variable)));
   }
 
@@ -105,7 +105,7 @@ export class Variables {
    * Expands the value of one of these variables, which for a file is its content. By the rules of a runner, the
    * inserted values are not expanded in turn.
    */
-  partsOf(variable: Variable): readonly Part[] {
+  partsOf(variable: CiVariable): readonly ValuePart[] {
     if (variable.private || variable.raw) return asWritten(variable);
     if (this.#pattern === REFERENCES.server)
       return this.#expandOnce(variable, this.#expanded, (text) => this.parts(text));
@@ -118,9 +118,9 @@ export class Variables {
    * references to private variables are left too.
    * @throws Rejection `tooLarge`
    */
-  forRunner(): readonly Variable[] {
-    const known = new Map<string, readonly Part[]>();
-    const expand = (text: string): readonly Part[] =>
+  forRunner(): readonly CiVariable[] {
+    const known = new Map<string, readonly ValuePart[]>();
+    const expand = (text: string): readonly ValuePart[] =>
       this.#replace(text, (key = '', written) => {
         const variable = this.#all.get(key);
         if (variable === undefined || variable.raw || variable.file || this.#expanding.has(key)) return [written];
@@ -161,8 +161,11 @@ export class Variables {
     return findCycle(edges);
   }
 
-  #replace(text: string, resolve: (key: string | undefined, written: string) => readonly Part[]): readonly Part[] {
-    const parts: Part[] = [];
+  #replace(
+    text: string,
+    resolve: (key: string | undefined, written: string) => readonly ValuePart[],
+  ): readonly ValuePart[] {
+    const parts: ValuePart[] = [];
     let end = 0;
     let length = text.length;
     for (const found of text.matchAll(this.#pattern)) {
@@ -177,10 +180,10 @@ export class Variables {
   }
 
   #expandOnce(
-    { key, value }: Variable,
-    results: Map<string, readonly Part[]>,
-    expand: (text: string) => readonly Part[],
-  ): readonly Part[] {
+    { key, value }: CiVariable,
+    results: Map<string, readonly ValuePart[]>,
+    expand: (text: string) => readonly ValuePart[],
+  ): readonly ValuePart[] {
     const known = results.get(key);
     if (known !== undefined) return known;
     if (this.#expanding.size >= LIMITS.pipelineNesting) throw tooDeep();
@@ -197,8 +200,8 @@ export class Variables {
   #reference(
     key: string | undefined,
     written: string,
-    valueOf: (variable: Variable) => readonly Part[],
-  ): readonly Part[] {
+    valueOf: (variable: CiVariable) => readonly ValuePart[],
+  ): readonly ValuePart[] {
     if (key === undefined) return ['$'];
     const [, inner = ''] = /\$\{(\w+)$/.exec(key) ?? [];
     if (this.#all.get(inner)?.private) {
@@ -220,8 +223,8 @@ export class Variables {
  * Returns the variables that a job with this environment gets: first those for all jobs, then those whose scope is a
  * pattern, then those for its exact name.
  */
-export function inScope(variables: readonly Variable[], environment: string | null): readonly Variable[] {
-  const rank = ({ scope }: Variable): number => {
+export function inScope(variables: readonly CiVariable[], environment: string | null): readonly CiVariable[] {
+  const rank = ({ scope }: CiVariable): number => {
     if (scope === undefined) return 0;
     return scope === environment ? 2 : 1;
   };
@@ -240,7 +243,7 @@ export function slugOf(text: string): string {
  * Removes `raw` from a variable whose value has nothing to expand. This is for values that are raw only here and not in
  * GitLab, because a raw variable cannot select another, as in `${HOST_${TARGET}}`.
  */
-export function rawOnlyIfNeeded(variable: Variable): Variable {
+export function rawOnlyIfNeeded(variable: CiVariable): CiVariable {
   const { raw: _, ...expanded } = variable;
   return /[$%]/.test(variable.value) ? variable : expanded;
 }
@@ -249,7 +252,7 @@ export function rawOnlyIfNeeded(variable: Variable): Variable {
  * Returns `next` as it overrides `previous`. A reference to its own key gets the value that it overrides.
  * @throws Rejection `tooLarge`
  */
-function override(previous: Variable | undefined, next: Variable): Variable {
+function override(previous: CiVariable | undefined, next: CiVariable): CiVariable {
   if (previous === undefined || previous.file || [previous, next].some((variable) => variable.raw || variable.private))
     return next;
   // Braces keep a reference at the end of the inserted value apart from the text that follows.
@@ -266,15 +269,15 @@ function override(previous: Variable | undefined, next: Variable): Variable {
   return { ...next, value };
 }
 
-function asWritten(variable: Variable): readonly Part[] {
+function asWritten(variable: CiVariable): readonly ValuePart[] {
   return [variable.private ? variable : variable.value];
 }
 
-function textOf(parts: readonly Part[]): string {
+function textOf(parts: readonly ValuePart[]): string {
   return parts.map((part) => (typeof part === 'string' ? part : `\${${part.key}}`)).join('');
 }
 
-function append(parts: Part[], part: Part): void {
+function append(parts: ValuePart[], part: ValuePart): void {
   const last = parts.at(-1);
   if (typeof part === 'string' && typeof last === 'string') parts[parts.length - 1] = last + part;
   else if (part !== '') parts.push(part);

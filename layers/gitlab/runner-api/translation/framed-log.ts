@@ -1,5 +1,5 @@
 import type { Timestamp } from '../../../../src/base/time.ts';
-import { type Frame, readFrame } from './frames.ts';
+import { type OutputFrame, readFrame } from './frames.ts';
 import { type OutputPiece, PART_CHARACTERS, splitLine, withoutSectionMarks } from './log-lines.ts';
 
 type Stream = OutputPiece['stream'];
@@ -15,8 +15,8 @@ export interface FramedReading {
   readonly streams: Readonly<Record<Stream, StreamReading>>;
   readonly command:
     | { readonly kind: 'notStarted' }
-    | Extract<Frame, { kind: 'begin' }>
-    | Extract<Frame, { kind: 'exit' }>;
+    | Extract<OutputFrame, { kind: 'begin' }>
+    | Extract<OutputFrame, { kind: 'exit' }>;
   /** The last messages of the runner itself. They are not masked. */
   readonly messages: readonly string[];
   /** Whether the runner has dropped the rest of the log. */
@@ -89,7 +89,7 @@ export function readFramedLog(
 }
 
 /** Advances a stream by one frame, and returns the bytes that are now known to be output. */
-function advanceStream(reading: Reading, { kind, number, data }: Extract<Frame, { data: Buffer }>): Buffer {
+function advanceStream(reading: Reading, { kind, number, data }: Extract<OutputFrame, { data: Buffer }>): Buffer {
   const { command, streams } = reading;
   const stream = streams[kind];
   const advance = (next: StreamReading, output: Buffer): Buffer => {

@@ -7,7 +7,7 @@
 /** How a runner's log is read. With `plain`, the whole log is taken as the output of the job. */
 export type LogFormat = 'framed' | 'plain';
 
-export type Frame =
+export type OutputFrame =
   /** The command is about to start. */
   | { readonly kind: 'begin'; readonly endMark: Buffer }
   /** The frames of a stream are numbered from 0. */
@@ -46,7 +46,7 @@ const KILL_ROUNDS = 10;
 const FRAMED_TOKEN_PREFIX = 'framed_';
 
 /** Parses a line of a log, or returns null if it is not a frame. */
-export function readFrame(line: string): Frame | null {
+export function readFrame(line: string): OutputFrame | null {
   const [, stream, number, data] = DATA.exec(line) ?? [];
   if (data !== undefined) {
     return { kind: stream as 'stdout' | 'stderr', number: Number(number), data: Buffer.from(data, 'base64') };

@@ -14,7 +14,7 @@ import {
   OUTPUTS_FOLDER,
   plainLines,
   variable,
-  type Variable,
+  type ProtocolVariable,
 } from './script.ts';
 
 /** What the description of a job for a runner needs besides the job itself. */
@@ -178,7 +178,7 @@ function artifactsResponse({ outputs }: JobSpec, format: LogFormat): object | nu
   return [{ name: 'outputs', untracked: false, paths, when: 'always', ...archive }];
 }
 
-function escaped(one: Variable): Variable {
+function escaped(one: ProtocolVariable): ProtocolVariable {
   return { ...one, raw: false, value: one.value.replaceAll('$', '$$$$') };
 }
 

@@ -2,7 +2,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { framedScript, type Stopping } from './frames.ts';
 
 /** A variable in the form in which GitLab's protocol sends it to a runner. */
-export interface Variable {
+export interface ProtocolVariable {
   readonly key: string;
   readonly value: string;
   readonly public: boolean;
@@ -39,7 +39,7 @@ export const FOLDERS_FILE = '.quorate-folders';
  */
 export const INPUTS_FILE = '.quorate-inputs';
 
-export function variable(key: string, value: string, some: Partial<Variable> = {}): Variable {
+export function variable(key: string, value: string, some: Partial<ProtocolVariable> = {}): ProtocolVariable {
   return { key, value, public: false, masked: false, file: false, raw: true, ...some };
 }
 
@@ -51,9 +51,9 @@ export function variable(key: string, value: string, some: Partial<Variable> = {
  */
 export function commandOf(
   { command, stdin = '', workdir }: Spec,
-  variables: readonly Variable[],
-): { readonly line: string; readonly variables: readonly Variable[] } {
-  const isExported = ({ key }: Variable): boolean =>
+  variables: readonly ProtocolVariable[],
+): { readonly line: string; readonly variables: readonly ProtocolVariable[] } {
+  const isExported = ({ key }: ProtocolVariable): boolean =>
     !needsEnv(key) && !RUNNER_VARIABLES.some((names) => names.test(key));
   const others = variables.filter((one) => !isExported(one));
   const renamed = others.map((one, at) => ({ ...one, key: `QUORATE_VARIABLE_${at + 1}` }));

@@ -1,7 +1,7 @@
 import { open, readdir } from 'node:fs/promises';
 import { isAbsolute, join, normalize } from 'node:path';
 import { errorMessage } from '../../../../src/base/errors.ts';
-import type { StepResult } from '../frameworks/common/framework.ts';
+import type { TestStepResult } from '../frameworks/common/framework.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
 import type { CoverageEvent, TestRunEvent } from '../results/run-report.ts';
@@ -25,7 +25,7 @@ export class CoverageMerger {
    * Adds the coverage files of a step. Calls may overlap: each file is read to its end first, and then merged at once.
    * @param subfolder where the step has run, relative to the folder of the user's command
    */
-  async add({ folder, root }: StepResult, subfolder = '.'): Promise<void> {
+  async add({ folder, root }: TestStepResult, subfolder = '.'): Promise<void> {
     // A folder that cannot be read counts as having no coverage, which must not fail the run.
     for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
       if (!entry.isFile() || !entry.name.startsWith('coverage')) continue;
@@ -36,7 +36,7 @@ export class CoverageMerger {
   }
 
   /** Replaces the sums with the coverage that a tool has merged itself, for the source files that the tool names. */
-  async replace(merged: StepResult, subfolder = '.'): Promise<void> {
+  async replace(merged: TestStepResult, subfolder = '.'): Promise<void> {
     const own = new CoverageMerger();
     await own.add(merged, subfolder);
     for (const [path, file] of own.#lines) {

@@ -1,6 +1,6 @@
 import { basename, dirname, isAbsolute, join } from 'node:path/posix';
 import { element, startTag, XML_DECLARATION } from '../results/markup.ts';
-import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
+import { type XmlAttributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import {
   addHits,
   type FileCoverage,
@@ -35,7 +35,7 @@ export async function readXmlCoverage(file: string): Promise<LineCoverage> {
   return coverage;
 }
 
-function readerFor(root: string, { generated }: Attributes, coverage: LineCoverage): XmlReader {
+function readerFor(root: string, { generated }: XmlAttributes, coverage: LineCoverage): XmlReader {
   if (root === 'report') return jacocoReader(coverage);
   // Clover's root element has the same name, but only it has the attribute `generated`.
   if (root === 'coverage' && generated === undefined) return coberturaReader(coverage);

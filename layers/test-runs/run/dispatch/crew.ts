@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import type { Worker } from '../../../../src/testing/scheduler.ts';
 import type { Slot } from '../workers/workspace.ts';
 
@@ -22,7 +22,7 @@ export class Crew {
   readonly #phases = new Map<Slot, Phase>();
   /** The workers that have found nothing to do since the last change. */
   readonly #idle = new Set<Worker>();
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
   readonly #end = new AbortController();
 
   /** @param onChange runs before the waiting workers wake up */

@@ -1,11 +1,11 @@
-import { abortable, Condition } from '../../../../src/async/wait.ts';
+import { abortable, ConditionVariable } from '../../../../src/async/wait.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Worker } from '../../../../src/testing/scheduler.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { type Devices, type Slot, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { Crew } from './crew.ts';
 import type { RunningBatches } from './running-batches.ts';
-import type { SlotPolicy, Turn } from './slot-policy.ts';
+import type { SlotPolicy, SlotTurn } from './slot-policy.ts';
 import type { Steps } from './steps.ts';
 import type { TestList } from './test-list.ts';
 
@@ -30,7 +30,7 @@ export class DeviceTurns implements SlotPolicy {
   readonly #pools: Set<string>;
   /** The workers that currently hold a device. */
   readonly #held = new Set<Workspace>();
-  readonly #devicesChecked = new Condition();
+  readonly #devicesChecked = new ConditionVariable();
 
   constructor(dependencies: Dependencies, pools: readonly string[]) {
     this.#dependencies = dependencies;
@@ -71,7 +71,7 @@ export class DeviceTurns implements SlotPolicy {
     }
   }
 
-  beginTurn(workspace: Workspace, worker: Worker): Turn {
+  beginTurn(workspace: Workspace, worker: Worker): SlotTurn {
     const { devices, now } = this.#dependencies;
     let endMs = Infinity;
     this.#held.add(workspace);

@@ -32,7 +32,7 @@ export type RunResults = Pick<
 >;
 
 /** Returns the `Steps` that run this framework with the settings of the run. */
-export function stepsOf(context: DispatchContext, framework: Framework): Steps {
+export function createSteps(context: DispatchContext, framework: Framework): Steps {
   const { settings } = context;
   const { setup, device } = settings.workers;
   return new Steps(framework, { ...context, ...settings, setup, device });
@@ -49,7 +49,7 @@ export async function dispatchTests(
   signal: AbortSignal,
 ): Promise<Scheduler> {
   const { now, onEvent } = context;
-  const steps = stepsOf(context, framework);
+  const steps = createSteps(context, framework);
   const schedule = (listed: readonly Test[]): Scheduler => {
     const started = createScheduler(context, framework, { listed, site, maxFailures: steps.maxFailures });
     context.onScheduled(started);

@@ -9,7 +9,7 @@ import { type Site, type Slot, WorkerLost, type Workspace } from '../workers/wor
 import { Crew } from './crew.ts';
 import { DeviceTurns } from './device-turns.ts';
 import { RunningBatches } from './running-batches.ts';
-import { fixedSlots, type SlotPolicy, type Turn } from './slot-policy.ts';
+import { fixedSlots, type SlotPolicy, type SlotTurn } from './slot-policy.ts';
 import type { Steps } from './steps.ts';
 import { TestList } from './test-list.ts';
 
@@ -37,7 +37,7 @@ interface OpenWorker {
   readonly slot: Slot;
   readonly workspace: Workspace;
   readonly worker: Worker;
-  readonly turn: Turn;
+  readonly turn: SlotTurn;
   /** Called after each batch, which shows that the slot is of use. */
   readonly onBatch: () => void;
 }

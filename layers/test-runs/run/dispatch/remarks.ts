@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
-import type { StepResult } from '../frameworks/common/framework.ts';
+import type { TestStepResult } from '../frameworks/common/framework.ts';
 import { linesIn } from '../frameworks/common/step-files.ts';
 import { clipOutput, withRelativePaths } from '../results/describe-case.ts';
 import type { Remark } from '../results/run-report.ts';
@@ -32,7 +32,7 @@ export class Remarks {
   #lengthLeft: number = LIMITS.testRemarksLength;
 
   /** Reads the remarks of a step, including those of the steps inside it, each of which has a subfolder. */
-  async add({ folder, root, output }: StepResult, mask: Mask): Promise<void> {
+  async add({ folder, root, output }: TestStepResult, mask: Mask): Promise<void> {
     const readable: Mask = (text) => clipOutput(withRelativePaths(mask(stripVTControlCharacters(text)), root));
     for await (const file of glob(['remarks.jsonl', '*/remarks.jsonl'], { cwd: folder })) {
       for await (const text of linesIn(join(folder, file))) {

@@ -2,7 +2,7 @@
 const PORT_LINE = /^quorate-port (free|served) (\S+) (.+)$/gm;
 
 /** Whether a worker may use the ports of its servers. Disposing a granted reservation releases them. */
-export type Reservation =
+export type PortReservation =
   | ({ readonly kind: 'granted' } & Disposable)
   /** Another worker of the run starts its server on that port. */
   | { readonly kind: 'refused'; readonly port: string };
@@ -18,7 +18,7 @@ export class ReservedPorts {
    * Reserves the free ports that a worker needs, unless another worker has reserved any of its ports.
    * @param found the output of `Framework.findPorts` on that worker
    */
-  reserve(found: string): Reservation {
+  reserve(found: string): PortReservation {
     const ports = Array.from(found.matchAll(PORT_LINE), ([, state, network, port = '']) => ({
       state,
       port,

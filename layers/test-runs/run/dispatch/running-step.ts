@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../../src/api/wording/format.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
-import type { Step, StepResult } from '../frameworks/common/framework.ts';
+import type { TestStep, TestStepResult } from '../frameworks/common/framework.ts';
 import type { FinishedStep, Workspace } from '../workers/workspace.ts';
 
 /** The longest delay of a timer. With a longer one, it would expire at once. */
@@ -49,7 +49,7 @@ export class RunningStep implements AsyncDisposable {
   #select: ((selection: string) => void) | null = null;
   #paused: Promise<EndedStep> | null = null;
 
-  constructor(workspace: Workspace, step: Step, options: RunningStepOptions) {
+  constructor(workspace: Workspace, step: TestStep, options: RunningStepOptions) {
     this.workspace = workspace;
     const folder = join(this.#folder, 'out');
     mkdirSync(folder);
@@ -90,7 +90,7 @@ export class RunningStep implements AsyncDisposable {
   }
 
   /** Waits for the end of the step, and meanwhile passes on its files whenever they have grown. */
-  async follow(onGrowth: (soFar: StepResult) => Promise<void>): Promise<EndedStep> {
+  async follow(onGrowth: (soFar: TestStepResult) => Promise<void>): Promise<EndedStep> {
     for (let pauseMs = PAUSE.ms; ;) {
       const ended = await withTimeout(this.ended, pauseMs);
       if (ended !== TIMED_OUT) return ended;
@@ -129,7 +129,7 @@ export class RunningStep implements AsyncDisposable {
   #startTimer(what: keyof typeof EXCEEDED, ms: number): void {
     const expire = (): void => {
       if (this.#exceeded.timeout === null)
-        this.#exceeded = { timeout: `${EXCEEDED[what]} ${formatDuration(ms)}`, isHung: what === 'silence' };
+        this.#exceeded = { timeout: `${EXCEEDED[what]} ${formatShortDuration(ms)}`, isHung: what === 'silence' };
       this.#stop.abort();
     };
     this.#timers.set(what, setTimeout(expire, Math.min(ms, LONGEST_TIMER_MS)));

@@ -10,13 +10,13 @@ export interface SlotPolicy {
   findSlots(onSlot: (slot: Slot) => void): Promise<void>;
   /** Called after each change of the run. */
   update(): void;
-  beginTurn(workspace: Workspace, worker: Worker): Turn;
+  beginTurn(workspace: Workspace, worker: Worker): SlotTurn;
   /** Waits after a worker has ended its turn, and returns whether its slot should open another worker now. */
   awaitNextTurn(): Promise<boolean>;
 }
 
 /** The time for which one worker holds the resources of its slot. */
-export interface Turn extends Disposable {
+export interface SlotTurn extends Disposable {
   /**
    * Sets up the worker.
    * @returns false if the worker should end without running tests

@@ -6,7 +6,7 @@ import type { BatchResults, CaseResult, Test } from '../../../../src/testing/tes
 import { hasFailure } from '../../../../src/testing/verdicts.ts';
 import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
-import { APP_REFUSED, DEVICE_LOST, type Framework, type Step } from '../frameworks/common/framework.ts';
+import { APP_REFUSED, DEVICE_LOST, type Framework, type TestStep } from '../frameworks/common/framework.ts';
 import { listedMaxFailures, listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
 import { NOT_STARTED } from '../frameworks/common/step-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
@@ -15,7 +15,7 @@ import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts'
 import { attachVideos, needsVideo } from './attach-videos.ts';
 import { FinalParts } from './final-parts.ts';
 import type { Remarks } from './remarks.ts';
-import { type Reservation, ReservedPorts } from './reserved-ports.ts';
+import { type PortReservation, ReservedPorts } from './reserved-ports.ts';
 import { type EndedStep, RunningStep, type StepLimits } from './running-step.ts';
 
 /** How long a device may take to show its state. One that needs longer counts as frozen. */
@@ -45,7 +45,7 @@ export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   readonly waiting: RunningStep | undefined;
   /** Called with all results so far, while the command runs. */
   readonly onResults: (results: BatchResults['results']) => void;
-  /** Called with the output of the command, but only if its step has `Step.showsOutput`. */
+  /** Called with the output of the command, but only if its step has `TestStep.showsOutput`. */
   readonly onOutput: (text: string) => void;
 }
 
@@ -87,7 +87,7 @@ export class Steps {
     if (device !== undefined) await this.#runSetup('the installation', workspace, device.install, signal);
   }
 
-  async #runSetup(what: string, workspace: Workspace, step: Step, signal: AbortSignal): Promise<void> {
+  async #runSetup(what: string, workspace: Workspace, step: TestStep, signal: AbortSignal): Promise<void> {
     await using running = this.#start(workspace, step, signal);
     const { exitCode, output, timeout, files } = this.#expectDevice(await running.ended);
     if (exitCode === 0) return await files?.keep(signal);
@@ -145,7 +145,7 @@ export class Steps {
   }
 
   /** Reserves the ports of a worker's servers. The worker may run batches only while it has this reservation. */
-  async reservePorts(workspace: Workspace, signal: AbortSignal): Promise<Reservation> {
+  async reservePorts(workspace: Workspace, signal: AbortSignal): Promise<PortReservation> {
     const step = workspace.hasOwnNetwork ? null : (this.#framework.findPorts?.() ?? null);
     if (step === null) return this.#ports.reserve('');
     await using running = this.#start(workspace, step, signal);
@@ -223,7 +223,12 @@ export class Steps {
     }
   }
 
-  async #inspect(workspace: Workspace, step: Step, outcome: BatchOutcome, signal: AbortSignal): Promise<BatchOutcome> {
+  async #inspect(
+    workspace: Workspace,
+    step: TestStep,
+    outcome: BatchOutcome,
+    signal: AbortSignal,
+  ): Promise<BatchOutcome> {
     await using running = new RunningStep(workspace, step, { signal, batchTimeoutMs: INSPECTION_MS });
     const ran = await running.ended;
     if (ran.timeout !== null) throw new DeviceLost('it does not answer', outcome.results);
@@ -267,7 +272,7 @@ export class Steps {
     return error;
   }
 
-  async #runFinal(step: Step, workspace: Workspace, signal: AbortSignal): Promise<string | null> {
+  async #runFinal(step: TestStep, workspace: Workspace, signal: AbortSignal): Promise<string | null> {
     await using running = this.#start(workspace, step, signal);
     const ran = await running.ended;
     const { exitCode, output, timeout } = ran;
@@ -280,7 +285,7 @@ export class Steps {
   }
 
   /** Starts a step that runs no tests, such as the setup or the listing. It may be silent for longer than a test. */
-  #start(workspace: Workspace, step: Step, signal: AbortSignal, { mayWait = false } = {}): RunningStep {
+  #start(workspace: Workspace, step: TestStep, signal: AbortSignal, { mayWait = false } = {}): RunningStep {
     const outputTimeoutMs = Math.max(this.#options.outputTimeoutMs ?? 0, LIMITS.testSilenceMs);
     return new RunningStep(workspace, step, { signal, outputTimeoutMs, mayWait });
   }

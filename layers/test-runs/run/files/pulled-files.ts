@@ -9,7 +9,7 @@ import { errorCode, errorMessage, Rejection } from '../../../../src/base/errors.
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { readTar, type TarEntry } from '../../../../node/blobs/trees/index.ts';
-import { writeWhole } from '../../../../node/client/write-whole.ts';
+import { writeFileAtomically } from '../../../../node/client/write-whole.ts';
 import { NO_FOLDER, type PulledArchive } from '../frameworks/common/framework.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { REPORT_FILES } from '../results/report-files.ts';
@@ -173,11 +173,11 @@ async function makeRoomFor(target: string): Promise<boolean> {
  */
 async function store({ size, content }: TarFile, target: string, mask: Origin['mask']): Promise<'text' | 'binary'> {
   if (size > LIMITS.testMaskedFileBytes) {
-    await writeWhole(target, content);
+    await writeFileAtomically(target, content);
     return 'binary';
   }
   const bytes = await buffer(content);
   const isText = isUtf8(bytes);
-  await writeWhole(target, Readable.from(isText ? Buffer.from(mask(bytes.toString())) : bytes));
+  await writeFileAtomically(target, Readable.from(isText ? Buffer.from(mask(bytes.toString())) : bytes));
   return isText ? 'text' : 'binary';
 }

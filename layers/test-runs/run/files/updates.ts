@@ -3,7 +3,7 @@ import { chmod, lstat, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorCode } from '../../../../src/base/errors.ts';
 import { hashFile } from '../../../../node/client/stored-content.ts';
-import { writeWhole } from '../../../../node/client/write-whole.ts';
+import { writeFileAtomically } from '../../../../node/client/write-whole.ts';
 import { nameSome } from '../results/describe-case.ts';
 
 /** A file as a batch has left it. */
@@ -94,7 +94,7 @@ export class Updates {
     // A new file has no mode to keep.
     const existing = await lstat(target).catch(() => null);
     await mkdir(dirname(target), { recursive: true });
-    await writeWhole(target, createReadStream(source), { mode: existing?.mode ?? mode | 0o600 });
+    await writeFileAtomically(target, createReadStream(source), { mode: existing?.mode ?? mode | 0o600 });
     if (existing !== null) await chmod(target, existing.mode);
     return null;
   }

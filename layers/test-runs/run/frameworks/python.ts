@@ -1,8 +1,8 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
-import type { Configured, FinalPart, Framework, FrameworkRequest, Step } from './common/framework.ts';
-import { findProgram, type Invocation, shellWords } from './common/invocation.ts';
+import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
+import { findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
 import { readStepLines, withReasonFirst } from './common/step-files.ts';
@@ -45,7 +45,7 @@ const READS_CACHE = / --(lf|last-failed|ff|failed-first|nf|new-first|sw|stepwise
  * Returns the first lines and the files of a step that runs any command whole. The runs of pytest, unittest and Django
  * in the command behave as usual, and append their cases to `events.jsonl` as `end` events of this test.
  */
-export function observePython(test: string): Required<Pick<Step, 'script' | 'files'>> {
+export function observePython(test: string): Required<Pick<TestStep, 'script' | 'files'>> {
   return {
     script: `${FIND_MODULES} QUORATE_TEST_PYTHON=pytest,unittest,tox\n${TOX_METADATA}`,
     files: { ...MODULES, 'request.json': JSON.stringify({ step: 'observe', observed: test }) },
@@ -86,7 +86,7 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
  */
 function pythonFramework(
   name: string,
-  found: Invocation | null,
+  found: ProgramInvocation | null,
   { command, split, env, needsList, isFollowed }: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
   const { program = [], args = [] } = found ?? {};
@@ -112,11 +112,11 @@ function pythonFramework(
     const tests = batch.map(({ id, unit }) => ({ id, unit }));
     return JSON.stringify({ ...common, step, needsList, isFollowed, isOneUnit, tests, excluded });
   };
-  const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): Step | null => {
+  const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));
     if (data.length === 0) return null;
     const files = { ...Object.fromEntries(data), ...MODULES, 'request.json': requestFor(task) };
-    const step: Step = isFollowed ? { script: withUsersDataFile, files, writesReports: true } : { script, files };
+    const step: TestStep = isFollowed ? { script: withUsersDataFile, files, writesReports: true } : { script, files };
     return withReasonFirst(step, PRINT_NOTES, CONCLUSION_LINES);
   };
   const environments = program.flatMap((word) => /^(?:\.\/)?(\.?\w[\w.-]*)\/bin\//.exec(word)?.[1] ?? []);

@@ -1,10 +1,10 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type CaseResult, qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import type { CaseName } from '../results/lost-tests.ts';
-import { buildSegment, keysOfRun, mergeSamples, type RunSample, samplesIn, type Segment } from './segment.ts';
+import { buildSegment, keysOfRun, mergeSamples, type RunSample, samplesIn, type HistorySegment } from './segment.ts';
 
 /** A case, or a whole test such as a file. */
-export interface Subject {
+export interface HistorySubject {
   readonly key: string;
   readonly name: string;
   /** Null for a whole test. */
@@ -26,13 +26,13 @@ export function testKey({ id }: Test): string {
 /** The history of a branch, which is the union of its segments. */
 export class BranchHistory {
   /** The segments that have each key. Most segments of an import have only a few of the keys. */
-  readonly #holders = new Map<string, Segment[]>();
-  readonly #segments: readonly Segment[];
+  readonly #holders = new Map<string, HistorySegment[]>();
+  readonly #segments: readonly HistorySegment[];
   readonly runIds = new Set<string>();
   readonly #lastRunAt: number = -Infinity;
-  #suites: ReadonlyMap<string | null, readonly Subject[]> | null = null;
+  #suites: ReadonlyMap<string | null, readonly HistorySubject[]> | null = null;
 
-  constructor(segments: readonly Segment[]) {
+  constructor(segments: readonly HistorySegment[]) {
     this.#segments = segments;
     for (const segment of segments) {
       for (const key of segment.series.keys()) this.#holders.getOrInsert(key, []).push(segment);
@@ -43,7 +43,7 @@ export class BranchHistory {
     }
   }
 
-  subjects(): readonly Subject[] {
+  subjects(): readonly HistorySubject[] {
     return Array.from(this.#holders.keys(), subjectOf);
   }
 
@@ -79,7 +79,7 @@ export class BranchHistory {
    * Returns the history as one segment, without the tests that have not run for a long time. They were probably removed
    * or renamed.
    */
-  toSegment(): Segment {
+  toSegment(): HistorySegment {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
     const entries = this.#holders.keys().map((key) => [key, this.samples(key)] as const);
     return buildSegment(entries.filter(([, samples]) => samples.some(({ at }) => at >= since)));
@@ -108,7 +108,7 @@ function caseOf(key: string): Pick<CaseResult, 'suite' | 'name'> {
   return { suite: key.slice(1, end), name: key.slice(end + 1) };
 }
 
-function subjectOf(key: string): Subject {
+function subjectOf(key: string): HistorySubject {
   if (!isCaseKey(key)) return { key, name: key.slice(1), suite: null };
   const one = caseOf(key);
   return { key, name: qualifiedName(one), suite: one.suite };

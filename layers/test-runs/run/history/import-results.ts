@@ -7,7 +7,7 @@ import { UsageError } from '../../../../node/client/usage-error.ts';
 import { type JunitFile, readJunit } from '../results/read-junit.ts';
 import { BranchHistory, caseKey } from './branch-history.ts';
 import { toSamples } from './open-history.ts';
-import { buildSegment, samplesIn, type Segment } from './segment.ts';
+import { buildSegment, samplesIn, type HistorySegment } from './segment.ts';
 import type { StoredHistory } from './stored-history.ts';
 
 /** What an import has added to a history. */
@@ -27,7 +27,7 @@ export interface Imported {
  */
 export async function importResults(history: StoredHistory, paths: readonly string[]): Promise<Imported> {
   const known = (await history.read()).runIds;
-  const segments = new Map<string, Segment>();
+  const segments = new Map<string, HistorySegment>();
   const problems: string[] = [];
   let duplicates = 0;
   for (const file of (await Promise.all(paths.map(filesAt))).flat()) {
@@ -53,7 +53,7 @@ export async function importResults(history: StoredHistory, paths: readonly stri
 }
 
 /** Counts the results in a segment. The attempts of a case in one file are one result. */
-function countResults(segment: Segment): number {
+function countResults(segment: HistorySegment): number {
   const runsOf = (key: string): number => new Set(samplesIn(segment, key).map(({ run }) => run.id)).size;
   return segment.series.keys().reduce((sum, key) => sum + runsOf(key), 0);
 }
@@ -67,7 +67,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
   return files.map(({ parentPath, name }) => join(parentPath, name)).toSorted();
 }
 
-async function segmentOfFile(file: string, id: string, { cases, at }: JunitFile): Promise<Segment> {
+async function segmentOfFile(file: string, id: string, { cases, at }: JunitFile): Promise<HistorySegment> {
   // The time is capped, because a result from the future would count as the latest one until then.
   const run = { id, at: Math.min(at ?? (await stat(file)).mtime.getTime(), Date.now()), pool: '' };
   return buildSegment(

@@ -8,7 +8,7 @@ import type { RunReport, TestRunListener } from '../results/run-report.ts';
 import { BranchHistory, caseKey, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
 import { clusterStore, localStore } from './segment-store.ts';
-import { buildSegment, type Run, type RunSample, type Segment } from './segment.ts';
+import { buildSegment, type HistoryRun, type RunSample, type HistorySegment } from './segment.ts';
 import { StoredHistory } from './stored-history.ts';
 
 type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
@@ -86,7 +86,10 @@ export function locateHistory(
 }
 
 /** Returns the attempts of a case as samples. Skipped attempts are left out, because they say nothing about it. */
-export function toSamples(run: Run, attempts: readonly Pick<CaseResult, 'status' | 'ms'>[]): readonly RunSample[] {
+export function toSamples(
+  run: HistoryRun,
+  attempts: readonly Pick<CaseResult, 'status' | 'ms'>[],
+): readonly RunSample[] {
   const executed = attempts.filter(({ status }) => status !== 'skipped');
   return executed.map(({ status, ms }) => ({ run, at: run.at, ms, passed: status === 'passed' }));
 }
@@ -95,7 +98,7 @@ export function toSamples(run: Run, attempts: readonly Pick<CaseResult, 'status'
  * Returns the results of a test run as a segment. Each pool is stored as a run of its own, because a test that passes
  * in one pool and fails in another is not flaky.
  */
-function segmentOfReport({ startedAt, cases, tests }: Results, selection: string | undefined): Segment {
+function segmentOfReport({ startedAt, cases, tests }: Results, selection: string | undefined): HistorySegment {
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {
@@ -110,7 +113,7 @@ function segmentOfReport({ startedAt, cases, tests }: Results, selection: string
 }
 
 /** Returns the segment of one pool. A test whose samples equal those of its case is not stored a second time. */
-function segmentOfRun(run: Run, { cases, tests }: Pick<Report, 'cases' | 'tests'>): Segment {
+function segmentOfRun(run: HistoryRun, { cases, tests }: Pick<Report, 'cases' | 'tests'>): HistorySegment {
   const series = new Map(cases.map((one) => [caseKey(one), toSamples(run, one.attempts)]));
   for (const { test, runs } of tests) {
     const { suite, name } = test;

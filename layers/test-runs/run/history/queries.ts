@@ -1,10 +1,10 @@
 import { compareNames } from '../../../../src/content/cas/directory.ts';
 import { durationOf } from '../../../../src/testing/estimates.ts';
-import type { BranchHistory, Subject } from './branch-history.ts';
+import type { BranchHistory, HistorySubject } from './branch-history.ts';
 import type { RunSample } from './segment.ts';
 
 /** The statistics of one case over its history. */
-export interface Summary {
+export interface CaseSummary {
   readonly name: string;
   readonly runs: number;
   /** The number of runs in which the case both failed and passed. */
@@ -33,11 +33,11 @@ export interface PastResult {
 const FLAKY_RECOVERIES = 2;
 
 /** Returns the flaky cases, with the highest share of failed attempts first. */
-export function flakyTests(history: BranchHistory): readonly Summary[] {
+export function flakyTests(history: BranchHistory): readonly CaseSummary[] {
   return summariesOf(history, isFlaky).toSorted((a, b) => b.failures / b.attempts - a.failures / a.attempts);
 }
 
-export function slowestTests(history: BranchHistory): readonly Summary[] {
+export function slowestTests(history: BranchHistory): readonly CaseSummary[] {
   return summariesOf(history, () => true).toSorted((a, b) => b.medianMs - a.medianMs);
 }
 
@@ -54,7 +54,7 @@ export function resultsOfTest(history: BranchHistory, wanted: string): readonly 
 /**
  * Returns the subjects with this name, or else those whose names contain it. If any is a case, whole tests are omitted.
  */
-function findSubjects(history: BranchHistory, wanted: string): readonly Subject[] {
+function findSubjects(history: BranchHistory, wanted: string): readonly HistorySubject[] {
   const similar = subjectsByName(history).filter(({ name }) => name.includes(wanted));
   const exact = similar.filter(({ name }) => name === wanted);
   const found = exact.length > 0 ? exact : similar;
@@ -62,15 +62,18 @@ function findSubjects(history: BranchHistory, wanted: string): readonly Subject[
 }
 
 /** Returns the subjects sorted by name, because the order of the history depends on how its segments were merged. */
-function subjectsByName(history: BranchHistory): readonly Subject[] {
+function subjectsByName(history: BranchHistory): readonly HistorySubject[] {
   return history.subjects().toSorted((a, b) => compareNames(a.name, b.name) || compareNames(a.key, b.key));
 }
 
-function isCase({ suite }: Subject): boolean {
+function isCase({ suite }: HistorySubject): boolean {
   return suite !== null;
 }
 
-function summariesOf(history: BranchHistory, accepts: (samples: readonly RunSample[]) => boolean): readonly Summary[] {
+function summariesOf(
+  history: BranchHistory,
+  accepts: (samples: readonly RunSample[]) => boolean,
+): readonly CaseSummary[] {
   const cases = subjectsByName(history).filter(isCase);
   return cases.flatMap(({ key, name }) => {
     const samples = history.samples(key);
@@ -78,7 +81,7 @@ function summariesOf(history: BranchHistory, accepts: (samples: readonly RunSamp
   });
 }
 
-function summarize(name: string, samples: readonly RunSample[]): Summary {
+function summarize(name: string, samples: readonly RunSample[]): CaseSummary {
   return {
     name,
     runs: new Set(samples.map(({ run }) => run.id)).size,

@@ -5,7 +5,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Sample } from '../../../../src/testing/test.ts';
 
 /** One pool of a run of `quorate test`, or one imported file. */
-export interface Run {
+export interface HistoryRun {
   readonly id: string;
   readonly at: number;
   readonly pool: string;
@@ -16,12 +16,12 @@ export interface Run {
 }
 
 export interface RunSample extends Sample {
-  readonly run: Run;
+  readonly run: HistoryRun;
 }
 
 /** An immutable part of a history. Several segments may contain the same run. */
-export interface Segment {
-  readonly runs: readonly Run[];
+export interface HistorySegment {
+  readonly runs: readonly HistoryRun[];
   /**
    * The samples of each key, oldest first. A sample is two numbers: the index of its run, and twice its duration in
    * ticks plus 1 if it passed.
@@ -61,8 +61,8 @@ const storedSegment = z.object({
  * Builds a segment, which keeps only the newest samples of each key.
  * @param entries each key once, with its samples in their order
  */
-export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): Segment {
-  const runs: Run[] = [];
+export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): HistorySegment {
+  const runs: HistoryRun[] = [];
   const indexes = new Map<string, number>();
   const series = new Map<string, readonly number[]>();
   for (const [key, samples] of entries) {
@@ -77,7 +77,7 @@ export function buildSegment(entries: Iterable<readonly [key: string, samples: r
   return { runs, series };
 }
 
-export function samplesIn({ runs, series }: Segment, key: string): readonly RunSample[] {
+export function samplesIn({ runs, series }: HistorySegment, key: string): readonly RunSample[] {
   const numbers = series.get(key) ?? [];
   const samples: RunSample[] = [];
   for (let at = 0; at < numbers.length; at += 2) {
@@ -89,7 +89,7 @@ export function samplesIn({ runs, series }: Segment, key: string): readonly RunS
 }
 
 /** Returns the keys that have a sample of this run. */
-export function keysOfRun({ runs, series }: Segment, id: string): readonly string[] {
+export function keysOfRun({ runs, series }: HistorySegment, id: string): readonly string[] {
   const index = runs.findIndex((run) => run.id === id);
   if (index === -1) return [];
   const hasSample = (numbers: readonly number[]): boolean =>
@@ -113,19 +113,22 @@ export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly
 }
 
 /** Orders runs by time and id. The order is total, so that all processes that merge keep the same samples. */
-function compareRuns(a: Run, b: Run): number {
+function compareRuns(a: HistoryRun, b: HistoryRun): number {
   return a.at - b.at || Number(a.id > b.id) - Number(a.id < b.id);
 }
 
 /** Returns a segment without the oldest quarter of its runs. The result is empty if the segment has only one run. */
-function withoutOldestRuns(segment: Segment): Segment {
+function withoutOldestRuns(segment: HistorySegment): HistorySegment {
   const { runs, series } = segment;
   const kept = new Set(runs.toSorted(compareRuns).slice(Math.ceil(runs.length / 4)));
   return buildSegment(series.keys().map((key) => [key, samplesIn(segment, key).filter(({ run }) => kept.has(run))]));
 }
 
 /** Encodes and compresses a segment. The oldest runs are left out until it fits into `maxBytes`. */
-export function encodeSegment(segment: Segment, maxBytes: number = LIMITS.testHistoryBytes): Uint8Array<ArrayBuffer> {
+export function encodeSegment(
+  segment: HistorySegment,
+  maxBytes: number = LIMITS.testHistoryBytes,
+): Uint8Array<ArrayBuffer> {
   const { runs, series } = segment;
   const packed = pack({ runs, keys: [...series.keys()], samples: [...series.values()] });
   const bytes = zstdCompressSync(packed, { params: { [constants.ZSTD_c_checksumFlag]: 1 } });
@@ -134,7 +137,7 @@ export function encodeSegment(segment: Segment, maxBytes: number = LIMITS.testHi
 }
 
 /** Decodes a segment, or returns null if it is damaged. */
-export function decodeSegment(bytes: Uint8Array): Segment | null {
+export function decodeSegment(bytes: Uint8Array): HistorySegment | null {
   try {
     const packed = zstdDecompressSync(bytes, { maxOutputLength: UNCOMPRESSED_BYTES });
     const { runs, keys, samples } = storedSegment.parse(unpack(packed));

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { BranchHistory } from './branch-history.ts';
 import { type SegmentStore, shortHash, type StoredSegment } from './segment-store.ts';
-import { decodeSegment, encodeSegment, type Segment } from './segment.ts';
+import { decodeSegment, encodeSegment, type HistorySegment } from './segment.ts';
 
 /** When a branch has this many segments, they are merged into one. */
 const MERGED_SEGMENTS = 8;
@@ -26,7 +26,7 @@ export class StoredHistory {
   readonly #branch: string;
   readonly #defaults: readonly string[];
   /** The segments that were read or written, by their names. A damaged segment is null. */
-  readonly #loaded = new Map<string, Segment | null>();
+  readonly #loaded = new Map<string, HistorySegment | null>();
 
   constructor(store: SegmentStore, options: { readonly branch: string; readonly defaults: readonly string[] }) {
     this.#store = store;
@@ -46,7 +46,7 @@ export class StoredHistory {
     });
   }
 
-  async append(segment: Segment): Promise<void> {
+  async append(segment: HistorySegment): Promise<void> {
     if (segment.runs.length === 0) return;
     this.#loaded.set(await this.#write(segment), segment);
     const branches = await this.#list();
@@ -102,7 +102,7 @@ export class StoredHistory {
     return new BranchHistory(found.flatMap(({ name }) => this.#loaded.get(name) ?? []).toReversed());
   }
 
-  async #write(segment: Segment): Promise<string> {
+  async #write(segment: HistorySegment): Promise<string> {
     const name = `${this.#branch}-${randomUUID()}`;
     await this.#store.write(name, encodeSegment(segment));
     return name;

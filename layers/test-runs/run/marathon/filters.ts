@@ -5,7 +5,7 @@ import { errorMessage } from '../../../../src/base/errors.ts';
 import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { readNames } from '../settings/read-lines.ts';
-import type { Settings } from '../settings/settings.ts';
+import type { BaseTestSettings } from '../settings/settings.ts';
 import { flag, kind, regex, text, whole } from './fields.ts';
 
 interface Filter {
@@ -59,7 +59,7 @@ const fragmentation = kind('fragmentation', { enabled, index: whole(0), count: w
  * Returns the schema of the section `filteringConfiguration`.
  * @param folder the folder of the Marathonfile
  */
-export function filteringSchema(folder: string): z.ZodType<Pick<Settings, 'filter' | 'split'>> {
+export function filteringSchema(folder: string): z.ZodType<Pick<BaseTestSettings, 'filter' | 'split'>> {
   const list: z.ZodType<readonly (Filter | null)[]> = z.array(
     z.discriminatedUnion('type', [
       byName.transform((one, context) => (one.enabled ? readNameFilter(one, folder, context) : null)),

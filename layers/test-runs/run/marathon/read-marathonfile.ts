@@ -13,7 +13,7 @@ import {
   type Strategies,
   times,
 } from '../../../../src/testing/strategies.ts';
-import type { Settings } from '../settings/settings.ts';
+import type { BaseTestSettings } from '../settings/settings.ts';
 import { decimal, flag, kind, regex, text, timeLimit, whole } from './fields.ts';
 import { filteringSchema } from './filters.ts';
 import { parseMarathonfile } from './parse-marathonfile.ts';
@@ -48,7 +48,7 @@ const runs = whole(1, LIMITS.testRuns);
  * Returns the settings of a Marathonfile. What the file leaves out has the default of Marathon.
  * @throws UsageError with all problems of the file
  */
-export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<Settings> {
+export async function readMarathonfile(file: string, { env, now }: ReadOptions): Promise<BaseTestSettings> {
   const folder = dirname(file);
   const { read, written, notices } = await parseMarathonfile(file, env, fileSchema(folder, now));
   const { vendorConfiguration: vendor, screenRecordingPolicy: policy } = read;
@@ -82,7 +82,7 @@ export async function readMarathonfile(file: string, { env, now }: ReadOptions):
 function serialFilterOf({
   includeSerialRegexes: include,
   excludeSerialRegexes: exclude,
-}: Marathonfile): Settings['usesSerial'] {
+}: Marathonfile): BaseTestSettings['usesSerial'] {
   if (include.length + exclude.length === 0) return undefined;
   return (serial) => {
     if (serial === undefined) return false;
@@ -118,7 +118,7 @@ function fileSchema(folder: string, now: number) {
   });
 }
 
-function strategiesOf(read: Marathonfile): Settings['strategies'] {
+function strategiesOf(read: Marathonfile): BaseTestSettings['strategies'] {
   const { mode = read.strictMode ? 'ALL_SUCCESS' : 'ANY_SUCCESS', fast } = read.executionStrategy;
   const quota = read.uncompletedTestRetryQuota;
   return {

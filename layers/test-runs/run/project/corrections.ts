@@ -1,7 +1,7 @@
 import { lstatSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { listFolder } from './ignored-files.ts';
-import type { Place } from './places.ts';
+import { entriesOrNone } from './ignored-files.ts';
+import type { CopiedFolder } from './copied-folders.ts';
 import { filesWithPaths, isEnvironment } from './python-environments.ts';
 
 /** The size of the largest script. Larger files in a folder `bin` are taken to be compiled programs. */
@@ -10,15 +10,15 @@ const SCRIPT_BYTES = 64 * 1024;
 /** What must change in a copy of the dependencies, by paths in the work folder. */
 export interface Corrections {
   /** The copied folders, under all paths by which this machine knows them. */
-  readonly places: readonly Place[];
+  readonly places: readonly CopiedFolder[];
   /** The text files that contain one of these paths. */
   readonly files: readonly string[];
   /** Virtual environments, whose interpreter a machine of the cluster may lack. */
-  readonly environments: readonly Place[];
+  readonly environments: readonly CopiedFolder[];
 }
 
 /** Returns what names a folder of this machine in the dependencies, and so must be corrected in each copy. */
-export function findCorrections(places: readonly Place[], dependencies: readonly Place[]): Corrections {
+export function findCorrections(places: readonly CopiedFolder[], dependencies: readonly CopiedFolder[]): Corrections {
   const environments = dependencies.filter(({ source }) => isEnvironment(source));
   const files = dependencies.flatMap(({ source, path }) =>
     (isEnvironment(source) ? filesWithPaths(source) : shimsIn(source))
@@ -37,13 +37,13 @@ export function editableReferences(environment: string): string {
 }
 
 /** Returns a function that tests whether the text contains the whole path of a folder. */
-export function namedIn(text: string): (place: Pick<Place, 'source'>) => boolean {
+export function namedIn(text: string): (place: Pick<CopiedFolder, 'source'>) => boolean {
   return ({ source }) => new RegExp(`${RegExp.escape(source)}(?![\\w.-])`).test(text);
 }
 
 /** Returns the files in `node_modules/.bin`. pnpm writes scripts with absolute paths there, where npm has links. */
 function shimsIn(packages: string): readonly string[] {
-  return listFolder(join(packages, '.bin')).map(({ name }) => join('.bin', name));
+  return entriesOrNone(join(packages, '.bin')).map(({ name }) => join('.bin', name));
 }
 
 /** Returns the text of a file, or an empty text for links and compiled programs. */

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { nameSome } from '../results/describe-case.ts';
 import { editableReferences, namedIn } from './corrections.ts';
-import { mayUse, uses } from './languages.ts';
-import { foldersFrom, isMissing } from './places.ts';
-import type { ProjectFiles, ProjectRequest } from './project-files.ts';
+import { frameworkMayUse, frameworkUses } from './languages.ts';
+import { foldersFrom, isMissing } from './copied-folders.ts';
+import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
 import { withheldVariables } from './withheld.ts';
 
@@ -16,7 +16,7 @@ const GENERATED =
   /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
 
 /** Returns notices on the differences that can change a result without any sign. They are shown before the run. */
-export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonly string[] {
+export function noticesBeforeRun(request: ProjectFilesRequest, files: ProjectFiles): readonly string[] {
   const above = about(
     settingsAbove(request),
     (list) => `workers do not get ${list}; add --root with a folder that contains it`,
@@ -34,7 +34,7 @@ export function noticesOf(request: ProjectRequest, files: ProjectFiles): readonl
 }
 
 /** Names the ignored paths that are uploaded without being asked for, as not every private file looks like a secret. */
-function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFiles): readonly string[] {
+function uploadNotices({ framework, workers }: ProjectFilesRequest, files: ProjectFiles): readonly string[] {
   const { sources, ignored, cwd } = files;
   const asked = [...(workers.include ?? []), ...(framework.installed ?? [])].map((path) => join(cwd, path, '.'));
   const sent = sources
@@ -48,7 +48,7 @@ function uploadNotices({ framework, workers }: ProjectRequest, files: ProjectFil
  * Returns hints about the variables, files and programs that the output names and that only this machine has.
  * @param output what failed tests or steps have printed, and the reasons of skips
  */
-export function hintsFor(request: ProjectRequest, files: ProjectFiles, output: string): readonly string[] {
+export function hintsFor(request: ProjectFilesRequest, files: ProjectFiles, output: string): readonly string[] {
   const { env, site } = request;
   const isNamed = (variable: string): boolean => new RegExp(`\\b${variable}\\b`).test(output);
   const lines = output.split('\n').filter((line) => /no such file|not found/i.test(line));
@@ -87,14 +87,14 @@ function commandNotices(command: readonly string[]): readonly string[] {
   ];
 }
 
-function environmentNotices(request: ProjectRequest, files: ProjectFiles): readonly string[] {
+function environmentNotices(request: ProjectFilesRequest, files: ProjectFiles): readonly string[] {
   const { env, command, framework, workers } = request;
   const { places, environments } = files.corrections;
   const imported = [
     ...environments.flatMap(({ source }) => editableReferences(source).match(/^\/.*|(?<=': ')\/[^']*/gm) ?? []),
     ...[files.env['PYTHONPATH'], files.env['NODE_PATH']].flatMap((list) => list?.split(delimiter) ?? []),
   ];
-  const usesPython = mayUse(framework, 'python') && environments.length === 0;
+  const usesPython = frameworkMayUse(framework, 'python') && environments.length === 0;
   const unused = [
     ...(workers.image === undefined ? [] : environmentsInUse(request, command, env)),
     ...(env['CONDA_PREFIX'] ? [env['CONDA_PREFIX']] : []),
@@ -129,14 +129,16 @@ function environmentNotices(request: ProjectRequest, files: ProjectFiles): reado
 }
 
 /** Returns the files above the root that the framework would find by looking upwards, and that workers do not get. */
-function settingsAbove({ root, framework, workers }: ProjectRequest): readonly string[] {
+function settingsAbove({ root, framework, workers }: ProjectFilesRequest): readonly string[] {
   const lacks = (names: readonly string[]): boolean => !names.some((name) => existsSync(join(root, name)));
   const names = [
     ...(framework.name.includes('pytest') && lacks(['pytest.ini', 'pyproject.toml', 'tox.ini', 'setup.cfg'])
       ? ['pytest.ini', 'pyproject.toml', 'tox.ini']
       : []),
-    ...(uses(framework, 'node') && workers.prepare === undefined && lacks(['node_modules']) ? ['node_modules'] : []),
-    ...(uses(framework, 'go') ? ['go.work'] : []),
+    ...(frameworkUses(framework, 'node') && workers.prepare === undefined && lacks(['node_modules'])
+      ? ['node_modules']
+      : []),
+    ...(frameworkUses(framework, 'go') ? ['go.work'] : []),
   ];
   return foldersFrom(root)
     .slice(1)

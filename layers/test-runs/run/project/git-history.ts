@@ -11,7 +11,7 @@ import { askGit, git } from '../../../../node/client/git.ts';
 import { userCache } from '../../../../node/client/user-cache.ts';
 import { openCacheEntry, trimProjectCache, UNUSED_MS } from './project-cache.ts';
 
-export interface HistoryRequest {
+export interface GitHistoryRequest {
   /** The top of a working copy, which may be a worktree or a submodule. */
   readonly folder: string;
   /**
@@ -43,7 +43,7 @@ const NOTHING_PACKED: z.infer<typeof Packed> = { tips: [], packs: [], staged: []
  * Returns the entries of a `.git` folder with the history, branches, tags and index of a working copy.
  * @throws Rejection if the repository cannot be copied, for example because it is too large
  */
-export async function copyHistory(request: HistoryRequest): Promise<readonly ScannedEntry[]> {
+export async function copyHistory(request: GitHistoryRequest): Promise<readonly ScannedEntry[]> {
   const { folder, objects, scratch, signal } = request;
   const ask = async (...args: string[]): Promise<string> => (await git(folder, args, { signal })).toString();
   const [found, refs, settings, branch, commit] = await Promise.all([
@@ -84,7 +84,7 @@ function configOf(settings: string): string {
  * already has all other packs.
  */
 async function packObjects(
-  request: HistoryRequest,
+  request: GitHistoryRequest,
   common: string,
   tips: readonly string[],
 ): Promise<readonly ScannedEntry[]> {
@@ -137,7 +137,7 @@ function idsIn(objectList: string): ReadonlySet<string> {
   return new Set(objectList.match(/^[\da-f]+/gm));
 }
 
-async function filterFor({ folder, objects }: HistoryRequest): Promise<readonly string[]> {
+async function filterFor({ folder, objects }: GitHistoryRequest): Promise<readonly string[]> {
   if (objects === 'all') return [];
   const counted = (await askGit(folder, ['count-objects', '-v'])) ?? '';
   const bytes = counted.matchAll(/^size(?:-pack)?: (\d+)/gm).reduce((sum, [, size]) => sum + Number(size) * 1024, 0);
@@ -146,7 +146,7 @@ async function filterFor({ folder, objects }: HistoryRequest): Promise<readonly 
 }
 
 /** Returns the folder for the packs. A new folder is begun from time to time, so that packs do not pile up. */
-async function openPackCache({ folder, scratch, env }: HistoryRequest, filter: readonly string[]): Promise<string> {
+async function openPackCache({ folder, scratch, env }: GitHistoryRequest, filter: readonly string[]): Promise<string> {
   // Only a shallow clone has this file.
   const shallow = await readFile(join(scratch, 'shallow'), 'utf8').catch(() => '');
   const key = [folder, filter, shallow, Math.floor(Date.now() / LIMITS.testDependenciesTtlMs)];

@@ -3,7 +3,7 @@ import { basename, join, relative, resolve } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { describeAt, type ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import { isWithin, realPathOf } from './places.ts';
+import { isWithin, realPathOf } from './copied-folders.ts';
 
 /** What git ignores in a project. Paths are relative to its root. */
 
@@ -49,7 +49,7 @@ export function findIgnored(root: string, sources: readonly ScannedEntry[]): rea
   };
   for (const { path } of sources) add(path);
   return [...known].flatMap(([folder, names]) =>
-    listFolder(join(root, folder))
+    entriesOrNone(join(root, folder))
       .filter(({ name }) => !names.has(name) && !TOOL_STATE.test(name))
       .map(({ name }) => join(folder, name)),
   );
@@ -59,7 +59,7 @@ export function findIgnored(root: string, sources: readonly ScannedEntry[]): rea
  * Yields a path and all that can be read below it, without the state of tools.
  * @param source the real location of the path
  */
-export function* walk(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
+export function* walkReadable(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
   try {
     const entry = describeAt(source, path);
     if (entry.kind === 'file') accessSync(source, constants.R_OK);
@@ -69,14 +69,14 @@ export function* walk(root: string, path: string, source = `${root}/${path}`): G
     // The user's command could not read this entry without Quorate either.
     return;
   }
-  for (const { name } of listFolder(source))
-    if (!TOOL_STATE.test(name)) yield* walk(root, join(path, name), `${source}/${name}`);
+  for (const { name } of entriesOrNone(source))
+    if (!TOOL_STATE.test(name)) yield* walkReadable(root, join(path, name), `${source}/${name}`);
 }
 
 /** Returns the entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
 export function withinLimits(root: string, paths: readonly string[]): ReadonlyMap<string, readonly ScannedEntry[]> {
   const measured = paths.map((path) => {
-    const entries = [...walk(root, path).take(LIMITS.testIgnoredFiles + 1)];
+    const entries = [...walkReadable(root, path).take(LIMITS.testIgnoredFiles + 1)];
     return { path, entries, bytes: entries.reduce((sum, one) => sum + (one.kind === 'file' ? one.size : 0), 0) };
   });
   let room: number = LIMITS.testAllIgnoredBytes;
@@ -122,10 +122,12 @@ export function builderOf(folder: string): 'rust' | 'java' | 'native' | null {
  * Other caches may hold programs that were downloaded.
  */
 export function cachesIn(root: string, modules: string): readonly string[] {
-  const pathsIn = (path: string): string[] => listFolder(join(root, path)).map(({ name }) => join(path, name));
+  const pathsIn = (path: string): string[] => entriesOrNone(join(root, path)).map(({ name }) => join(path, name));
   return [
     ...pathsIn(modules).filter((path) => VITE_CACHE.test(path)),
-    ...pathsIn(join(modules, '.cache')).filter((path) => !walk(root, path).drop(LIMITS.testIgnoredFiles).next().done),
+    ...pathsIn(join(modules, '.cache')).filter(
+      (path) => !walkReadable(root, path).drop(LIMITS.testIgnoredFiles).next().done,
+    ),
   ];
 }
 
@@ -142,7 +144,7 @@ export function includedPath(root: string, folder: string, given: string): strin
 }
 
 /** Returns the entries of a folder, or none if it cannot be read. */
-export function listFolder(folder: string): readonly Dirent[] {
+export function entriesOrNone(folder: string): readonly Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch {

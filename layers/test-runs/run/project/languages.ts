@@ -11,12 +11,12 @@ const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
 };
 
 /** Returns whether a framework belongs to this language. The name of a command with several joins theirs with `+`. */
-export function uses({ name }: Named, language: Language): boolean {
+export function frameworkUses({ name }: Named, language: Language): boolean {
   return name.split('+').some((one) => FRAMEWORKS[language].test(one));
 }
 
 /** Returns whether a framework belongs to this language, or runs commands of which nothing is known. */
-export function mayUse(framework: Named, language: Language): boolean {
+export function frameworkMayUse(framework: Named, language: Language): boolean {
   const isKnown = (name: string): boolean => Object.values(FRAMEWORKS).some((pattern) => pattern.test(name));
-  return uses(framework, language) || !framework.name.split('+').every(isKnown);
+  return frameworkUses(framework, language) || !framework.name.split('+').every(isKnown);
 }

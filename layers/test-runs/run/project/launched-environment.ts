@@ -3,7 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { runTool } from '../../../../node/platform/run-tool.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
-import { mayUse } from './languages.ts';
+import { frameworkMayUse } from './languages.ts';
 import { isEnvironment } from './python-environments.ts';
 
 /**
@@ -19,7 +19,7 @@ import { isEnvironment } from './python-environments.ts';
 const PREPARED = '"$_work/outside/prepared-environment"';
 
 /** A program that starts a command in a Python environment of its choice. */
-export interface Launcher {
+export interface PythonLauncher {
   readonly name: string;
   /** The folder in which the launcher runs on this machine. */
   readonly folder: string;
@@ -34,7 +34,7 @@ interface LauncherRequest {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly site: 'local' | 'cluster';
-  readonly framework: { readonly name: string; readonly launchers?: readonly Launcher[] };
+  readonly framework: { readonly name: string; readonly launchers?: readonly PythonLauncher[] };
   readonly workers: WorkerSettings;
   readonly signal: AbortSignal;
 }
@@ -53,7 +53,7 @@ export async function findLaunchedEnvironment(request: LauncherRequest): Promise
   const [first, ...others] = framework.launchers ?? [];
   // One variable cannot name the environments of several projects.
   const isOnly = others.every(({ name, folder }) => name === first?.name && folder === first.folder);
-  if (first === undefined || first.question === null || !isOnly || !mayUse(framework, 'python'))
+  if (first === undefined || first.question === null || !isOnly || !frameworkMayUse(framework, 'python'))
     return { kind: 'none' };
   const question = `cd ./${quote(relative(request.folder, first.folder))} && ${first.question}`;
   const use = (copy: string): string =>

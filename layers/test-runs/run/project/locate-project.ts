@@ -3,7 +3,7 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { askGit } from '../../../../node/client/git.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import { foldersFrom, isWithin, realPathOf } from './places.ts';
+import { foldersFrom, isWithin, realPathOf } from './copied-folders.ts';
 import { environmentOfProgram } from './python-environments.ts';
 
 /** A command that works in any copy of its project. */

@@ -13,13 +13,13 @@ import {
   includedPath,
   isLikelySecret,
   type Omitted,
-  walk,
+  walkReadable,
   withinLimits,
 } from './ignored-files.ts';
-import { mayUse, uses } from './languages.ts';
-import { findLaunchedEnvironment, type LaunchedEnvironment, type Launcher } from './launched-environment.ts';
+import { frameworkMayUse, frameworkUses } from './languages.ts';
+import { findLaunchedEnvironment, type LaunchedEnvironment, type PythonLauncher } from './launched-environment.ts';
 import type { ProjectLocation } from './locate-project.ts';
-import { copyOf, foldersFrom, isWithin, type Place, realPathOf } from './places.ts';
+import { pathInWorkFolder, foldersFrom, isWithin, type CopiedFolder, realPathOf } from './copied-folders.ts';
 import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
 import {
@@ -27,7 +27,7 @@ import {
   certificateExports,
   chooseVariables,
   copiedFolders,
-  exportsOf,
+  exportsForCopies,
   type FindCopy,
   variablesOfJob,
 } from './variables.ts';
@@ -52,7 +52,7 @@ export interface ProjectFiles {
   /** Folders such as `node_modules`, relative to `root`, which workers may share. Each may be a link to the folder. */
   readonly dependencies: readonly string[];
   /** Dependencies that are not in `root`: the real path of a folder, and its path in the work folder (`outside/…`). */
-  readonly outside: readonly Place[];
+  readonly outside: readonly CopiedFolder[];
   /** The variables of workers on a cluster. */
   readonly env: Readonly<Record<string, string>>;
   /** Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder. */
@@ -69,14 +69,14 @@ export interface ProjectFiles {
   readonly usesShell: boolean;
 }
 
-export interface ProjectRequest extends ProjectLocation {
+export interface ProjectFilesRequest extends ProjectLocation {
   /** The real path of the command's folder. */
   readonly folder: string;
   readonly site: 'local' | 'cluster';
   readonly framework: {
     readonly name: string;
     readonly installed?: readonly string[];
-    readonly launchers?: readonly Launcher[];
+    readonly launchers?: readonly PythonLauncher[];
   };
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
@@ -92,7 +92,7 @@ const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
  * Returns the files and variables that workers get.
  * @throws UsageError for a path of `--include` that cannot be copied
  */
-export async function findProjectFiles(request: ProjectRequest): Promise<ProjectFiles> {
+export async function findProjectFiles(request: ProjectFilesRequest): Promise<ProjectFiles> {
   const { root, folder, site, workers } = request;
   const [tracked, launched] = await Promise.all([folderRepository(root).entries(), findLaunchedEnvironment(request)]);
   const ignored = findIgnored(root, tracked);
@@ -113,7 +113,7 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
   const named = files.filter((path) => !isShared(path) && !path.split('/').includes('.git'));
   const others = ignored.filter((path) => !isShared(path) && !named.some((one) => isWithin(path, one)));
   const chosen = chooseIgnored(request, others);
-  const added = [...chosen.entries, ...named.flatMap((path) => [...walk(root, path, real(join(root, path)))])];
+  const added = [...chosen.entries, ...named.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))])];
   const all = new Map([...tracked, ...added].map((entry) => [entry.path, entry]));
   const isReport = (path: string): boolean => results !== null && isWithin(path, results);
   const sources = [...all.values()].filter(({ path }) => path !== '' && !isShared(path) && !isReport(path));
@@ -129,7 +129,7 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
     .filter(({ path }) => existsSync(join(root, path)));
   const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
   const cwd = relative(root, folder);
-  const findCopy: FindCopy = (path) => copyOf(places, path);
+  const findCopy: FindCopy = (path) => pathInWorkFolder(places, path);
   const passed = chooseVariables(request.env, findCopy);
   const { env, unlisted } = divideVariables(request, { ...passed, ...workers.env }, findCopy);
   const corrections = { ...findCorrections(places, shared), ...(site === 'local' && { environments: [] }) };
@@ -144,13 +144,13 @@ export async function findProjectFiles(request: ProjectRequest): Promise<Project
  * Returns only the files that the framework and `--include` name, for tests that run on a device and see neither
  * sources nor variables.
  */
-export function findNamedFiles(request: ProjectRequest): ProjectFiles {
+export function findNamedFiles(request: ProjectFilesRequest): ProjectFiles {
   const { folder, framework, workers } = request;
   const paths = [...(framework.installed ?? []), ...(workers.include ?? [])].map((path) => resolve(folder, path));
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) throw new UsageError(`${missing} does not exist`);
   const root = foldersFrom(folder).find((above) => paths.every((path) => isWithin(path, above))) ?? '/';
-  const found = paths.flatMap((path) => [...walk(root, relative(root, path), real(path))]);
+  const found = paths.flatMap((path) => [...walkReadable(root, relative(root, path), real(path))]);
   const sources = [...new Map(found.map((entry) => [entry.path, entry])).values()].filter(({ path }) => path !== '');
   const variables = divideVariables({ ...request, env: {} }, { ...workers.env }, () => null);
   const corrections = findCorrections([{ source: root, path: PROJECT }], []);
@@ -170,7 +170,7 @@ export function findNamedFiles(request: ProjectRequest): ProjectFiles {
 
 /** Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets. */
 function chooseIgnored(
-  request: ProjectRequest,
+  request: ProjectFilesRequest,
   paths: readonly string[],
 ): { readonly entries: readonly ScannedEntry[]; readonly omitted: readonly Omitted[] } {
   const { root, folder, site, command, framework, workers, jobSecrets } = request;
@@ -181,9 +181,9 @@ function chooseIgnored(
   const used = isPreparedThere ? [] : [...installed, ...words.map(inProject)];
   const isRebuilt = (path: string): boolean => {
     const builder = builderOf(join(root, path));
-    if (isInstalled(root, path) || (builder === 'rust' && uses(framework, builder))) return true;
+    if (isInstalled(root, path) || (builder === 'rust' && frameworkUses(framework, builder))) return true;
     if (site === 'local' || builder === null || used.some((one) => isWithin(one, path))) return false;
-    return isPreparedThere || mayUse(framework, builder);
+    return isPreparedThere || frameworkMayUse(framework, builder);
   };
   const { rebuilt = [], other = [] } = Object.groupBy(paths, (path) => (isRebuilt(path) ? 'rebuilt' : 'other'));
   // The framework may also name the state of a tool, or a part of a large folder.
@@ -192,7 +192,7 @@ function chooseIgnored(
   const fitting = withinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),
-    ...whole.flatMap((path) => [...walk(root, path, real(join(root, path)))]),
+    ...whole.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))]),
   ];
   const holdsSecret = (text: string): boolean => jobSecrets?.areIn(text) === true;
   const { secret = [], entries = [] } = Object.groupBy(found, (entry) =>
@@ -201,7 +201,7 @@ function chooseIgnored(
   const large = other.filter((path) => !fitting.has(path) && !whole.some((one) => isWithin(one, path)));
   const isBuiltByCommand = (path: string): boolean => {
     const builder = builderOf(join(root, path));
-    return builder !== null && mayUse(framework, builder) && !used.some((one) => isWithin(one, path));
+    return builder !== null && frameworkMayUse(framework, builder) && !used.some((one) => isWithin(one, path));
   };
   const omitted = [
     ...rebuilt.map((path): Omitted => ({ path, reason: 'rebuilt' })),
@@ -213,7 +213,7 @@ function chooseIgnored(
 
 /** Separates the variables that may appear in a job spec from those that are secret or come from the enclosing job. */
 function divideVariables(
-  { env: shell, site, jobSecrets, workers }: ProjectRequest,
+  { env: shell, site, jobSecrets, workers }: ProjectFilesRequest,
   chosen: ProjectFiles['env'],
   findCopy: FindCopy,
 ): Pick<ProjectFiles, 'env' | 'unlisted'> {
@@ -230,12 +230,12 @@ function divideVariables(
 }
 
 /** Returns the virtual environments that workers get, by the paths under which the shell knows them. */
-function environmentsToCopy(request: ProjectRequest, launched: LaunchedEnvironment): readonly string[] {
+function environmentsToCopy(request: ProjectFilesRequest, launched: LaunchedEnvironment): readonly string[] {
   const { root, command, site, framework, workers } = request;
   const found = environmentsInUse(request, command, { ...request.env, ...workers.env });
   const inUse = launched.kind === 'here' ? [...new Set([...found, launched.path])] : found;
   const bringsItsOwn = workers.image !== undefined || CREATES_ENVIRONMENT.test(workers.prepare?.script ?? '');
-  if (site === 'cluster') return bringsItsOwn || !mayUse(framework, 'python') ? [] : inUse;
+  if (site === 'cluster') return bringsItsOwn || !frameworkMayUse(framework, 'python') ? [] : inUse;
   const importsProject = (path: string): boolean =>
     rootNames(request).some((source) => namedIn(editableReferences(path))({ source }));
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
@@ -243,7 +243,7 @@ function environmentsToCopy(request: ProjectRequest, launched: LaunchedEnvironme
 
 /** Returns the dependencies that the command uses, and the other paths of `--include`, relative to the root. */
 function namedPaths(
-  { root, folder, site, framework, workers }: ProjectRequest,
+  { root, folder, site, framework, workers }: ProjectFilesRequest,
   ignored: readonly string[],
   environments: readonly string[],
 ): { readonly folders: readonly string[]; readonly files: readonly string[] } {
@@ -251,7 +251,7 @@ function namedPaths(
   const isWanted = (path: string): boolean =>
     site === 'local'
       ? isInstalled(root, path)
-      : basename(path) === 'node_modules' && workers.prepare === undefined && mayUse(framework, 'node');
+      : basename(path) === 'node_modules' && workers.prepare === undefined && frameworkMayUse(framework, 'node');
   const packages = [...ignored, ...foldersFrom(relative(root, folder)).map((path) => join(path, 'node_modules'))];
   const present = [
     ...installed.map((path) => resolve(folder, path)),
@@ -265,24 +265,24 @@ function namedPaths(
 }
 
 async function exportsFor(
-  request: ProjectRequest,
+  request: ProjectFilesRequest,
   passed: ProjectFiles['env'],
   findCopy: FindCopy,
   launched: LaunchedEnvironment,
 ): Promise<string> {
   const { folder, command, site, framework, workers } = request;
   const env = { ...request.env, ...workers.env };
-  const lines = [...exportsOf(site === 'local' ? env : passed, findCopy)];
+  const lines = [...exportsForCopies(site === 'local' ? env : passed, findCopy)];
   const isActivated = launched.kind === 'here' || environmentsInUse(request, command, env).length > 0;
   if (site === 'cluster') {
     const programs = copiedFolders((env['PATH'] ?? '').split(delimiter), folder, findCopy);
     if (programs !== null) lines.push(`export PATH=${programs}:"$PATH"`);
-    lines.push(...exportsOf({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy), ...certificateExports(env));
+    lines.push(...exportsForCopies({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy), ...certificateExports(env));
   }
   if (launched.kind === 'prepared') lines.push(launched.use);
   else if (launched.kind === 'here')
     lines.push(launched.use(copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)));
-  if (mayUse(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
+  if (frameworkMayUse(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
     // A Python that is not copied would import an editable installation from the original folder.
     const editable = (await importPathsOf(command, folder, env)).filter(
       (path) => !/\/lib\/python[\d.]*(?:\/|\.zip$|$)/.test(path),
@@ -298,20 +298,20 @@ async function exportsFor(
  * into files as they are.
  */
 function withOtherNames(
-  request: ProjectRequest,
-  places: readonly Place[],
+  request: ProjectFilesRequest,
+  places: readonly CopiedFolder[],
   environments: readonly string[],
-): readonly Place[] {
+): readonly CopiedFolder[] {
   // A link to another folder of the project does not move that folder.
   const own = places.filter(({ source, path }) => path === PROJECT || !isWithin(source, request.root));
   const others = [...rootNames(request), ...environments].flatMap((source) => {
-    const path = source === real(source) ? null : copyOf(own, real(source));
+    const path = source === real(source) ? null : pathInWorkFolder(own, real(source));
     return path === null ? [] : [{ source, path }];
   });
   return [...own, ...others];
 }
 
-function rootNames({ root, env }: ProjectRequest): readonly string[] {
+function rootNames({ root, env }: ProjectFilesRequest): readonly string[] {
   return [root, ...foldersFrom(env['PWD'] ?? root).filter((path) => path !== root && realPathOf(path) === root)];
 }
 

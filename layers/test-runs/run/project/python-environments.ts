@@ -1,7 +1,7 @@
 import { existsSync, globSync } from 'node:fs';
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { runTool } from '../../../../node/platform/run-tool.ts';
-import { foldersFrom, isWithin } from './places.ts';
+import { foldersFrom, isWithin } from './copied-folders.ts';
 
 export const PYTHON = /^(?:python|pypy)[\d.]*$/;
 /** How long a program on this machine may take to answer a question about its version or its paths. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
-import { longestFirst } from './places.ts';
+import { longestFirst } from './copied-folders.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
@@ -56,7 +56,7 @@ fi`;
  * work folder after each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into
  * them. If it fails, it prints the reason and exits.
  */
-export function relocationOf({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
+export function relocationScript({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
   const { places, files, environments } = corrections;
   return [
     '_work=$(pwd -P)',

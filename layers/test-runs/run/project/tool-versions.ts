@@ -1,11 +1,11 @@
 import { quote } from '../../../../src/base/text.ts';
 import { runTool } from '../../../../node/platform/run-tool.ts';
-import { uses } from './languages.ts';
-import { copyOf } from './places.ts';
-import type { ProjectFiles, ProjectRequest } from './project-files.ts';
+import { frameworkUses } from './languages.ts';
+import { pathInWorkFolder } from './copied-folders.ts';
+import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { ASK_TIMEOUT_MS, pythonOf } from './python-environments.ts';
 
-type VersionRequest = Pick<ProjectRequest, 'folder' | 'command' | 'framework' | 'env'> & { files: ProjectFiles };
+type VersionRequest = Pick<ProjectFilesRequest, 'folder' | 'command' | 'framework' | 'env'> & { files: ProjectFiles };
 
 /** The program behind each framework, its arguments, and the part of its version that decides what code means. */
 const TOOLS = [
@@ -27,7 +27,9 @@ export class ToolVersions {
   constructor(request: VersionRequest) {
     const { folder: cwd, command, framework, files, env } = request;
     const isOfPackage = /^(?:p?npm|yarn)$/.test(command[0] ?? '');
-    const tool = TOOLS.find(({ language }) => uses(framework, language) || (isOfPackage && language === 'node'));
+    const tool = TOOLS.find(
+      ({ language }) => frameworkUses(framework, language) || (isOfPackage && language === 'node'),
+    );
     const isPython = tool?.program === 'python';
     // The version of a copied virtual environment is not compared, because the copy only runs with that version.
     this.#tool = isPython && files.corrections.environments.length > 0 ? undefined : tool;
@@ -49,7 +51,7 @@ export class ToolVersions {
     const [zone] = output.split('\n');
     const own = this.#tool?.version.exec(here)?.[1];
     const other = this.#tool?.version.exec(output)?.[1];
-    const isCopied = copyOf(this.#request.files.corrections.places, path) !== null;
+    const isCopied = pathInWorkFolder(this.#request.files.corrections.places, path) !== null;
     const notices: string[] = [];
     if (own !== undefined && other !== undefined && own !== other && !isCopied)
       notices.push(

@@ -1,6 +1,6 @@
 import { delimiter, isAbsolute, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
-import { isWithin } from './places.ts';
+import { isWithin } from './copied-folders.ts';
 import type { RunSecrets } from './run-secrets.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -72,7 +72,7 @@ export function variablesOfJob(
 /** Returns shell commands that set all these variables, with the paths of the copies in place of the originals. */
 export function allExportsOf(variables: Variables, findCopy: FindCopy): readonly string[] {
   const plain = entriesOf(variables).map(([name, value]) => `export ${name}=${quote(value)}`);
-  return [...plain, ...exportsOf(variables, findCopy)];
+  return [...plain, ...exportsForCopies(variables, findCopy)];
 }
 
 /**
@@ -85,7 +85,7 @@ export function missingNames(shell: NodeJS.ProcessEnv, present: readonly string[
 }
 
 /** Returns shell commands that point the variables whose values name copied files to the copies. */
-export function exportsOf(variables: NodeJS.ProcessEnv, findCopy: FindCopy): readonly string[] {
+export function exportsForCopies(variables: NodeJS.ProcessEnv, findCopy: FindCopy): readonly string[] {
   return entriesOf(variables).flatMap(([name, value]) => {
     const word = OF_SESSION.test(name) || OF_TOOLS.test(name) ? null : inCopy(value, findCopy);
     return word === null ? [] : [`export ${name}=${word}`];

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import { nameSome } from '../results/describe-case.ts';
-import type { ProjectFiles, ProjectRequest } from './project-files.ts';
+import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { certificateExports, missingNames } from './variables.ts';
 
 /** Terminals, editors, desktops and package managers set these variables. They would crowd out those of the project. */
@@ -12,7 +12,7 @@ const SET_BY_TOOLS = new RegExp(
   ].join('|')})$`,
 );
 
-type WithheldRequest = Pick<ProjectRequest, 'site' | 'workers' | 'env'> & { readonly files: ProjectFiles };
+type WithheldRequest = Pick<ProjectFilesRequest, 'site' | 'workers' | 'env'> & { readonly files: ProjectFiles };
 
 /**
  * Returns one line that names the files and the variables that the user has and workers lack. Whether a test needs any

@@ -5,12 +5,12 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { describeAt, scanFolder, type ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { copyHistory } from './git-history.ts';
-import { type Place, realPathOf, targetInCopy } from './places.ts';
-import { PROJECT, type ProjectFiles, type ProjectRequest } from './project-files.ts';
+import { type CopiedFolder, realPathOf, targetInCopy } from './copied-folders.ts';
+import { PROJECT, type ProjectFiles, type ProjectFilesRequest } from './project-files.ts';
 import { TIMES, timesScript } from './relocate.ts';
 import { describeWithheld } from './withheld.ts';
 
-export interface WorkFolderRequest extends Pick<ProjectRequest, 'site' | 'workers' | 'env' | 'signal'> {
+export interface WorkFolderRequest extends Pick<ProjectFilesRequest, 'site' | 'workers' | 'env' | 'signal'> {
   readonly files: ProjectFiles;
   readonly onEvent: TestRunListener;
 }
@@ -36,7 +36,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
   ];
   const leadingOut: string[] = [];
   const inCopy =
-    (folder: Place) =>
+    (folder: CopiedFolder) =>
     (entry: ScannedEntry): ScannedEntry => {
       // Both paths are normalised already, and `join` would cost as much as scanning the entry.
       const path = `${folder.path}/${entry.path}`;
@@ -49,7 +49,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
       if (leadsOut && !isInterpreter) leadingOut.push(relative(root, written));
       return { ...entry, path, target };
     };
-  const listShared = async (folder: Place): Promise<readonly ScannedEntry[]> => {
+  const listShared = async (folder: CopiedFolder): Promise<readonly ScannedEntry[]> => {
     const omitted = new Set(files.omitted.map(({ path }) => relative(folder.source, join(root, path))));
     // TypeScript rewrites its state, which would be read-only.
     // Python trusts bytecode by the time of its source, which a cluster does not keep.

@@ -2,7 +2,7 @@ import type { CaseReport } from '../../../../src/testing/report.ts';
 import { type MaskedTexts, SecretMask } from '../../../../node/platform/secret-mask.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { entityOf, XML_DECLARATION } from '../results/markup.ts';
-import { type Attributes, readXml, type XmlReader } from '../results/read-xml.ts';
+import { type XmlAttributes, readXml, type XmlReader } from '../results/read-xml.ts';
 import type { RunReport } from '../results/run-report.ts';
 
 /** The output is kept in buffers of about this size, outside the limited heap of the thread. */
@@ -108,7 +108,7 @@ class MaskingWriter implements XmlReader {
     this.#mask = mask;
   }
 
-  open(element: string, attributes: Attributes): void {
+  open(element: string, attributes: XmlAttributes): void {
     this.#writeText(this.#mask.end());
     const written = Object.entries(attributes).map(
       ([name, value = '']) => ` ${this.#masked(name)}="${this.#masked(value).replaceAll(/[&<>"\t\r\n]/g, entityOf)}"`,

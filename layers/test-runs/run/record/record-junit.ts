@@ -20,7 +20,7 @@ import { maskXml } from './mask-results.ts';
 import { asNote, digestOf, fileEntry, ResultsBuilder } from './results-builder.ts';
 
 /** The JUnit reports of one attempt of a job, and how to record them. */
-export interface JUnitReports {
+export interface JUnitRecordRequest {
   readonly project: string;
   /** The id of the job. */
   readonly job: string;
@@ -55,7 +55,7 @@ const BYTES_PER_TURN = 64 * 1024;
  */
 export async function recordJUnit(
   client: QuorateClient,
-  reports: JUnitReports,
+  reports: JUnitRecordRequest,
   room: JunitRoom = { cases: LIMITS.testJunitCases, suiteOutput: LIMITS.testJunitBytes / 4 },
 ): Promise<TestRunView | null> {
   const { project, job, name, branch, problem, signal } = reports;
@@ -133,7 +133,7 @@ async function createRun(
   return await create(undefined, omitted);
 }
 
-async function readAll({ blobs }: QuorateClient, reports: JUnitReports, room: JunitRoom): Promise<ReadReports> {
+async function readAll({ blobs }: QuorateClient, reports: JUnitRecordRequest, room: JunitRoom): Promise<ReadReports> {
   const { files, secrets, signal } = reports;
   const texts =
     secrets === undefined || secrets === 'unknown' ? null : new MaskedTexts(secrets, [IDENTITY_TOKEN_START]);

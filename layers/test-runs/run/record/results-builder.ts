@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { CallOptions } from '../../../../src/client/http/calls.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry } from '../../../../src/content/cas/tree.ts';
-import { type ChunkPlace, chunkName, encodeIndex, RESULTS_TREE } from '../../rules/results-tree.ts';
+import { type ChunkId, chunkName, encodeIndex, RESULTS_TREE } from '../../rules/results-tree.ts';
 import type { Verdict } from '../../../../src/testing/report.ts';
 import { qualifiedName } from '../../../../src/testing/test.ts';
 import type { FolderTree } from '../../../../node/blobs/trees/index.ts';
@@ -20,7 +20,7 @@ interface Encoded {
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
-interface Chunk extends ChunkPlace {
+interface Chunk extends ChunkId {
   readonly lines: string[];
   size: number;
   /** The content as a blob, or null if the chunk has changed since it was last encoded. */

@@ -4,7 +4,7 @@ import { extname, join } from 'node:path';
 import { inertMediaType } from '../../rules/results-tree.ts';
 import type { Attempt, CaseReport } from '../../../../src/testing/report.ts';
 import { type Attachment, qualifiedName } from '../../../../src/testing/test.ts';
-import { makeWhole } from '../../../../node/client/write-whole.ts';
+import { makeFolderAtomically } from '../../../../node/client/write-whole.ts';
 import {
   decidingAttempt,
   NOT_RUN_MESSAGE,
@@ -23,7 +23,7 @@ const NOT_RUN: Attempt = { status: 'skipped', ms: 0, message: NOT_RUN_MESSAGE, b
  * @param folder the folder of the results
  */
 export function writeAllure(report: RunReport, folder: string): Promise<void> {
-  return makeWhole(join(folder, REPORT_FILES.allure), async (part) => {
+  return makeFolderAtomically(join(folder, REPORT_FILES.allure), async (part) => {
     const write = (kind: 'result' | 'container', content: object): string => {
       const uuid = randomUUID();
       // For many small files this is several times as fast as the thread pool.

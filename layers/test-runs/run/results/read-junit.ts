@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { clipOutput } from './describe-case.ts';
-import { type Attributes, readXml, type XmlReader } from './read-xml.ts';
+import { type XmlAttributes, readXml, type XmlReader } from './read-xml.ts';
 
 const MESSAGE_MAX_LENGTH = 2000;
 const EARLIEST_TIMESTAMP = Date.UTC(1971, 0);
@@ -51,7 +51,7 @@ export async function readJunit(
 
 interface Element {
   readonly name: string;
-  readonly attributes: Attributes;
+  readonly attributes: XmlAttributes;
   /** The number of cases that precede this element. */
   readonly casesBefore: number;
   /** The child elements, except for suites and cases. */
@@ -69,7 +69,7 @@ class JunitReader implements XmlReader {
     this.#room = room;
   }
 
-  open(name: string, attributes: Attributes): void {
+  open(name: string, attributes: XmlAttributes): void {
     if (this.#open.length === 0 && !SUITES.has(name)) throw new Error(`<${name}> is not the root of JUnit XML`);
     if (SUITES.has(name) && Number.isNaN(this.at)) this.at = instantOf(attributes['timestamp']);
     this.#open.push({ name, attributes, casesBefore: this.cases.length, children: [], text: '' });
@@ -122,7 +122,7 @@ class JunitReader implements XmlReader {
   }
 }
 
-function caseOf(element: Element, suite: Attributes): JunitCase {
+function caseOf(element: Element, suite: XmlAttributes): JunitCase {
   const { classname = suite['name'] ?? '', name = '', file = suite['file'], time } = element.attributes;
   const identity = { suite: classname, name, ...(file && { file }) };
   const earlier = childrenOf(element, RERUNS).map((rerun) => ({

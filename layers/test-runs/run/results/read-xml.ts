@@ -10,11 +10,11 @@ const ATTRIBUTE_MAX_LENGTH = 8 * 1024 * 1024;
  */
 const HARMLESS_ERROR = /^(?:Invalid character (?:entity|in entity name)|XML declaration not at the start)/;
 
-export type Attributes = Readonly<Record<string, string | undefined>>;
+export type XmlAttributes = Readonly<Record<string, string | undefined>>;
 
 /** Receives the parts of an XML document in their order. */
 export interface XmlReader {
-  open(element: string, attributes: Attributes): void;
+  open(element: string, attributes: XmlAttributes): void;
   /** Receives text. A long text comes in several pieces. */
   text?(piece: string): void;
   close?(element: string): void;

@@ -1,5 +1,5 @@
 import type { Attachment } from '../../../../src/testing/test.ts';
-import { writeWhole } from '../../../../node/client/write-whole.ts';
+import { writeFileAtomically } from '../../../../node/client/write-whole.ts';
 
 const CHUNK_LENGTH = 256 * 1024;
 
@@ -19,7 +19,7 @@ export const REPORT_FILES = {
 
 /** Writes the file completely or not at all. Together the pieces may be longer than any string can be. */
 export async function writePieces(path: string, pieces: Iterable<string>): Promise<void> {
-  await writeWhole(path, joinIntoChunks(pieces));
+  await writeFileAtomically(path, joinIntoChunks(pieces));
 }
 
 async function* joinIntoChunks(pieces: Iterable<string>): AsyncGenerator<Uint8Array, void> {

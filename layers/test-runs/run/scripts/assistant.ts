@@ -2,7 +2,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { abortable } from '../../../../src/async/wait.ts';
 import { RunningStep } from '../dispatch/running-step.ts';
 import type { Steps } from '../dispatch/steps.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import { lastLine } from '../results/describe-case.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
@@ -11,7 +11,7 @@ import { HeldScript } from './held-script.ts';
 export interface AssistantDependencies {
   /** The steps of the script as a whole command. */
   readonly steps: Pick<Steps, 'setUp'>;
-  readonly step: () => Step;
+  readonly step: () => TestStep;
   readonly signal: AbortSignal;
   readonly onChange: () => void;
   /** Receives the errors other than the loss of this worker. */

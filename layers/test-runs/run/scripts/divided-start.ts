@@ -17,7 +17,7 @@ import {
 import type { HeldScript } from './held-script.ts';
 import { type Label, labelled, withBothLabels } from './labels.ts';
 import type { FileState } from './partial-files.ts';
-import { mayRunBesideOthers, type Start } from './start.ts';
+import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
 /** The raw data of coverage tools. A later step may report on these files, although they are of no use to a reader. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
@@ -34,7 +34,7 @@ export class NoTests extends NotDivided {
 
 export interface DividedStartOptions {
   /** The start as the first worker has reported it. */
-  readonly start: Start;
+  readonly start: FrameworkStart;
   readonly framework: Framework;
   readonly label: Label;
   /** The folder of the start, relative to that of the script. */
@@ -50,7 +50,7 @@ interface Change {
 
 /** The tests of one start of a framework. They run like those of a command that names the framework directly. */
 export class DividedStart {
-  readonly start: Start;
+  readonly start: FrameworkStart;
   readonly framework: Framework;
   readonly label: Label;
   /** The folder of the project in which changed files are attributed to these tests. */

@@ -1,31 +1,31 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { type Answer, answering, enteringStart, printingRequests, withHooks } from './hooks.ts';
+import { type StartAnswer, answering, enteringStart, printingRequests, withHooks } from './hooks.ts';
 import { PartialFiles } from './partial-files.ts';
-import { readStarts, type Start } from './start.ts';
+import { readStarts, type FrameworkStart } from './start.ts';
 
 /** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
 export class HeldScript {
   readonly partialFiles: PartialFiles;
   readonly #copy: CopyWorkspace;
-  readonly #onStart: (start: Start) => void;
+  readonly #onStart: (start: FrameworkStart) => void;
   readonly #starts = `starts/${randomUUID()}`;
   /** The starts that wait for an answer, by their keys. */
-  readonly #held = new Map<string, Start>();
+  readonly #held = new Map<string, FrameworkStart>();
   readonly #failed = new AbortController();
   readonly #beganMs = performance.now();
   #pauseLimits: StepControl['pauseLimits'];
 
-  constructor(copy: CopyWorkspace, onStart: (start: Start) => void) {
+  constructor(copy: CopyWorkspace, onStart: (start: FrameworkStart) => void) {
     this.#copy = copy;
     this.#onStart = onStart;
     this.partialFiles = new PartialFiles((script) => copy.runScript(script), `${this.#starts}/links`);
   }
 
-  get held(): ReadonlyMap<string, Start> {
+  get held(): ReadonlyMap<string, FrameworkStart> {
     return this.#held;
   }
 
@@ -38,7 +38,7 @@ export class HeldScript {
    * @throws WorkerLost if the worker is lost
    * @throws the error that was passed to `fail`
    */
-  async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
+  async run(step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
     this.#pauseLimits = control.pauseLimits;
     const requests = await this.#copy.startScript(Readable.from([printingRequests(this.#starts)]));
     const ended = new AbortController();
@@ -77,7 +77,7 @@ export class HeldScript {
   }
 
   /** Lets a held process continue or end. It does nothing if the start is no longer held. */
-  answer({ key, id }: Start, answer: Answer): void {
+  answer({ key, id }: FrameworkStart, answer: StartAnswer): void {
     if (!this.#held.delete(key)) return;
     if (this.#held.size === 0) this.#pauseLimits?.(false);
     this.#copy.runScript(answering(this.#starts, id, answer)).catch((error: unknown) => this.fail(error));
@@ -88,7 +88,7 @@ export class HeldScript {
    * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
    * @param scope the folder in which the workspace follows and restores files
    */
-  async enter(start: Start, scope: string, signal: AbortSignal): Promise<Workspace> {
+  async enter(start: FrameworkStart, scope: string, signal: AbortSignal): Promise<Workspace> {
     const failScriptIfLost = (error: unknown): never => {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
@@ -96,7 +96,7 @@ export class HeldScript {
     await this.partialFiles.pause(scope).catch(failScriptIfLost);
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
-    const translate = ({ script, files = {}, ...step }: Step): Step => ({
+    const translate = ({ script, files = {}, ...step }: TestStep): TestStep => ({
       ...step,
       script: `${enteringStart(this.#starts, start.id, location.folder)}\n${start.onWorker(script)}`,
       files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { quote } from '../../../../src/base/text.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
 
 /**
@@ -30,7 +30,7 @@ const SHIMS = [
 const RUN = 200;
 
 /** What a held process does: it runs its tests itself, or ends with this exit code. */
-export type Answer = 'run' | 0 | 1;
+export type StartAnswer = 'run' | 0 | 1;
 
 /**
  * Returns a script that creates the folder of the requests. Both the step and its watcher run it, because either may
@@ -44,7 +44,7 @@ function preparing(starts: string): string {
  * Adds the hooks to a step. The shims are hard links, so that they keep their names if a script resolves their paths.
  * @param step the step of a whole command, with its observers
  */
-export function withHooks(step: Step, starts: string): Step {
+export function withHooks(step: TestStep, starts: string): TestStep {
   const script = `export QUORATE_TEST_STARTS="$_work"/${starts}
 (
   cd "$_work" && ${preparing(starts)}
@@ -66,7 +66,7 @@ while read -r id <&5; do cat ${starts}/"$id"/request; done`;
 }
 
 /** Returns a script that answers a request. The script does not block if the process is gone. */
-export function answering(starts: string, id: string, answer: Answer): string {
+export function answering(starts: string, id: string, answer: StartAnswer): string {
   return `echo ${answer === 'run' ? RUN : answer} 1<>${starts}/${quote(id)}/answer`;
 }
 

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import { PROJECT } from '../project/project-files.ts';
-import { forPaths, isInScope } from '../workers/listing.ts';
+import { commandsForPaths, isInScope } from '../workers/listing.ts';
 
 /** The old time of access that watched files get. Any later read gives a file a time after `beforeSeconds`. */
 const LONG_AGO = { date: '197101010000', beforeSeconds: 100_000_000 };
@@ -63,15 +63,17 @@ export class PartialFiles {
       const filled = some.filter((path) => this.#all.get(path) === 'filled');
       return [
         `mkdir -p ${quote(`${PROJECT}/${folder}`)} ${links}`,
-        ...forPaths('_fill', PROJECT, filled),
-        ...forPaths('_create', PROJECT, some),
+        ...commandsForPaths('_fill', PROJECT, filled),
+        ...commandsForPaths('_create', PROJECT, some),
         // A new time of change makes git read the file too.
-        ...forPaths('touch -c', PROJECT, some),
-        ...forPaths(`touch -c -a -t ${LONG_AGO.date}`, PROJECT, some),
-        ...forPaths('ln -f', PROJECT, some, links),
+        ...commandsForPaths('touch -c', PROJECT, some),
+        ...commandsForPaths(`touch -c -a -t ${LONG_AGO.date}`, PROJECT, some),
+        ...commandsForPaths('ln -f', PROJECT, some, links),
       ];
     });
-    const created = await this.#run([PLACEHOLDERS, ...forPaths('rm -f', PROJECT, deleted), ...commands].join('\n'));
+    const created = await this.#run(
+      [PLACEHOLDERS, ...commandsForPaths('rm -f', PROJECT, deleted), ...commands].join('\n'),
+    );
     for (const path of created.toString().split('\0').slice(0, -1))
       this.#placeholders.add(path.slice(PROJECT.length + 1));
   }
@@ -88,7 +90,7 @@ export class PartialFiles {
       `rm -rf ${links}`,
       // The script may have replaced a placeholder.
       '_remove() { for _path; do [ "$(head -c 2 "$_path")" ] || rm -f "$_path"; done; }',
-      ...forPaths('_remove', PROJECT, placeholders),
+      ...commandsForPaths('_remove', PROJECT, placeholders),
     ];
     const listed = (await this.#run(script.join('\n'))).toString();
     for (const [, seconds, link = ''] of listed.matchAll(/^(\d+) (.+)$/gm))

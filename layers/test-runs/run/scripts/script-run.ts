@@ -1,18 +1,18 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type DispatchContext, noticeWhole, stepsOf } from '../dispatch/dispatch-tests.ts';
+import { type DispatchContext, noticeWhole, createSteps } from '../dispatch/dispatch-tests.ts';
 import { testOfCommand, wholeNotice } from '../frameworks/commands/whole-command.ts';
-import type { Framework, Script, Step } from '../frameworks/common/framework.ts';
+import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
 import { DividedStart, NoTests } from './divided-start.ts';
 import { HeldScript } from './held-script.ts';
-import type { Answer } from './hooks.ts';
+import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
 import { ScriptWorkers } from './script-workers.ts';
-import { type Start, textOf } from './start.ts';
+import { type FrameworkStart, describeStart } from './start.ts';
 
 export interface ScriptRunOptions {
   readonly context: DispatchContext;
@@ -28,7 +28,7 @@ export interface ScriptRunOptions {
 /** What the first worker has learned about a start. It holds for all attempts of the script. */
 interface Decision {
   /** The answer for the held process, or null if the tests were stopped because the script had ended. */
-  readonly answer: Answer | null;
+  readonly answer: StartAnswer | null;
   readonly divided?: DividedStart;
   /** Why the framework runs its tests itself. */
   readonly notDivided?: NotDivided;
@@ -78,7 +78,7 @@ export class ScriptRun implements AsyncDisposable {
     this.#options = options;
     this.isWhole = this.#becomesWhole.promise;
     this.#workers = new ScriptWorkers(slots, {
-      steps: stepsOf(context, framework),
+      steps: createSteps(context, framework),
       step: () => framework.run([testOfCommand(script.id)]),
       repeatsTests: context.settings.strategies.repetition !== undefined,
       onError: (error) => this.#workers.first?.fail(error),
@@ -129,7 +129,7 @@ export class ScriptRun implements AsyncDisposable {
     await this.#workers[Symbol.asyncDispose]();
   }
 
-  async #attempt(copy: CopyWorkspace, step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
+  async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
     if (this.#state === 'whole') return await copy.run(step, folder, control);
     if (this.#state === 'settled') {
       // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions.
@@ -224,7 +224,7 @@ export class ScriptRun implements AsyncDisposable {
     this.#becomesWhole.resolve();
   }
 
-  async #answer(script: HeldScript, start: Start): Promise<void> {
+  async #answer(script: HeldScript, start: FrameworkStart): Promise<void> {
     const decision = this.#decisions.get(start.key) ?? this.#decide(start, this.#stopTests.signal);
     this.#decisions.set(start.key, decision);
     this.#workers.update();
@@ -236,11 +236,11 @@ export class ScriptRun implements AsyncDisposable {
     script.answer(start, answer);
   }
 
-  async #decide(start: Start, signal: AbortSignal): Promise<Decision> {
+  async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
     const { context, script, cwd } = this.#options;
     if (start.folder === null) return { answer: 'run' };
     const folder = posix.relative(`/${cwd}`, `/${start.folder}`) || '.';
-    const text = textOf(start, (word) => context.secrets.mask(word));
+    const text = describeStart(start, (word) => context.secrets.mask(word));
     let divided: DividedStart | undefined;
     try {
       const framework = await script.detect({ command: start.command, folder, env: start.env });
@@ -262,7 +262,7 @@ export class ScriptRun implements AsyncDisposable {
     }
   }
 
-  async #divide(divided: DividedStart, signal: AbortSignal): Promise<Answer | null> {
+  async #divide(divided: DividedStart, signal: AbortSignal): Promise<StartAnswer | null> {
     const { context } = this.#options;
     const onScheduled: DispatchContext['onScheduled'] = (scheduler) => {
       context.onScheduled(scheduler);

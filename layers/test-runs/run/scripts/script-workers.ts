@@ -1,12 +1,12 @@
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
-import { abortable, Condition } from '../../../../src/async/wait.ts';
+import { abortable, ConditionVariable } from '../../../../src/async/wait.ts';
 import { GRACE_MS } from '../dispatch/dispatcher.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Site, type Slot, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { DividedStart } from './divided-start.ts';
 import type { HeldScript } from './held-script.ts';
 import { Assistant, type AssistantDependencies } from './assistant.ts';
-import type { Answer } from './hooks.ts';
+import type { StartAnswer } from './hooks.ts';
 
 /** If a new first worker gets no machine within this time, the assistants give up theirs. */
 const PLACEMENT_MS = 5000;
@@ -30,13 +30,13 @@ export class ScriptWorkers implements AsyncDisposable {
   /** Whether an assistant has taken part in a start. */
   haveHelped = false;
   /** The answers that the first worker has received, by the keys of its starts. */
-  readonly #answers = new Map<string, Answer>();
+  readonly #answers = new Map<string, StartAnswer>();
   /** The starts whose tests are running, and for how much longer their retries may wait for assistants. */
   readonly #open = new Map<DividedStart, { patienceMs: number }>();
   readonly #seats: readonly Seat[];
   readonly #pool: string;
   readonly #repeatsTests: boolean;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
   readonly #stop = new AbortController();
   /** Whether the first worker waits for a machine, so that no assistant may ask for one. */
   #isFirstQueued = false;
@@ -105,7 +105,7 @@ export class ScriptWorkers implements AsyncDisposable {
   }
 
   /** Records the first worker's answer to a start. Assistants get the same answer when they have to pass that start. */
-  noteAnswer(key: string, answer: Answer): void {
+  noteAnswer(key: string, answer: StartAnswer): void {
     this.#answers.set(key, answer);
     this.update();
   }

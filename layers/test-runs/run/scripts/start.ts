@@ -11,7 +11,7 @@ const HEADER_FIELDS = 6;
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
 /** A process on one worker that a script has started, and that may be a framework. It waits for an answer. */
-export interface Start {
+export interface FrameworkStart {
   /** The name of the request on its worker. */
   readonly id: string;
   /** A key that is equal for the corresponding starts of all workers. */
@@ -45,7 +45,10 @@ export interface Start {
  * Reads the requests that ask.sh writes.
  * @param work the real path of the worker's work folder
  */
-export async function* readStarts(output: AsyncIterable<Uint8Array>, work: string): AsyncGenerator<Start, void> {
+export async function* readStarts(
+  output: AsyncIterable<Uint8Array>,
+  work: string,
+): AsyncGenerator<FrameworkStart, void> {
   const decoder = new TextDecoder();
   const counts = new Map<string, number>();
   let fields = [''];
@@ -61,7 +64,7 @@ export async function* readStarts(output: AsyncIterable<Uint8Array>, work: strin
   }
 }
 
-function startOf(fields: readonly string[], work: string): Omit<Start, 'key'> {
+function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
   const [, id = '', cwd = '', output, engine = '', variables = '', name = '', program = '', ...args] = fields;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
   // Paths are restored in scripts, where they are quoted already.
@@ -86,7 +89,7 @@ function startOf(fields: readonly string[], work: string): Omit<Start, 'key'> {
  * Returns the command much as a script has it: `jest src` for `/usr/bin/node /app/node_modules/jest/bin/jest.js src`.
  * @param mask hides secrets. It gets each word before that is quoted, because an escape would hide a secret from it.
  */
-export function textOf({ command, folder }: Start, mask: (text: string) => string): string {
+export function describeStart({ command, folder }: FrameworkStart, mask: (text: string) => string): string {
   const [program = '', main = '', ...args] = command;
   const tool = /playwright(\/test)?\/cli\.js$/.test(main) ? 'playwright' : posix.parse(main).name;
   const isTool = program.startsWith(INTERPRETERS) && INSTALLED_TOOL.test(main);
@@ -96,6 +99,6 @@ export function textOf({ command, folder }: Start, mask: (text: string) => strin
 }
 
 /** Returns whether other parts of the script may change files while this start is held. */
-export function mayRunBesideOthers({ output, env }: Start): boolean {
+export function mayRunBesideOthers({ output, env }: FrameworkStart): boolean {
   return output === 'labelled' || /(^| )(-j|--jobserver)/.test(env['MAKEFLAGS'] ?? '');
 }

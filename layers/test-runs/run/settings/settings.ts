@@ -4,7 +4,7 @@ import type { Test } from '../../../../src/testing/test.ts';
 import type { AndroidSettings } from './android-settings.ts';
 
 /** The settings that a Marathonfile can contain. */
-export interface Settings {
+export interface BaseTestSettings {
   readonly strategies: Partial<Strategies>;
   /**
    * Selects the tests to run.
@@ -42,7 +42,7 @@ export interface TestPatterns {
 }
 
 /** All settings of a run, from the Marathonfile and the command line. */
-export interface TestRunSettings extends Settings {
+export interface TestRunSettings extends BaseTestSettings {
   /** The folder of the project. */
   readonly directory: string;
   /** The folder that workers get, relative to `directory`. Absent: the repository or workspace around that. */
@@ -87,7 +87,7 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
   readonly device?: string | undefined;
   /** Paths to upload although git ignores them. */
   readonly include?: readonly string[] | undefined;
-  readonly prepare?: Preparation | undefined;
+  readonly prepare?: PrepareScript | undefined;
   /** A shell command that each worker runs first. */
   readonly setup?: string | undefined;
 }
@@ -96,7 +96,7 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
  * A script that installs the dependencies once for all workers. If it does nothing else, its result is cached until a
  * lock file changes.
  */
-export interface Preparation {
+export interface PrepareScript {
   readonly script: string;
   /** Further files that the result depends on, besides the usual ones such as `package-lock.json`. */
   readonly lockFiles: readonly string[];

@@ -11,10 +11,10 @@ import { logLines } from '../../../../node/client/log-lines.ts';
 import { nullOn, retryRequest } from '../../../../node/client/retry-request.ts';
 import { readBlob } from '../../../../node/client/stored-content.ts';
 import { sendMissing } from '../../../../node/client/upload-folder.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import { dividePreparation } from '../project/preparation.ts';
-import { relocationOf } from '../project/relocate.ts';
-import type { Preparation } from '../settings/settings.ts';
+import { relocationScript } from '../project/relocate.ts';
+import type { PrepareScript } from '../settings/settings.ts';
 import { KEPT, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { cacheSuffix, submitWithCache, toolCache } from './tool-caches.ts';
@@ -44,7 +44,7 @@ export async function prepareInputs(request: InputsRequest): Promise<string> {
  * Returns the root digest of the prepared project. Only the files that installing dependencies has added are cached, so
  * that they can be combined with newer sources.
  */
-async function runPreparation(request: InputsRequest, preparation: Preparation): Promise<string> {
+async function runPreparation(request: InputsRequest, preparation: PrepareScript): Promise<string> {
   const { client, sources, template, files, signal } = request;
   const prepare = (script: string, from: string): Promise<string> =>
     runJob(request, preparingStep(script, files), from);
@@ -71,11 +71,11 @@ async function runPreparation(request: InputsRequest, preparation: Preparation):
   }, signal);
 }
 
-function preparingStep(script: string, { afterPreparing }: SiteRequest['files']): Step {
+function preparingStep(script: string, { afterPreparing }: SiteRequest['files']): TestStep {
   return { script: afterPreparing === '' ? script : `(eval ${quote(script)}) || exit\n${afterPreparing}` };
 }
 
-async function runJob(request: InputsRequest, step: Step, rootDigest: string): Promise<string> {
+async function runJob(request: InputsRequest, step: TestStep, rootDigest: string): Promise<string> {
   const { client, template, signal, onEvent, suite, files } = request;
   const spec = {
     ...template,
@@ -85,7 +85,7 @@ async function runJob(request: InputsRequest, step: Step, rootDigest: string): P
     caches: [toolCache(request, template)],
     inputs: { rootDigest, writable: true },
   };
-  const stdin = [relocationOf(files), scriptInJob(step, 0, spec, files)].join('\n');
+  const stdin = [relocationScript(files), scriptInJob(step, 0, spec, files)].join('\n');
   const idempotencyKey = randomUUID();
   const { id } = await submitWithCache({ ...spec, stdin }, (one) =>
     retryRequest(() => client.jobs.submit(one, { idempotencyKey, signal }), signal),

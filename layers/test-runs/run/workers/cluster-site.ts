@@ -22,12 +22,12 @@ import type { CopyWorkspace } from './copy-workspace.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
 import {
   addableMachines,
-  type Layout,
+  type WorkerLayout,
   layOut,
   layOutApks,
   layOutUnlisted,
   machineName,
-  poolOf,
+  testPoolOf,
   processorsOf,
   type WorkerSet,
 } from './lay-out.ts';
@@ -54,7 +54,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
   const listing = client.runners.list({ signal }).catch(nullOn('forbidden'));
   const wanted = { ...common, ...services, resources };
-  const layOutMachines = async (): Promise<Layout> => {
+  const layOutMachines = async (): Promise<WorkerLayout> => {
     const platforms = await platformsFor(client, wanted, request);
     const listed = await listing;
     return listed === null
@@ -110,7 +110,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       const machine = machineName(runners ?? [], runner);
       return {
         machine,
-        pool: pool ?? poolOf(framework.device ? device : { ...(await runnerOf(runner))?.labels, ...device }, poolBy),
+        pool:
+          pool ?? testPoolOf(framework.device ? device : { ...(await runnerOf(runner))?.labels, ...device }, poolBy),
       };
     };
     const attach = async (job: JobView, stop: AbortSignal): Promise<CopyWorkspace> => {
@@ -168,7 +169,7 @@ async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest
  * Waits until the cluster has a device for the APKs, and returns the layout of the workers.
  * @throws WorkerLost if no suitable device appears in time
  */
-async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<Layout> {
+async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<WorkerLayout> {
   const { workers, signal, onEvent } = request;
   const deadline = performance.now() + patienceOf(request);
   for (;;) {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { shorten } from '../../../../src/base/text.ts';
-import type { Input, Shell, Sink } from './run-step.ts';
+import type { ShellInput, Shell, Sink } from './run-step.ts';
 import { WorkerLost } from './workspace.ts';
 
 /** Ends the shell if a signal has ended a script, whose output is then incomplete. Its machine may be shutting down. */
@@ -18,7 +18,7 @@ export class ControlShell {
   /** What the shell itself, or a program that starts it, has written to standard error. */
   #errors = '';
 
-  constructor(start: (input: Input, sink: Sink) => Promise<Shell>) {
+  constructor(start: (input: ShellInput, sink: Sink) => Promise<Shell>) {
     this.#shell = start(this.#input, async (chunk) => {
       this.#errors = shorten(this.#errors + Buffer.from(chunk).toString());
     });

@@ -6,25 +6,25 @@ import { unpackTar } from 'modern-tar/fs';
 import { abortable } from '../../../../src/async/wait.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
-import { ORIGIN, relocationOf, RESTORE_TIMES } from '../project/relocate.ts';
+import { ORIGIN, relocationScript, RESTORE_TIMES } from '../project/relocate.ts';
 import { ControlShell } from './control-shell.ts';
 import { BASE, SAVED, stepFolder } from './job-layout.ts';
 import {
-  copying,
+  copyCommands,
   DETECT_STAT,
-  differing,
+  differingPaths,
   firstMismatch,
-  forPaths,
+  commandsForPaths,
   inGroups,
   isInScope,
   isOpaque,
-  listFolder,
-  type Listing,
-  listingOf,
+  listFolderCommand,
+  type ProjectListing,
+  parseListing,
 } from './listing.ts';
-import { type Input, type Shell, type Sink, supervise } from './run-step.ts';
+import { type ShellInput, type Shell, type Sink, supervise } from './run-step.ts';
 import { type FinishedStep, type StepControl, type StepFiles, WorkerLost, type Workspace } from './workspace.ts';
 
 /** The name of the listing among the files of a step. */
@@ -32,7 +32,7 @@ const LISTING = '.quorate-listing';
 /** Descriptor 3 carries an archive, and standard output everything else. */
 const CHANNELS = 'exec 3>&2 2>&1';
 const TAR = 'COPYFILE_DISABLE=1 TAR_OPTIONS= tar -cf -';
-const LIST = listFolder(PROJECT);
+const LIST = listFolderCommand(PROJECT);
 /** The byte that is sent before the archive when the step waits for its selection. No archive can begin with it. */
 const WAITING = '?';
 /** How much `mirror` copies. Further and larger files of a step arrive only at its end. */
@@ -51,12 +51,12 @@ export interface WorkerHost extends Pick<
 > {
   /** The real path of the work folder. */
   readonly work: string;
-  scriptOf(step: Step, number: number): string;
+  scriptOf(step: TestStep, number: number): string;
   /**
    * Runs a script in the work folder.
    * @throws WorkerLost, as does reading the output
    */
-  start(script: Input, sink: Sink): Promise<Shell>;
+  start(script: ShellInput, sink: Sink): Promise<Shell>;
   /** The shell for short scripts, if the host has already started one. */
   readonly control?: ControlShell;
 }
@@ -74,7 +74,7 @@ interface Copy {
 }
 
 /** The folders in which a branch works, relative to the project, which itself is `.`. */
-export interface BranchPlace {
+export interface BranchFolders {
   /** Where the paths in the results of steps begin. */
   readonly folder: string;
   /** The folder whose changes are followed. Changes outside of it are neither reported nor undone. */
@@ -99,17 +99,17 @@ export class CopyWorkspace implements Workspace {
   /** The folder for the last listing and the saved files. It is the work folder, unless this workspace is a branch. */
   readonly #own: string;
   /** What `reset` restores. */
-  #start: Listing = new Map();
+  #start: ProjectListing = new Map();
   /** The files of `#start` that are not in BASE, and the folders in which they are saved. */
   #saved: ReadonlyMap<string, string> = new Map();
   #hasKept = false;
-  #current: Listing = new Map();
+  #current: ProjectListing = new Map();
   /** The folder of the latest step. */
   #step: string | null = null;
   /** The number of bytes that `mirror` has copied of each file of the running step, or null if no step is running. */
   #mirrored: Map<string, number> | null = null;
 
-  private constructor(copy: Copy, own: string, { folder, scope }: BranchPlace) {
+  private constructor(copy: Copy, own: string, { folder, scope }: BranchFolders) {
     const { host } = copy;
     this.machine = host.machine;
     this.pool = host.pool;
@@ -134,7 +134,7 @@ export class CopyWorkspace implements Workspace {
   static async open(host: WorkerHost, files: ProjectFiles, fill: string, signal: AbortSignal): Promise<CopyWorkspace> {
     const control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
     const workspace = new CopyWorkspace({ host, files, control, count: 0 }, '.', { folder: files.cwd, scope: '.' });
-    const script = [fill, DETECT_STAT, `[ ! -f ${ORIGIN} ] || cp ${ORIGIN} ${BASE}.${ORIGIN}`, relocationOf(files)];
+    const script = [fill, DETECT_STAT, `[ ! -f ${ORIGIN} ] || cp ${ORIGIN} ${BASE}.${ORIGIN}`, relocationScript(files)];
     try {
       workspace.#start = await workspace.#change('copying the project', script, signal);
       return workspace;
@@ -149,7 +149,7 @@ export class CopyWorkspace implements Workspace {
    * the files as they are now.
    * @throws WorkerLost
    */
-  async branch(place: BranchPlace, signal: AbortSignal): Promise<CopyWorkspace> {
+  async branch(place: BranchFolders, signal: AbortSignal): Promise<CopyWorkspace> {
     const own = `branches/${(this.#copy.count += 1)}`;
     const branch = new CopyWorkspace(this.#copy, own, place);
     branch.#start = this.#start;
@@ -168,11 +168,11 @@ export class CopyWorkspace implements Workspace {
   }
 
   /** Starts a long-running script in the work folder, in a shell of its own. */
-  startScript(script: Input): Promise<Shell> {
+  startScript(script: ShellInput): Promise<Shell> {
     return this.#host.start(script, async () => undefined);
   }
 
-  async run(step: Step, folder: string, control: StepControl): Promise<FinishedStep> {
+  async run(step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
     const before = this.#current;
     const previous = this.#step;
     const number = (this.#copy.count += 1);
@@ -208,7 +208,7 @@ exit "$_code"`;
     const out = `${this.#step}/out`;
     const mirrored = this.#mirrored;
     if (mirrored === null) return null;
-    const grown = [...(listingOf((await this.#control.run(listFolder(out))).toString()) ?? [])]
+    const grown = [...(parseListing((await this.#control.run(listFolderCommand(out))).toString()) ?? [])]
       .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
       .slice(0, MIRRORED.files)
       .filter(([path, { size }]) => size > (mirrored.get(path) ?? -1) && size <= MIRRORED.fileBytes);
@@ -226,9 +226,11 @@ exit "$_code"`;
   async reset(signal: AbortSignal): Promise<void> {
     const start = this.#inScope(this.#start);
     const current = this.#inScope(this.#current);
-    const isFolder = (listing: Listing, path: string): boolean => listing.get(path)?.kind === 'directory';
-    const surplus = differing(current, start).filter((path) => !(isFolder(start, path) && isFolder(current, path)));
-    const lacking = differing(start, current).filter((path) => start.get(path)?.kind !== 'other');
+    const isFolder = (listing: ProjectListing, path: string): boolean => listing.get(path)?.kind === 'directory';
+    const surplus = differingPaths(current, start).filter(
+      (path) => !(isFolder(start, path) && isFolder(current, path)),
+    );
+    const lacking = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
     if (surplus.length + lacking.length === 0) return;
     const gone = lacking.find((path) => isOpaque(path, start) && !isFolder(current, path));
     if (gone !== undefined) throw new WorkerLost(`a test has removed ${gone} from its copy of the project`);
@@ -245,13 +247,13 @@ exit "$_code"`;
       (path) => start.get(path)?.mode.toString(8),
     );
     const commands = [
-      ...forPaths('chmod u+rwx', PROJECT, closed),
-      ...forPaths('rm -rf', PROJECT, surplus),
-      ...forPaths('mkdir -p', PROJECT, folders),
-      ...[...byOrigin].flatMap(([origin, paths]) => copying(paths, origin, PROJECT)),
-      ...[...byMode].flatMap(([mode, paths]) => forPaths(`chmod ${mode}`, PROJECT, paths)),
+      ...commandsForPaths('chmod u+rwx', PROJECT, closed),
+      ...commandsForPaths('rm -rf', PROJECT, surplus),
+      ...commandsForPaths('mkdir -p', PROJECT, folders),
+      ...[...byOrigin].flatMap(([origin, paths]) => copyCommands(paths, origin, PROJECT)),
+      ...[...byMode].flatMap(([mode, paths]) => commandsForPaths(`chmod ${mode}`, PROJECT, paths)),
       ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
-        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationOf(this.#copy.files)]
+        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationScript(this.#copy.files)]
         : [RESTORE_TIMES]),
     ];
     const after = await this.#change('restoring the project', commands, signal);
@@ -279,19 +281,19 @@ exit "$_code"`;
     return this.#own !== '.';
   }
 
-  #inScope(listing: Listing): Listing {
+  #inScope(listing: ProjectListing): ProjectListing {
     return this.#scope === '.' ? listing : new Map(listing.entries().filter(([path]) => isInScope(path, this.#scope)));
   }
 
-  #filesSince(before: Listing, step: string): StepFiles {
+  #filesSince(before: ProjectListing, step: string): StepFiles {
     const after = this.#current;
-    const isContent = (listing: Listing) => (path: string) =>
+    const isContent = (listing: ProjectListing) => (path: string) =>
       listing.get(path)?.kind !== 'directory' && isInScope(path, this.#scope);
     return {
       project: posix.join(this.#host.work, PROJECT),
       out: posix.join(this.#host.work, step, 'out'),
       listing: after,
-      written: after === before ? [] : differing(after, before).filter(isContent(after)),
+      written: after === before ? [] : differingPaths(after, before).filter(isContent(after)),
       deleted: after === before ? [] : [...before.keys()].filter((path) => !after.has(path)).filter(isContent(before)),
       fetch: (paths, folder) => this.#fetch(PROJECT, paths, folder),
       fetchOriginals: (paths, folder) => this.#fetch(BASE, paths, folder),
@@ -303,29 +305,29 @@ exit "$_code"`;
     if (this.#hasKept) return;
     this.#hasKept = true;
     const current = this.#current;
-    const paths = differing(this.#inScope(current), this.#start).filter((path) =>
+    const paths = differingPaths(this.#inScope(current), this.#start).filter((path) =>
       /^(?:file|symlink)$/.test(current.get(path)?.kind ?? ''),
     );
     const saved = `${this.#own}/${SAVED}`;
     this.#saved = new Map([...this.#saved, ...paths.map((path) => [path, saved] as const)]);
     this.#start =
-      paths.length === 0 ? current : await this.#change('saving files', copying(paths, PROJECT, saved), signal);
+      paths.length === 0 ? current : await this.#change('saving files', copyCommands(paths, PROJECT, saved), signal);
   }
 
   async #fetch(from: string, paths: readonly string[], folder: string): Promise<void> {
     // Equal files may be links to each other.
     const filter: Unpacking['filter'] = ({ type }) => type === 'file' || type === 'link';
     for (const some of inGroups(paths)) {
-      const script = `${CHANNELS}\ncd ${from} && ${forPaths(TAR, '.', some, '>&3').join('')}`;
+      const script = `${CHANNELS}\ncd ${from} && ${commandsForPaths(TAR, '.', some, '>&3').join('')}`;
       await this.#unpack(script, folder, { filter, fmode: 0o600 });
     }
   }
 
   /** Runs commands that change the project, and returns the listing after them. */
-  async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<Listing> {
+  async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<ProjectListing> {
     const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee ${this.#own}/listing`].join('\n');
     const [output = '', listed = ''] = (await abortable(this.#control.run(script), signal)).toString().split('\0');
-    const listing = listingOf(listed);
+    const listing = parseListing(listed);
     if (listing !== null) return (this.#current = listing);
     const reason = this.mask(output).trim().split('\n').at(-1) || 'a worker needs the programs find and stat';
     throw new WorkerLost(`${what} failed: ${reason}`, 'giveUp');
@@ -336,7 +338,7 @@ exit "$_code"`;
     // A step that was stopped has sent no listing, which counts as an incomplete one.
     const text = await readFile(join(folder, LISTING), 'utf8').catch(() => '');
     await rm(join(folder, LISTING), { force: true });
-    const listing = text === `${UNCHANGED}\n` ? this.#current : listingOf(text);
+    const listing = text === `${UNCHANGED}\n` ? this.#current : parseListing(text);
     this.#current = listing ?? this.#current;
     return listing !== null;
   }

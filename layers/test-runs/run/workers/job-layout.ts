@@ -1,11 +1,11 @@
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { quote } from '../../../../src/base/text.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import { FIND_RUST } from '../frameworks/rust/cargo.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts';
 import { ORIGIN } from '../project/relocate.ts';
 import { foldersNamed, SHARED_NAMES } from './listing.ts';
-import { scriptOf } from './run-step.ts';
+import { stepScript } from './run-step.ts';
 import { useCaches } from './tool-caches.ts';
 
 /** The layout of the work folder of a worker, and of the job that prepares. */
@@ -38,7 +38,7 @@ type StepEnvironment = Pick<ProjectFiles, 'cwd' | 'exports'>;
  * @param build the build folder, quoted for a shell
  */
 export function scriptInWork(
-  step: Step,
+  step: TestStep,
   number: number,
   { cwd, exports }: StepEnvironment,
   build = '"$_work/build"',
@@ -46,12 +46,12 @@ export function scriptInWork(
   const at = (path: string): string => `"$_work"/${quote(path)}`;
   const own = stepFolder(number);
   const folders = { project: at(`${PROJECT}/${cwd}`), build, in: at(`${own}/in`), out: at(`${own}/out`) };
-  return `_work=$(pwd -P)\n${exports}\n${scriptOf(step, folders)}`;
+  return `_work=$(pwd -P)\n${exports}\n${stepScript(step, folders)}`;
 }
 
 /** Returns the script that runs a step in a job, which also sets up its home folder and the caches of tools. */
 export function scriptInJob(
-  step: Step,
+  step: TestStep,
   number: number,
   spec: Omit<JobSpec, 'command'>,
   environment: StepEnvironment,

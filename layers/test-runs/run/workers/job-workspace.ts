@@ -7,7 +7,7 @@ import { exitCodeOfSignal } from '../../../../node/client/job-exit.ts';
 import { ControlShell } from './control-shell.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { fillFromInputs, scriptInJob } from './job-layout.ts';
-import type { Input, Shell, Sink } from './run-step.ts';
+import type { ShellInput, Shell, Sink } from './run-step.ts';
 import { deviceTypeOf } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
 import { throwAsLoss, WorkerLost, type Workspace } from './workspace.ts';
@@ -74,12 +74,12 @@ async function* holding(input: AsyncIterable<string>): AsyncGenerator<string, vo
   yield 'echo 0 >&9\n';
 }
 
-async function send(input: Input, session: ExecSession): Promise<void> {
+async function send(input: ShellInput, session: ExecSession): Promise<void> {
   for await (const text of input) void session.write(Buffer.from(text));
   session.endInput();
 }
 
-async function startIn(opened: Promise<ExecSession>, input: Input, sink: Sink): Promise<Shell> {
+async function startIn(opened: Promise<ExecSession>, input: ShellInput, sink: Sink): Promise<Shell> {
   const session = await opened.catch(throwAsLoss);
   void send(input, session);
   let isStopped = false;

@@ -27,7 +27,7 @@ export interface WorkerSet {
 }
 
 /** The test pools of a run, and the workers that it starts for them. */
-export interface Layout {
+export interface WorkerLayout {
   readonly pools: readonly string[];
   readonly sets: readonly WorkerSet[];
 }
@@ -53,7 +53,7 @@ export function addableMachines(platforms: readonly PlatformView[]): readonly Ho
 }
 
 /** Decides which pools of tests there are (`--pool-by`), and how many workers each gets. */
-export function layOut(known: readonly Host[], { poolBy, workers: settings, project }: LayoutRequest): Layout {
+export function layOut(known: readonly Host[], { poolBy, workers: settings, project }: LayoutRequest): WorkerLayout {
   const { device, count } = settings;
   const serving = known.filter((runner) => servesProject(runner, project ?? DEFAULT_NAME));
   // Without --project, the jobs may also go to the project of the token.
@@ -66,7 +66,7 @@ export function layOut(known: readonly Host[], { poolBy, workers: settings, proj
   const labelled = eligible.filter(({ labels }) => poolBy.every((label) => label in labels));
   if (labelled.length === 0) throw noRunner(poolBy);
   const sets = Array.from(
-    Map.groupBy(labelled, ({ labels }) => poolOf(labels, poolBy)),
+    Map.groupBy(labelled, ({ labels }) => testPoolOf(labels, poolBy)),
     ([pool, all]) => {
       const runners = mainPlatform(all, settings);
       return {
@@ -80,7 +80,7 @@ export function layOut(known: readonly Host[], { poolBy, workers: settings, proj
 }
 
 /** Decides on the workers for a token that may not list the runners. Such a run cannot have pools. */
-export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers }: LayoutRequest): Layout {
+export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers }: LayoutRequest): WorkerLayout {
   if (poolBy.length > 0) throw new UsageError('pools need a token with the scope runners:read');
   const constraints = platform === null ? [] : sameAs([{ labels: { os: platform.os, arch: platform.arch } }], []);
   const count = workers.count ?? Math.min(platform?.jobs ?? FALLBACK_WORKERS, LIMITS.testWorkers);
@@ -94,7 +94,7 @@ export function layOutUnlisted(platform: PlatformView | null, { poolBy, workers 
 export function layOutApks(
   platforms: readonly PlatformView[],
   { poolBy, usesSerial, workers }: LayoutRequest,
-): Layout | null {
+): WorkerLayout | null {
   const isSelective = poolBy.length > 0 || usesSerial !== undefined;
   if (isSelective && workers.count !== undefined) throw needsAllDevices();
   const suitable = platforms
@@ -104,7 +104,7 @@ export function layOutApks(
   if ((isSelective ? suitable.length : capacity) === 0) return null;
   const unknown = poolBy.filter((label) => !suitable.some((labels) => label in labels));
   if (unknown.length > 0) throw new Rejection('infeasible', `no device has the labels ${unknown.join(', ')}`);
-  const pools = isSelective ? [...new Set(suitable.map((labels) => poolOf(labels, poolBy)))].toSorted() : [''];
+  const pools = isSelective ? [...new Set(suitable.map((labels) => testPoolOf(labels, poolBy)))].toSorted() : [''];
   const count = workers.count ?? Math.min(capacity, LIMITS.testWorkers);
   return { pools, sets: [{ pool: poolBy.length > 0 ? null : '', constraints: [], workers: count }] };
 }
@@ -124,14 +124,14 @@ function layOutDevices(
   runners: readonly Host[],
   settings: WorkerSettings & { readonly device: string },
   poolBy: readonly string[],
-): Layout {
+): WorkerLayout {
   const { device: kind } = settings;
   const requirements = requirementsOf(settings);
   const devices = runners.flatMap(({ labels }) =>
     (chosenDevices(labels, requirements, kind) ?? devicesOf(labels, kind)).map((own) => ({ ...labels, ...own })),
   );
   if (devices.length === 0) throw noRunner([]);
-  const pools = new Set(devices.map((labels) => poolOf(labels, poolBy)));
+  const pools = new Set(devices.map((labels) => testPoolOf(labels, poolBy)));
   return {
     pools: [...pools].toSorted(),
     sets: [{ pool: null, constraints: sameAs(runners, []), workers: devices.length }],
@@ -139,7 +139,7 @@ function layOutDevices(
 }
 
 /** Returns the name of the test pool of a runner or device with these labels. */
-export function poolOf(labels: Labels, poolBy: readonly string[]): string {
+export function testPoolOf(labels: Labels, poolBy: readonly string[]): string {
   return poolBy.map((label) => labels[label] ?? `no ${label}`).join(', ');
 }
 
@@ -155,7 +155,7 @@ export function processorsOf({ cpu, device }: WorkerSettings): number {
  * what is installed or compiled on one does not run on another.
  */
 function mainPlatform(runners: readonly Host[], settings: WorkerSettings): readonly Host[] {
-  const platforms = [...Map.groupBy(runners, ({ labels }) => poolOf(labels, PLATFORM)).values()];
+  const platforms = [...Map.groupBy(runners, ({ labels }) => testPoolOf(labels, PLATFORM)).values()];
   return platforms.sort((a, b) => capacityOf(b, settings) - capacityOf(a, settings))[0] ?? [];
 }
 

@@ -23,13 +23,13 @@ export interface ListedEntry {
 }
 
 /** The files of a project by their paths in it, where the project itself is `.`. Folders come before their contents. */
-export type Listing = ReadonlyMap<string, ListedEntry>;
+export type ProjectListing = ReadonlyMap<string, ListedEntry>;
 
-/** A command that detects the variant of `stat`. It must run once in the work folder, before `listFolder`. */
+/** A command that detects the variant of `stat`. It must run once in the work folder, before `listFolderCommand`. */
 export const DETECT_STAT = 'stat -c %s . >/dev/null 2>&1 || : >bsd-stat';
 
 /** Returns a command that prints the listing of a folder. */
-export function listFolder(folder: string): string {
+export function listFolderCommand(folder: string): string {
   return `(
   if [ -e bsd-stat ]; then set -- -f '%Xp %z %i %Fm/%N//'; else set -- -c '%f %s %i %y/%n//'; fi
   cd ${folder} && find . ${foldersNamed(UNLISTED_NAMES)} -prune -o \\
@@ -43,8 +43,8 @@ export function foldersNamed(names: readonly string[]): string {
   return `\\( ${names.map((name) => `-name ${name}`).join(' -o ')} \\) -type d`;
 }
 
-/** Parses the output of `listFolder`, or returns null if the text is not complete. */
-export function listingOf(text: string): Listing | null {
+/** Parses the output of `listFolderCommand`, or returns null if the text is not complete. */
+export function parseListing(text: string): ProjectListing | null {
   if (!text.endsWith(END + END)) return null;
   const listing = new Map<string, ListedEntry>();
   for (const record of text.split(END)) {
@@ -59,7 +59,7 @@ export function listingOf(text: string): Listing | null {
 /**
  * Returns the paths of `listing` that `other` lacks or has in another state. Changed contents do not change a folder.
  */
-export function differing(listing: Listing, other: Listing): readonly string[] {
+export function differingPaths(listing: ProjectListing, other: ProjectListing): readonly string[] {
   const differs = ([path, { kind, mode, size, version }]: readonly [string, ListedEntry]): boolean => {
     const found = other.get(path);
     if (found?.kind !== kind || found.mode !== mode) return true;
@@ -69,10 +69,10 @@ export function differing(listing: Listing, other: Listing): readonly string[] {
 }
 
 /** Returns a path at which the listings differ in more than the versions of files, if there is one. */
-export function firstMismatch(a: Listing, b: Listing): string | undefined {
-  const plain = (listing: Listing): Listing =>
+export function firstMismatch(a: ProjectListing, b: ProjectListing): string | undefined {
+  const plain = (listing: ProjectListing): ProjectListing =>
     new Map(listing.entries().map(([path, entry]) => [path, { ...entry, version: '' }]));
-  return [...differing(plain(a), plain(b)), ...differing(plain(b), plain(a))][0];
+  return [...differingPaths(plain(a), plain(b)), ...differingPaths(plain(b), plain(a))][0];
 }
 
 /** Returns whether a path is in the scope, which is a folder of the project or `.` for all of it. */
@@ -81,12 +81,17 @@ export function isInScope(path: string, scope: string): boolean {
 }
 
 /** Returns whether the path is a folder that is listed without its contents. */
-export function isOpaque(path: string, listing: Listing): boolean {
+export function isOpaque(path: string, listing: ProjectListing): boolean {
   return listing.get(path)?.kind === 'directory' && OPAQUE_NAMES.includes(posix.basename(path));
 }
 
 /** Returns commands that apply a program to any number of paths in a folder. */
-export function forPaths(program: string, folder: string, paths: readonly string[], last = ''): readonly string[] {
+export function commandsForPaths(
+  program: string,
+  folder: string,
+  paths: readonly string[],
+  last = '',
+): readonly string[] {
   return inGroups(paths).map((some) => [program, ...some.map((path) => quote(`${folder}/${path}`)), last].join(' '));
 }
 
@@ -97,9 +102,9 @@ export function inGroups(paths: readonly string[]): readonly (readonly string[])
 }
 
 /** Returns commands that copy files and links to the same paths in another folder. */
-export function copying(paths: readonly string[], from: string, to: string): readonly string[] {
+export function copyCommands(paths: readonly string[], from: string, to: string): readonly string[] {
   return [...Map.groupBy(paths, (path) => posix.dirname(path))].flatMap(([folder, some]) => {
     const target = quote(`${to}/${folder}/`);
-    return [`[ -d ${target} ] || mkdir -p ${target}`, ...forPaths('cp -pP', from, some, target)];
+    return [`[ -d ${target} ] || mkdir -p ${target}`, ...commandsForPaths('cp -pP', from, some, target)];
   });
 }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { errorCode } from '../../../../src/base/errors.ts';
-import { foldersFrom } from '../project/places.ts';
+import { foldersFrom } from '../project/copied-folders.ts';
 import { copyWithTime, DependencyStore } from '../project/project-cache.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { listWorkFolder } from '../project/work-folder.ts';

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { findProjectFiles } from '../project/project-files.ts';
-import type { Preparation } from '../settings/settings.ts';
+import type { PrepareScript } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
 import { scriptInWork } from './job-layout.ts';
 import { snapshotProject } from './local-copies.ts';
-import { scriptOf, startShell, supervise, workerVariables } from './run-step.ts';
+import { stepScript, startShell, supervise, workerVariables } from './run-step.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
 
@@ -34,7 +34,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
       in: inTemporary('preparing/in'),
       out: inTemporary('preparing/out'),
     };
-    const { exitCode, output } = await supervise(startShell(folder, envOf(0), scriptOf({ script }, folders)), {
+    const { exitCode, output } = await supervise(startShell(folder, envOf(0), stepScript({ script }, folders)), {
       signal,
     });
     signal.throwIfAborted();
@@ -76,7 +76,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
  * Returns the cache key of a preparation on this machine. It includes PATH and the times of the dependencies, because
  * the user may have chosen other tools, or installed other packages, since the last preparation.
  */
-function localKey(request: SiteRequest, preparation: Preparation): Promise<string | null> {
+function localKey(request: SiteRequest, preparation: PrepareScript): Promise<string | null> {
   const times = request.files.dependencies.map((path) => statSync(join(request.files.root, path)).mtimeMs);
   return keyOfPreparation(request, preparation, [request.folder, request.env['PATH'], times]);
 }

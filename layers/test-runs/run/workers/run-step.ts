@@ -6,14 +6,14 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { exitCodeOfSignal } from '../../../../node/client/job-exit.ts';
 import { killGroup } from '../../../../node/platform/run-tool.ts';
-import type { Step } from '../frameworks/common/framework.ts';
+import type { TestStep } from '../frameworks/common/framework.ts';
 import type { FinishedStep, StepControl } from './workspace.ts';
 
 /** Receives what a shell writes to standard error. It never rejects. */
 export type Sink = (chunk: Uint8Array) => Promise<void>;
 
 /** The standard input of a shell, in pieces. */
-export type Input = AsyncIterable<string>;
+export type ShellInput = AsyncIterable<string>;
 
 /** How long a daemon that has left the process group may keep the output open. */
 const LINGER_MS = 1000;
@@ -52,7 +52,7 @@ export function workerVariables(at: number, workers: number): Readonly<Record<st
  * Returns the script of a step for `sh -s`. Unlike an argument, standard input can hold the names of any number of
  * tests.
  */
-export function scriptOf({ script, files = {} }: Step, folders: StepFolders): string {
+export function stepScript({ script, files = {} }: TestStep, folders: StepFolders): string {
   return [
     'exec 2>&1',
     `export QUORATE_TEST_IN=${folders.in} QUORATE_TEST_OUT=${folders.out} QUORATE_TEST_BUILD=${folders.build}`,
@@ -82,7 +82,7 @@ export async function supervise(
 }
 
 /** Runs a script on this machine. The processes that it starts end with it. */
-export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string | Input, sink?: Sink): Shell {
+export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string | ShellInput, sink?: Sink): Shell {
   const child = spawn('/bin/sh', ['-c', GUARDED_SHELL], {
     cwd,
     env,

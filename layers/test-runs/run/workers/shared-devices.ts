@@ -2,7 +2,7 @@ import type { PlatformView } from '../../../../src/api/views/runner-view.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Device } from '../../../../src/resources/devices.ts';
-import { poolOf } from './lay-out.ts';
+import { testPoolOf } from './lay-out.ts';
 import type { Devices, Slot, Workspace } from './workspace.ts';
 
 interface Dependencies {
@@ -23,7 +23,7 @@ interface Options extends Pick<Devices, 'patienceMs'> {
  * for a model that is no emulator.
  */
 export function deviceTypeOf(labels: Device['labels']): string {
-  return poolOf(labels, ['os-version', 'device-model']);
+  return testPoolOf(labels, ['os-version', 'device-model']);
 }
 
 /** What a run knows about the devices of its cluster. */
@@ -93,7 +93,7 @@ export class SharedDevices implements Devices {
     const suitable = this.#devices.filter(
       (labels) => poolBy.every((label) => label in labels) && usesSerial?.(labels['serial']) !== false,
     );
-    return Map.groupBy(suitable, (labels) => poolOf(labels, poolBy));
+    return Map.groupBy(suitable, (labels) => testPoolOf(labels, poolBy));
   }
 
   #acceptedIn(pool: string): readonly Device['labels'][] {

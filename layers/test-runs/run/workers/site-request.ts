@@ -4,13 +4,13 @@ import { join, relative, resolve } from 'node:path';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { inputsOfPreparation } from '../project/preparation.ts';
-import type { ProjectRequest } from '../project/project-files.ts';
+import type { ProjectFilesRequest } from '../project/project-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import type { WorkFolderRequest } from '../project/work-folder.ts';
-import type { Preparation, Settings } from '../settings/settings.ts';
+import type { PrepareScript, BaseTestSettings } from '../settings/settings.ts';
 
 /** What a site needs to give a run its workers. */
-export interface SiteRequest extends ProjectRequest, WorkFolderRequest, Pick<Settings, 'usesSerial'> {
+export interface SiteRequest extends ProjectFilesRequest, WorkFolderRequest, Pick<BaseTestSettings, 'usesSerial'> {
   readonly suite: string;
   readonly framework: Framework;
   readonly project: string | undefined;
@@ -30,7 +30,7 @@ const TOP_MODULE = /^(?:src\/)?(?!test_)\w+(?:\/__init__)?\.py$/;
  */
 export async function keyOfPreparation(
   { folder, suite, files }: Pick<SiteRequest, 'folder' | 'suite' | 'files'>,
-  { script, lockFiles }: Preparation,
+  { script, lockFiles }: PrepareScript,
   environment: unknown,
 ): Promise<string | null> {
   const inputs = inputsOfPreparation(script, files);

@@ -1,7 +1,7 @@
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
 import { isTemporary } from '../../../../node/client/retry-request.ts';
-import type { Step, StepResult } from '../frameworks/common/framework.ts';
-import type { Listing } from './listing.ts';
+import type { TestStep, TestStepResult } from '../frameworks/common/framework.ts';
+import type { ProjectListing } from './listing.ts';
 
 /** Where tests run: on this machine or on a cluster. */
 export interface Site<Opened extends Workspace = Workspace> {
@@ -69,13 +69,13 @@ export interface Workspace extends AsyncDisposable {
    * @param folder an empty folder of this machine, for the files of the step
    * @throws WorkerLost
    */
-  run(step: Step, folder: string, control: StepControl): Promise<FinishedStep>;
+  run(step: TestStep, folder: string, control: StepControl): Promise<FinishedStep>;
   /**
    * Appends what the running step has added to its files to their copies in a folder of this machine.
    * @returns null if the step has ended, which may leave the copy incomplete
    * @throws WorkerLost
    */
-  mirror(folder: string): Promise<(StepResult & { readonly hasGrown: boolean }) | null>;
+  mirror(folder: string): Promise<(TestStepResult & { readonly hasGrown: boolean }) | null>;
   /**
    * Restores the project to its state after preparing, compiling and `--setup`.
    * @throws WorkerLost
@@ -121,7 +121,7 @@ export interface StepControl {
   readonly pauseLimits?: (isPaused: boolean) => void;
 }
 
-export interface FinishedStep extends StepResult {
+export interface FinishedStep extends TestStepResult {
   readonly files?: StepFiles;
 }
 
@@ -130,7 +130,7 @@ export interface StepFiles {
   /** The absolute paths of that root and of `$QUORATE_TEST_OUT` on the worker. */
   readonly project: string;
   readonly out: string;
-  readonly listing: Listing;
+  readonly listing: ProjectListing;
   /** What the step has created or changed, without folders. */
   readonly written: readonly string[];
   readonly deleted: readonly string[];

@@ -1,7 +1,7 @@
 import type { IdentityProviderView } from '../../../../src/api/views/identity-provider-view.ts';
 import { formatCount } from '../../../../src/api/wording/format.ts';
 import { isObject } from '../../../../src/base/checks.ts';
-import { nameOf } from '../../../client/read-input.ts';
+import { inputName } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -45,7 +45,7 @@ async function readSettings(context: CommandContext, file: string): Promise<obje
     (await import('../../../../src/api/views/identity-provider-view.ts')).identityProviderSettings;
   const [settings, ...others] = await readDocuments(context, file, 'bodyBytes', loadSchema);
   if (isObject(settings) && others.length === 0) return settings;
-  throw new UsageError(`${nameOf(file)} must contain the settings of one identity provider`);
+  throw new UsageError(`${inputName(file)} must contain the settings of one identity provider`);
 }
 
 function providerRow({ name, issuer, audience, rules }: IdentityProviderView): readonly string[] {

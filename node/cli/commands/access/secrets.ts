@@ -1,12 +1,12 @@
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
-import { readValue } from '../../flags/read-value.ts';
+import { readSecretValue } from '../../flags/read-value.ts';
 import { listResult } from '../../terminal/table.ts';
 import type { SECRET } from './access-commands.ts';
 
 export const secret: Action<typeof SECRET> = {
   async set(context, { name }, { project, ...options }) {
-    const value = await readValue(context, `Value of ${name}: `);
+    const value = await readSecretValue(context, `Value of ${name}: `);
     const stored = await connect(context, options).secrets.set({ name, project }, value);
     return { value: stored, text: `${stored.name} set for jobs of project ${stored.project}` };
   },

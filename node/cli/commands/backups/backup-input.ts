@@ -6,7 +6,7 @@ import {
   expectRepository,
   findBackups,
   openKeys,
-  type Target,
+  type StorageTarget,
 } from '../../../backups/index.ts';
 import { readText } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
@@ -89,7 +89,10 @@ export async function openBackupKeys({ id, keys }: Backup, passphrase: string): 
 }
 
 /** Returns the result of `findBackups`, and adds advice to the error if a backup is damaged. */
-export async function chooseBackups(target: Target, choice: BackupChoice): Promise<readonly [Backup, ...Backup[]]> {
+export async function chooseBackups(
+  target: StorageTarget,
+  choice: BackupChoice,
+): Promise<readonly [Backup, ...Backup[]]> {
   // Another backup does not help if the target itself is damaged.
   await expectRepository(target);
   return await findBackups(target, choice).catch(suggestOtherBackup);

@@ -11,7 +11,7 @@ import { credentialsToStore } from '../../flags/s3-credentials.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { fields } from '../../terminal/table.ts';
+import { formatFields } from '../../terminal/table.ts';
 import { nextBackupText } from '../cluster/backup-fields.ts';
 import type { BACKUP } from './backup-commands.ts';
 import { readNewPassphrase } from './backup-input.ts';
@@ -77,7 +77,7 @@ async function firstResult(client: QuorateClient, signal: AbortSignal): Promise<
 
 function scheduleResult(view: BackupScheduleView): Result {
   const { cron, timeZone, target, keep, hasPassphrase, hasCredentials, last } = view;
-  const text = fields([
+  const text = formatFields([
     ['target', plain(target)],
     ['cron', `${plain(cron)} (${plain(timeZone)})`],
     ['keeps', keep === null ? 'all backups' : `the last ${keep}`],

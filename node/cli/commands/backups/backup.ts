@@ -26,7 +26,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import { reportError } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { listResult } from '../../terminal/table.ts';
@@ -45,7 +45,7 @@ import {
   withAdvice,
 } from './backup-input.ts';
 import { backupSchedule } from './backup-schedule.ts';
-import { reported } from './report-backup.ts';
+import { withBackupReport } from './report-backup.ts';
 
 export const backup: Action<typeof BACKUP> = {
   async create(context, { target: name }, options) {
@@ -57,7 +57,7 @@ export const backup: Action<typeof BACKUP> = {
     }
     const passphrase = await readNewPassphrase(context, options);
     const target = await openTarget(name, context.env);
-    using progress = new Progress(context, { what: 'blobs sent', total: null });
+    using progress = new ProgressMeter(context, { what: 'blobs sent', total: null });
     const layers = await loadStateLayers(context.program.layers);
     const make = (signal: AbortSignal): Promise<BackedUp> =>
       backUp(
@@ -71,7 +71,7 @@ export const backup: Action<typeof BACKUP> = {
           onWait: () => void context.print({ note: 'Waiting for another process that removes old backups.' }),
         },
       );
-    const made = await reported(
+    const made = await withBackupReport(
       { context, client },
       { scope: 'full', target: target.name },
       () => undoneByInterrupt(context, 'the backup was interrupted; the next one reuses what it sent', make),
@@ -134,7 +134,7 @@ export const backup: Action<typeof BACKUP> = {
     const target = await openTarget(name, context.env);
     const [found, ...others] = await chooseBackups(target, options);
     if (passphrase !== null) await openBackupKeys(found, passphrase);
-    using progress = new Progress(context, { what: 'blobs verified', total: null });
+    using progress = new ProgressMeter(context, { what: 'blobs verified', total: null });
     const layers = await loadStateLayers(context.program.layers);
     for (const one of [found, ...others]) {
       await verifyBackup(target, one, layers, () => progress.increment()).catch((error: unknown) => {
@@ -174,7 +174,9 @@ function lacksOperands(subcommand: string, operands: string): UsageError {
 }
 
 function backupState(context: ActionContext, client: QuorateClient, name: string): Promise<Result> {
-  return reported({ context, client }, { scope: 'state', target: resolve(name) }, () => backupToFile(client, name));
+  return withBackupReport({ context, client }, { scope: 'state', target: resolve(name) }, () =>
+    backupToFile(client, name),
+  );
 }
 
 function reusedText({ bytes, checkedBytes }: BackedUp['reused']): string {

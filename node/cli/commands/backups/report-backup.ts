@@ -16,7 +16,7 @@ interface Outcome {
 }
 
 /** Makes a backup, and reports to the cluster how it ended. */
-export async function reported<Made>(
+export async function withBackupReport<Made>(
   { context, client }: { readonly context: Pick<ActionContext, 'print'>; readonly client: Pick<QuorateClient, 'call'> },
   { scope, target }: BackupAttempt,
   make: () => Promise<Made>,

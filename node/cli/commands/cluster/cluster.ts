@@ -11,7 +11,7 @@ import { resolveId } from '../../flags/resolve-id.ts';
 import { formatAge } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { formatFields, table } from '../../terminal/table.ts';
 import { backupFields } from './backup-fields.ts';
 import type { CLUSTER } from './cluster-commands.ts';
 
@@ -67,7 +67,7 @@ export const cluster: Action<typeof CLUSTER> = {
     const rotated = await connect(context, options).cluster.rotateKey();
     return {
       value: rotated,
-      text: fields([
+      text: formatFields([
         ['key', rotated.keyId],
         ['members', rotated.members.join(' ')],
       ]),
@@ -135,7 +135,7 @@ function describeCluster(
   const withName = (row: readonly string[], name?: string | null) => (names ? row.toSpliced(1, 0, name ?? '') : row);
   const { settings, members, warnings, advice = [], nodeWarnings = [], upgrade = null } = view;
   const voting = members.filter(({ role }) => role === 'voter').length;
-  const head = fields([
+  const head = formatFields([
     ['cluster', view.clusterId],
     ['leader', shorten(view.leader ?? 'none')],
     ['term', String(view.term)],

@@ -2,13 +2,13 @@ import { openAsBlob } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { download, hashFile } from '../../../client/stored-content.ts';
+import { downloadBlob, hashFile } from '../../../client/stored-content.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { writeWhole } from '../../../client/write-whole.ts';
+import { writeFileAtomically } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import { EXIT } from '../../terminal/result.ts';
 import { inMiB, withProgress } from '../../terminal/transfers.ts';
 import type { BLOB } from './content-commands.ts';
@@ -24,7 +24,7 @@ export const blob: Action<typeof BLOB> = {
       const hash = await hashFile(path);
       const content = await openAsBlob(path);
       const total = inMiB(content.size);
-      using progress = context.stderr.isTerminal ? new Progress(context, { what: 'MiB', total }) : undefined;
+      using progress = context.stderr.isTerminal ? new ProgressMeter(context, { what: 'MiB', total }) : undefined;
       const onSent = (bytes: number): void => progress?.set(inMiB(bytes));
       await client.blobs.put(hash, content, { onSent });
       return { value: { hash, size: content.size }, text: hash };
@@ -39,14 +39,14 @@ export const blob: Action<typeof BLOB> = {
     }
     const { blobs } = connect(context, options);
     if (output === undefined) {
-      for await (const chunk of download(hash, (offset) => blobs.get(hash, { offset })))
+      for await (const chunk of downloadBlob(hash, (offset) => blobs.get(hash, { offset })))
         await context.stdout.write(chunk);
       return EXIT.done;
     }
     const size = await undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
       const expected = await blobs.stat(hash, { signal });
-      const bytes = download(hash, (offset) => blobs.get(hash, { signal, offset }));
-      return await writeWhole(output, withProgress(context, bytes, expected.size));
+      const bytes = downloadBlob(hash, (offset) => blobs.get(hash, { signal, offset }));
+      return await writeFileAtomically(output, withProgress(context, bytes, expected.size));
     });
     return { value: { hash, size, file: output } };
   },

@@ -8,7 +8,7 @@ import type {
 import { formatQuantity, formatSize } from '../../../../src/api/wording/format.ts';
 import {
   bucketWarnings,
-  formatAmount,
+  formatLimitAmount,
   fullestLimits,
   incompleteText,
   KEPT_MEANING,
@@ -23,7 +23,7 @@ import type { Action } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { credentialsToStore } from '../../flags/s3-credentials.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { formatFields, table } from '../../terminal/table.ts';
 import type { STORAGE } from './content-commands.ts';
 
 /** The most rows in the tables of projects. Limits with a warning are shown in addition. */
@@ -51,7 +51,7 @@ export const storage: Action<typeof STORAGE> = {
 };
 
 function describeBucket({ address, spaceBytes, hasCredentials }: BucketView): string {
-  return fields([
+  return formatFields([
     ['bucket', plain(address)],
     ['space', formatSize(spaceBytes)],
     ['credentials', hasCredentials ? 'stored' : 'those of each member'],
@@ -79,7 +79,7 @@ function summary({ bytes, keptBytes, members }: StorageView): string {
   const counted = members.flatMap(({ usage }) => usage ?? []);
   const capacity = counted.reduce((sum, { capacityBytes }) => sum + capacityBytes, 0);
   const where = `${formatSize(capacity)} on ${formatQuantity(counted.length, 'member')}`;
-  return fields([
+  return formatFields([
     ['capacity', counted.length === 0 ? null : where],
     ['stored', `${formatSize(bytes)}, with all copies`],
     ['kept', `${formatSize(keptBytes)}: ${KEPT_MEANING}`],
@@ -88,7 +88,7 @@ function summary({ bytes, keptBytes, members }: StorageView): string {
 }
 
 function bucketSummary({ bytes: onDisks }: StorageView, { usage, details }: BucketStorageView): string {
-  return fields([
+  return formatFields([
     ['bucket', details?.address ?? null],
     ['space', details && formatSize(details.spaceBytes)],
     ['stored', usage && `${formatSize(usage.bytes)} in the bucket`],
@@ -160,8 +160,8 @@ function limitTable(holder: 'PROJECT' | 'MEMBER', limits: readonly LimitUseView[
   const rows = limits.map(({ name, project, member, unit, used, max, percent, what }) => [
     name,
     project ?? member ?? '-',
-    formatAmount(unit, used),
-    formatAmount(unit, max),
+    formatLimitAmount(unit, used),
+    formatLimitAmount(unit, max),
     `${percent}%`,
     what,
   ]);

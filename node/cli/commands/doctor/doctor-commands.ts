@@ -8,7 +8,7 @@ const BUNDLE_FLAGS = defineFlags({
   '--log <FILE>': { help: 'with --bundle: include the end of this log of a node or worker', repeatable: true },
 });
 
-export type BundleOptions = FlagValues<typeof BUNDLE_FLAGS>;
+export type DoctorBundleOptions = FlagValues<typeof BUNDLE_FLAGS>;
 
 const EXIT_CODES =
   'Exit codes: 0 no problem was found, 1 at least one was found. Warnings and skipped checks do not count.';

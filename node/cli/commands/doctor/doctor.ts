@@ -4,7 +4,7 @@ import { formatCount } from '../../../../src/api/wording/format.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { baseUrl } from '../../../../src/client/http/transport.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { writeWhole } from '../../../client/write-whole.ts';
+import { writeFileAtomically } from '../../../client/write-whole.ts';
 import {
   chooseServices,
   type ClusterAccess,
@@ -19,7 +19,7 @@ import {
   knownSecrets,
   makeBundle,
   processUsing,
-  type Repair,
+  type SuggestedRepair,
   type SecretSources,
   serviceDataDir,
   serviceVariables,
@@ -33,18 +33,18 @@ import { readNodeFile, readSecret, readStoredFormat } from '../../../server/stor
 import { nodeAddresses, connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { findLogin } from '../../flags/logins.ts';
-import type { ConnectionOptions } from '../../flags/options.ts';
+import type { ConnectionFlagValues } from '../../flags/options.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { configFor } from '../node/run-node.ts';
 import { workerConfig } from '../node/worker-config.ts';
-import type { BundleOptions, DOCTOR } from './doctor-commands.ts';
+import type { DoctorBundleOptions, DOCTOR } from './doctor-commands.ts';
 
 type Examined = Omit<SecretSources, 'env'> & { readonly diagnosis: Diagnosis };
 
 /** The findings of `quorate doctor`, and their numbers by status. */
-export interface Report {
+export interface DoctorReport {
   readonly problems: number;
   readonly warnings: number;
   readonly skipped: number;
@@ -104,7 +104,7 @@ export const doctor: Action<typeof DOCTOR> = {
 
 async function examine(
   context: ActionContext,
-  { bundle, log: logs = [] }: BundleOptions,
+  { bundle, log: logs = [] }: DoctorBundleOptions,
   run: (signal: AbortSignal) => Promise<Examined>,
 ): Promise<Result> {
   if (bundle === undefined && logs.length > 0) throw new UsageError('--log needs --bundle', 'add --bundle FILE');
@@ -118,7 +118,7 @@ async function examine(
   await context.print({ value: report, text: reportText(report) });
   if (bundle === undefined) return { exitCode };
   const text = await makeBundle({ ...examined, report, logs, env: context.env });
-  await writeWhole(bundle, Readable.from([Buffer.from(text)]), { mode: 0o600 });
+  await writeFileAtomically(bundle, Readable.from([Buffer.from(text)]), { mode: 0o600 });
   return { note: `Wrote ${bundle}. It has host names, addresses and paths, so read it before you share it.`, exitCode };
 }
 
@@ -126,7 +126,7 @@ async function examine(
 async function examineServices(
   context: ActionContext,
   services: readonly InstalledService[],
-  { bundle }: BundleOptions,
+  { bundle }: DoctorBundleOptions,
   signal: AbortSignal,
 ): Promise<Examined> {
   const found = await Array.fromAsync(services, (service) => diagnoseService(service, context.env, signal));
@@ -157,7 +157,7 @@ function asInvalid(error: unknown): Error {
  * Returns the access to the cluster that the flags or the environment name.
  * @throws UsageError if an address or the token is malformed
  */
-function accessFromFlags(context: ActionContext, options: ConnectionOptions): ClusterAccess {
+function accessFromFlags(context: ActionContext, options: ConnectionFlagValues): ClusterAccess {
   // This client is created only to validate the addresses and the token.
   connect(context, { ...options, json: true });
   return {
@@ -175,7 +175,7 @@ function accessFromFlags(context: ActionContext, options: ConnectionOptions): Cl
  */
 async function accessFromNode(
   context: ActionContext,
-  options: ConnectionOptions,
+  options: ConnectionFlagValues,
   dataDir: string,
 ): Promise<ClusterAccess | string> {
   const { env } = context;
@@ -187,7 +187,7 @@ async function accessFromNode(
   const own = `http://${formatAddress(fromHere(address))}`;
   if (isProxied(own, env)) return `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
   // `json` suppresses the client's warning about plain HTTP, because these requests do not leave the machine.
-  const local: ConnectionOptions = { ...options, url: [own], json: true };
+  const local: ConnectionFlagValues = { ...options, url: [own], json: true };
   if (options.token !== undefined || env['QUORATE_TOKEN']) return accessFromFlags(context, local);
   // If the admin token is unreadable, the checks run without a token.
   const token = findLogin(env, [own]) ?? (await readSecret(dataDir, 'admin.token').catch(() => null))?.trim();
@@ -197,7 +197,7 @@ async function accessFromNode(
 /** Returns whether the cluster of QUORATE_URL cannot answer yet, because this node will create or serve it. */
 async function awaitsFirstStart(
   context: ActionContext,
-  options: ConnectionOptions,
+  options: ConnectionFlagValues,
   config: NodeConfig,
 ): Promise<boolean> {
   if (options.url !== undefined || !context.env['QUORATE_URL']) return false;
@@ -219,12 +219,12 @@ function isProxied(url: string, env: ActionContext['env']): boolean {
   }
 }
 
-function toReport({ machine, cluster }: Pick<Report, 'machine' | 'cluster'>): Report {
+function toReport({ machine, cluster }: Pick<DoctorReport, 'machine' | 'cluster'>): DoctorReport {
   const count = (status: Finding['status']) => [...machine, ...cluster].filter((one) => one.status === status).length;
   return { problems: count('problem'), warnings: count('warning'), skipped: count('skipped'), machine, cluster };
 }
 
-function reportText({ problems, warnings, skipped, machine, cluster }: Report): string {
+function reportText({ problems, warnings, skipped, machine, cluster }: DoctorReport): string {
   const section = (title: string, findings: readonly Finding[]) =>
     findings.length === 0 ? [] : [[title, ...joinSkipped(findings).flatMap(findingLines)].join('\n')];
   const counts = `${formatCount(problems, 'problem')}, ${formatCount(warnings, 'warning')}`;
@@ -249,7 +249,7 @@ function findingLines(finding: Finding): readonly string[] {
   return [line, ...repairLines(finding.repair).map((text) => `${indent}${plain(text)}`)];
 }
 
-function repairLines({ how, commands, alternatives = [] }: Repair): readonly string[] {
+function repairLines({ how, commands, alternatives = [] }: SuggestedRepair): readonly string[] {
   const others = alternatives.flatMap((other) => repairLines({ ...other, how: `OR ${other.how}` }));
   return [`${how}:`, ...commands.map((command) => `  $ ${command}`), ...others];
 }

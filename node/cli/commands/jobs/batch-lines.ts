@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { nameOf } from '../../../client/read-input.ts';
+import { inputName } from '../../../client/read-input.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 
 const BLANK_OR_COMMENT = /^\s*(#|$)/;
@@ -43,12 +43,12 @@ export async function* batchLines(
 function formatOf(firstLine: string, file: string): 'json' | 'yaml' {
   if (!firstLine.trimStart().startsWith('[')) return YAML_START.test(firstLine) ? 'yaml' : 'json';
   const next = `convert it to one JSON spec per line: jq -c '.[]' ${file === '-' ? '' : `${file} `}| quorate batch -`;
-  throw new UsageError(`${nameOf(file)} is a JSON array`, next);
+  throw new UsageError(`${inputName(file)} is a JSON array`, next);
 }
 
 function refuseLargeYaml(file: string): never {
   const limit = { name: 'batchYamlBytes', value: LIMITS.batchYamlBytes } as const;
-  const message = `${nameOf(file)} has more than ${limit.value} bytes of YAML: write one JSON spec per line instead`;
+  const message = `${inputName(file)} has more than ${limit.value} bytes of YAML: write one JSON spec per line instead`;
   throw new Rejection('tooLarge', message, { limit });
 }
 
@@ -58,5 +58,7 @@ async function parseSpecs(text: string, file: string): Promise<readonly unknown[
   const { batchLineSchema } = await import('../../../../src/jobs/batch-line.ts');
   const inSpec = textIn(batchLineSchema);
   const inList = textIn(batchLineSchema.array());
-  return parseDocuments(text, nameOf(file), (value) => (Array.isArray(value) ? inList(value) : inSpec(value))).flat();
+  return parseDocuments(text, inputName(file), (value) =>
+    Array.isArray(value) ? inList(value) : inSpec(value),
+  ).flat();
 }

@@ -7,7 +7,7 @@ import { findInvalidUtf8, refuseInvalidUtf8, toUtf8 } from '../../../../src/base
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readLines } from '../../../../src/client/streams/event-stream.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
-import { nameOf, openInput } from '../../../client/read-input.ts';
+import { inputName, openInput } from '../../../client/read-input.ts';
 import { awaitedHere } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
@@ -15,7 +15,7 @@ import { omitUndefined } from '../../flags/flag-values.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import { type ErrorReport, printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import { batchLines } from './batch-lines.ts';
@@ -82,7 +82,7 @@ class BatchSubmission {
     const input = await openInput(file, this.#context.stdin);
     // An interrupt must also end a read that is blocked.
     signal.addEventListener('abort', () => void input.destroy());
-    using progress = new Progress(this.#context, { what: 'submitted', total, quiet });
+    using progress = new ProgressMeter(this.#context, { what: 'submitted', total, quiet });
     try {
       const written = readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson');
       const given = batchLines(written, file, (specs) => (total = specs));
@@ -101,7 +101,7 @@ class BatchSubmission {
     signal.throwIfAborted();
   }
 
-  #printResponse(line: BatchLine, progress: Progress): Promise<void> {
+  #printResponse(line: BatchLine, progress: ProgressMeter): Promise<void> {
     this.#answered += 1;
     progress.clear();
     if ('id' in line) {
@@ -124,7 +124,7 @@ class BatchSubmission {
   async #waitForAll(signal: AbortSignal): Promise<void> {
     this.#state = 'waiting';
     const ids = [...this.#unfinished];
-    using progress = new Progress(this.#context, { what: 'ended', total: ids.length, quiet: this.#options.quiet });
+    using progress = new ProgressMeter(this.#context, { what: 'ended', total: ids.length, quiet: this.#options.quiet });
     await waitForAll(this.#context, this.#client, ids, {
       signal,
       progress,
@@ -137,7 +137,7 @@ class BatchSubmission {
     await printReport(this.#context.stderr, report, this.#context.format);
   }
 
-  #printEnd(job: JobView, progress: Progress): Promise<void> {
+  #printEnd(job: JobView, progress: ProgressMeter): Promise<void> {
     this.#unfinished.delete(job.id);
     if (job.state !== 'succeeded') this.#failed += 1;
     const isShown = job.state !== 'succeeded' && this.#failed <= PRINTED_MAX;
@@ -169,7 +169,7 @@ function describeRefusal(job: number, { code, detail }: Problem): string {
  * @throws Rejection `invalidRequest` with the line that is not text
  */
 async function* textLines(input: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array, void> {
-  const what = nameOf(file);
+  const what = inputName(file);
   let rest: Uint8Array[] = [];
   let restBytes = 0;
   let lines = 0;

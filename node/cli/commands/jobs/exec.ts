@@ -6,9 +6,9 @@ import { exitCodeOfSignal } from '../../../client/job-exit.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
-import type { CommandContext, Input } from '../../terminal/command-context.ts';
+import type { CommandContext, ProgramInput } from '../../terminal/command-context.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import type { Output } from '../../terminal/output.ts';
+import type { ProgramOutput } from '../../terminal/program-output.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { EXEC, SHELL } from './job-commands.ts';
@@ -35,20 +35,20 @@ export const shell: Action<typeof SHELL> = async (context, { id }, options) => {
 export function streamsOf(
   { stdin, stdout }: Pick<CommandContext, 'stdin' | 'stdout'>,
   { tty, interactive }: Pick<OptionsOf<typeof EXEC>, 'tty' | 'interactive'>,
-): Streams {
+): ExecStreams {
   const terminal = (tty ?? (stdin.isTTY === true && stdout.isTerminal)) ? 'allocated' : 'none';
   return { terminal, input: interactive === true || terminal === 'allocated' ? 'forwarded' : 'empty' };
 }
 
 /** How a command in a job is attached to this program. */
-export interface Streams {
+export interface ExecStreams {
   readonly terminal: 'allocated' | 'none';
   readonly input: 'forwarded' | 'empty';
 }
 
 interface ExecRequest {
   readonly command: readonly string[];
-  readonly streams: Streams;
+  readonly streams: ExecStreams;
   readonly role?: 'job';
   /**
    * Returns the exit code if the job ends before the end of the command is seen. By default, a message is printed and
@@ -103,7 +103,7 @@ export async function execInJob(
   return untilInterrupted(context, work, async (exitCode) => exitCode);
 }
 
-function sizeOf({ columns, rows }: Pick<Output, 'columns' | 'rows'>): TerminalSize {
+function sizeOf({ columns, rows }: Pick<ProgramOutput, 'columns' | 'rows'>): TerminalSize {
   if (columns === null || rows === null || columns === 0 || rows === 0) return DEFAULT_SIZE;
   return { columns, rows };
 }
@@ -151,7 +151,7 @@ function enterRawMode({ stdin, stdout, onExit }: CommandContext, onResize: () =>
 }
 
 /** Forwards standard input to the command, and returns a function that stops the forwarding. */
-function forwardInput(stdin: Input, session: ExecSession): () => void {
+function forwardInput(stdin: ProgramInput, session: ExecSession): () => void {
   const forward = (data: Buffer): void => {
     stdin.pause();
     void session.write(data).then(() => isForwarding && stdin.resume());

@@ -6,7 +6,7 @@ import { formatCount } from '../../../../src/api/wording/format.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
-import { type Outputs, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
+import { type OutputsReference, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
 import { reportError } from '../../terminal/report-error.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
@@ -58,9 +58,13 @@ export async function getOfGroup(
   return { exitCode: missing.exitCode };
 }
 
-async function listOutputs(context: ActionContext, jobs: readonly Outputs[], missing: MissingOutputs): Promise<Result> {
+async function listOutputs(
+  context: ActionContext,
+  jobs: readonly OutputsReference[],
+  missing: MissingOutputs,
+): Promise<Result> {
   const rows: string[][] = [];
-  const list = async ({ client, id, query }: Outputs): Promise<void> => {
+  const list = async ({ client, id, query }: OutputsReference): Promise<void> => {
     for await (const item of client.jobs.allOutputs(id, query)) {
       await context.print({ value: { job: id, ...item } });
       rows.push([id, ...outputRow(item)]);
@@ -70,9 +74,13 @@ async function listOutputs(context: ActionContext, jobs: readonly Outputs[], mis
   return { text: (columns) => table(['JOB', 'SIZE', 'PATH'], rows, columns), exitCode: missing.exitCode };
 }
 
-async function jobsWithFile(jobs: readonly Outputs[], path: string, missing: MissingOutputs): Promise<Outputs[]> {
-  const found: Outputs[] = [];
-  const look = async (job: Outputs): Promise<void> => {
+async function jobsWithFile(
+  jobs: readonly OutputsReference[],
+  path: string,
+  missing: MissingOutputs,
+): Promise<OutputsReference[]> {
+  const found: OutputsReference[] = [];
+  const look = async (job: OutputsReference): Promise<void> => {
     try {
       const { items } = await job.client.jobs.outputs(job.id, { path, ...job.query });
       if (items[0]?.kind === 'file') found.push(job);
@@ -110,7 +118,7 @@ class MissingOutputs {
    * Waits for a read of the job's outputs. If they were evicted or lost, reports that and returns true.
    * @throws any other error of the read
    */
-  async isGone({ id }: Outputs, reading: Promise<void>): Promise<boolean> {
+  async isGone({ id }: OutputsReference, reading: Promise<void>): Promise<boolean> {
     try {
       await reading;
       return false;

@@ -1,8 +1,8 @@
 import { attemptOutputs } from '../../../../src/api/views/attempt-outputs.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { modeOf, type Outputs, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
-import { writeWhole } from '../../../client/write-whole.ts';
+import { modeOf, type OutputsReference, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
+import { writeFileAtomically } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
@@ -48,7 +48,7 @@ export const get: Action<typeof GET> = async (context, { id: text, path }, optio
   return EXIT.done;
 };
 
-async function listOutputs({ print }: ActionContext, { client, id, query }: Outputs): Promise<Result> {
+async function listOutputs({ print }: ActionContext, { client, id, query }: OutputsReference): Promise<Result> {
   const rows: string[][] = [];
   for await (const item of client.jobs.allOutputs(id, query)) {
     await print({ value: item });
@@ -57,10 +57,10 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
   return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
 }
 
-function downloadFile(context: ActionContext, job: Outputs, path: string, output: string) {
+function downloadFile(context: ActionContext, job: OutputsReference, path: string, output: string) {
   return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
     const { item, bytes } = await openFile(job, path, { signal });
-    await writeWhole(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
+    await writeFileAtomically(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
   });
 }
 

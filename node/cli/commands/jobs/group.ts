@@ -11,11 +11,11 @@ import { labelsOf } from '../../flags/spec-from-flags.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import { printReport } from '../../terminal/report-error.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { fields, pageResult } from '../../terminal/table.ts';
+import { formatFields, pageResult } from '../../terminal/table.ts';
 import type { GROUP } from './job-commands.ts';
 
 export const group: Action<typeof GROUP> = {
@@ -80,7 +80,7 @@ async function waitForGroup(
   first: GroupView,
   { quiet, endsAt, signal }: WaitOptions,
 ): Promise<GroupView> {
-  using progress = new Progress(context, { what: 'ended', total: null, quiet });
+  using progress = new ProgressMeter(context, { what: 'ended', total: null, quiet });
   using _ = reportWaits(context, client, awaitedGroup(client, first.id), progress);
   let view = first;
   while (view.state !== 'finished' && performance.now() < endsAt) {
@@ -99,7 +99,7 @@ function totalOf({ counts }: GroupView): number {
 }
 
 function describeGroup(view: GroupView): string {
-  return fields([
+  return formatFields([
     ['group', view.id],
     ['state', view.state],
     ['name', view.name],

@@ -1,5 +1,5 @@
 import type { AttemptView, JobView } from '../../../../src/api/views/views.ts';
-import { formatCommand, formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatCommand, formatShortDuration } from '../../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
 import { connect } from '../../flags/connect.ts';
@@ -10,7 +10,7 @@ import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { EXIT } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
-import { cut } from '../../terminal/text-width.ts';
+import { truncateToWidth } from '../../terminal/text-width.ts';
 import type { JOBS } from './job-commands.ts';
 
 const PIPED_WHAT_WIDTH = 48;
@@ -65,15 +65,15 @@ function jobRow(job: JobView, now: number, whatWidth: number): readonly string[]
     job.state,
     job.exitCode === null ? (job.signal ?? '') : String(job.exitCode),
     job.attempts.length === 0 ? '' : String(job.attempts.length),
-    formatDuration(now - Date.parse(job.submittedAt)),
+    formatShortDuration(now - Date.parse(job.submittedAt)),
     ranFor(job.attempts.at(-1), now),
     job.queue,
-    cut(plain(what), whatWidth),
+    truncateToWidth(plain(what), whatWidth),
   ];
 }
 
 function ranFor(attempt: AttemptView | undefined, now: number): string {
   if (attempt === undefined || attempt.startedAt === null) return '';
   const end = attempt.endedAt === null ? now : Date.parse(attempt.endedAt);
-  return formatDuration(end - Date.parse(attempt.startedAt));
+  return formatShortDuration(end - Date.parse(attempt.startedAt));
 }

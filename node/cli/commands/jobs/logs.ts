@@ -7,7 +7,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { resolveGroupId, resolveJobId } from '../../flags/resolve-id.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import type { Output } from '../../terminal/output.ts';
+import type { ProgramOutput } from '../../terminal/program-output.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { printReport, reportError } from '../../terminal/report-error.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
@@ -123,7 +123,7 @@ function jobHeading({ id, name }: StartedJob): string {
 
 /** Runs the work, and aborts it without an error when standard output is closed. */
 async function untilClosed(
-  stdout: Output,
+  stdout: ProgramOutput,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<number>,
 ): Promise<number> {

@@ -11,7 +11,7 @@ import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { execInJob, type Streams } from './exec.ts';
+import { execInJob, type ExecStreams } from './exec.ts';
 
 /**
  * The script that runs the user's command in the job. In an image, the runner process provides the words of the image's
@@ -40,7 +40,7 @@ export async function runInteractive(
   context: ActionContext,
   client: QuorateClient,
   spec: JobSpec,
-  streams: Streams,
+  streams: ExecStreams,
 ): Promise<number> {
   const { command } = spec;
   const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import {
   type Counts,
@@ -11,7 +11,7 @@ import { resolveTreeNode } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';
 import { table } from '../../terminal/table.ts';
-import { cut } from '../../terminal/text-width.ts';
+import { truncateToWidth } from '../../terminal/text-width.ts';
 
 const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
 const OPTIONAL = ['STARTED', 'TOOK'];
@@ -42,7 +42,7 @@ export function describeTree(root: TreeNode, now: number, columns: number | null
     });
     const rest = folded === null ? [] : [[`${indent}└─ …`, '', '', '', '', describeFolded(folded)]];
     const room = Math.max(NAME_COLUMNS_MIN, (columns ?? 0) - COLUMNS_BESIDE_NAME);
-    const name = columns === null ? node.name : cut(plain(node.label ?? node.name ?? ''), room);
+    const name = columns === null ? node.name : truncateToWidth(plain(node.label ?? node.name ?? ''), room);
     return [treeRow({ ...node, name }, branch, now), ...below, ...rest];
   }
   return table(HEADING, rowsOf(root, '', ''), columns, OPTIONAL);
@@ -58,7 +58,7 @@ function treeRow(node: TreeNode, branch: string, now: number): string[] {
     `${branch}${what}`,
     state,
     startedAt?.replace(/\.\d+/, '') ?? '',
-    startedAt === null ? '' : formatDuration(end - Date.parse(startedAt)),
+    startedAt === null ? '' : formatShortDuration(end - Date.parse(startedAt)),
     id ?? '',
     [describeCounts(counts), detail, unloaded].filter(Boolean).join('; '),
   ];

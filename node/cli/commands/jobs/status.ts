@@ -1,6 +1,12 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
-import { formatCommand, formatCount, formatDuration, formatSize, inWords } from '../../../../src/api/wording/format.ts';
+import {
+  formatCommand,
+  formatCount,
+  formatShortDuration,
+  formatSize,
+  inWords,
+} from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/base/object-names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
@@ -8,7 +14,7 @@ import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { resolveJobId } from '../../flags/resolve-id.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { formatFields, table } from '../../terminal/table.ts';
 import type { STATUS } from './job-commands.ts';
 
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {
@@ -46,11 +52,14 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['outputs', outputsOf(job)],
     ['caches', spec.caches === undefined ? null : spec.caches.map(({ key, path }) => `${path} (${key})`).join(', ')],
     ['constraints', spec.constraints === undefined ? null : spec.constraints.join(', ')],
-    ['submitted', `${job.submittedAt} by ${job.submittedBy}, ${formatDuration(now - Date.parse(job.submittedAt))} ago`],
+    [
+      'submitted',
+      `${job.submittedAt} by ${job.submittedBy}, ${formatShortDuration(now - Date.parse(job.submittedAt))} ago`,
+    ],
     ['ended', job.finalAt],
   ];
   // Jobs of pipelines have empty lists and objects in their specs.
-  const head = fields(columns === null ? facts : facts.filter(([, value]) => value !== '' && value !== '{}'));
+  const head = formatFields(columns === null ? facts : facts.filter(([, value]) => value !== '' && value !== '{}'));
   if (job.attempts.length === 0) return head;
   return `${head}\n\n${table(
     HEADING,
@@ -94,8 +103,8 @@ function attemptRow(attempt: AttemptView, now: number): readonly string[] {
     attempt.state,
     attempt.exitCode === null ? (attempt.signal ?? '') : String(attempt.exitCode),
     startedAt ?? '',
-    startedAt === null ? '' : formatDuration(end - Date.parse(startedAt)),
-    usage === null ? '' : formatDuration(usage.cpuUserMs + usage.cpuSystemMs),
+    startedAt === null ? '' : formatShortDuration(end - Date.parse(startedAt)),
+    usage === null ? '' : formatShortDuration(usage.cpuUserMs + usage.cpuSystemMs),
     sizeOrBlank(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0)),
     sizeOrBlank(usage?.readBytes ?? 0),
     sizeOrBlank(usage?.writtenBytes ?? 0),

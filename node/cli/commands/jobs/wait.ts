@@ -11,7 +11,7 @@ import { resolveJobId } from '../../flags/resolve-id.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import { type ErrorReport, printReport } from '../../terminal/report-error.ts';
 import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
@@ -27,7 +27,7 @@ interface WaitForAllOptions {
   readonly signal: AbortSignal;
   /** When to give up, on the clock of `performance.now`. By default, there is no deadline. */
   readonly endsAt?: number;
-  readonly progress: Progress;
+  readonly progress: ProgressMeter;
   /** Receives each job when it ends, or its state at the timeout. */
   readonly onEnd: (job: JobView) => Promise<void>;
 }
@@ -39,7 +39,7 @@ export const wait: Action<typeof WAIT> = async (context, { id: texts }, options)
   const ids: string[] = [];
   for (const text of texts) ids.push(await resolveJobId(client, text));
   const endsAt = timeout === undefined ? {} : { endsAt: performance.now() + readDurationFlag('--timeout', timeout) };
-  const progress = new Progress(context, { what: 'ended', total: ids.length, quiet });
+  const progress = new ProgressMeter(context, { what: 'ended', total: ids.length, quiet });
   const ended = new Map<string, JobView>();
   let printed = 0;
   const printNext = async (): Promise<void> => {

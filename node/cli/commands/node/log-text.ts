@@ -1,5 +1,5 @@
 import { type DestinationStream, levels } from 'pino';
-import { formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
+import { formatShortDuration, formatSize } from '../../../../src/api/wording/format.ts';
 import { isGeneratedId, shortId } from '../../../../src/base/object-names.ts';
 import { plain } from '../../terminal/plain-text.ts';
 
@@ -40,7 +40,7 @@ function flatten(name: string, value: unknown): readonly Field[] {
 
 function formatField([name, value]: Field): string {
   if (typeof value === 'number' && value >= 0) {
-    if (name.endsWith('Ms')) return `${name.slice(0, -'Ms'.length)}=${formatDuration(value)}`;
+    if (name.endsWith('Ms')) return `${name.slice(0, -'Ms'.length)}=${formatShortDuration(value)}`;
     if (name.endsWith('Bytes')) return `${name.slice(0, -'Bytes'.length)}=${formatSize(value)}`;
   }
   // Only Quorate's own ids are shortened. The ids of an engine must stay whole.

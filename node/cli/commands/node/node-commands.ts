@@ -81,7 +81,7 @@ const NODE_FLAGS = defineFlags({
   }),
 });
 
-export type NodeOptions = FlagValues<typeof NODE_FLAGS>;
+export type NodeFlagValues = FlagValues<typeof NODE_FLAGS>;
 
 export const DEV = defineCommand({
   name: 'dev',
@@ -133,7 +133,7 @@ const WORKER_FLAGS = defineFlags({
   }),
 });
 
-export type WorkerOptions = FlagValues<typeof WORKER_FLAGS>;
+export type WorkerFlagValues = FlagValues<typeof WORKER_FLAGS>;
 
 export const WORKER = defineCommand({
   name: 'worker',

@@ -5,7 +5,7 @@ import { defaultDataDir } from '../../../server/config/index.ts';
 import { differenceText, openSurvivor, type Survivor } from '../../../server/recovery/index.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
-import { fields, table } from '../../terminal/table.ts';
+import { formatFields, table } from '../../terminal/table.ts';
 import type { RECOVER } from './node-commands.ts';
 
 export const recover: Action<typeof RECOVER> = async (context, _, options) => {
@@ -40,7 +40,7 @@ export function resolveDataDir({ env }: CommandContext, { data }: { readonly dat
 
 function describeSurvivor(survivor: Survivor, dataDir: string, columns: number | null): string {
   const { nodeId, clusterId, lastIndex, lastTerm, commitIndex, members, wrongState } = survivor;
-  const head = fields([
+  const head = formatFields([
     ['data', dataDir],
     ['cluster', clusterId],
     ['last entry', `${lastIndex} of term ${lastTerm}; known to be committed: ${commitIndex}`],

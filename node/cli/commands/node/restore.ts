@@ -24,7 +24,7 @@ import {
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { credentialsToStore } from '../../flags/s3-credentials.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
-import { Progress } from '../../terminal/progress.ts';
+import { ProgressMeter } from '../../terminal/progress-meter.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import {
   chooseBackups,
@@ -157,7 +157,7 @@ async function restoreComplete(
     storage === undefined
       ? 'the restore was interrupted, and has created nothing'
       : 'the restore was interrupted. Repeat it with the same --storage, or delete that prefix';
-  using progress = new Progress(context, { what: 'blobs restored', total: blobs, quiet: options.json });
+  using progress = new ProgressMeter(context, { what: 'blobs restored', total: blobs, quiet: options.json });
   const restored = await undoneByInterrupt(context, interrupted, (signal) =>
     restoreBackup(backupSource(target.until(signal), backup, { keys, onBlob: () => progress.increment() }), dataDir, {
       ...settings,

@@ -5,7 +5,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
-import { type ConfigRequest, loadNodeConfig, type RawSettings, splitLabels } from '../../../server/config/index.ts';
+import { type NodeConfigRequest, loadNodeConfig, type RawSettings, splitLabels } from '../../../server/config/index.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import { createLogger } from '../../../server/observability/logger.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
@@ -14,7 +14,7 @@ import type { CommandContext, StopSignal } from '../../terminal/command-context.
 import { interruptExitCode } from '../../terminal/interrupt.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import { textLog } from './log-text.ts';
-import type { NodeOptions } from './node-commands.ts';
+import type { NodeFlagValues } from './node-commands.ts';
 
 /**
  * Loads the configuration of a node from the flags, the environment and the configuration file.
@@ -22,8 +22,8 @@ import type { NodeOptions } from './node-commands.ts';
  */
 export async function configFor(
   context: CommandContext,
-  options: NodeOptions,
-  defaults: Pick<ConfigRequest, 'mode' | 'defaultDataDir'>,
+  options: NodeFlagValues,
+  defaults: Pick<NodeConfigRequest, 'mode' | 'defaultDataDir'>,
 ): Promise<NodeConfig> {
   // On a terminal, the command itself prints what matters, so the log shows only warnings and errors.
   const defaultLogLevel = context.stderr.isTerminal ? 'warn' : 'info';
@@ -36,7 +36,7 @@ export async function configFor(
   }
 }
 
-function toSettings(options: Omit<NodeOptions, 'config' | 'json'>): RawSettings {
+function toSettings(options: Omit<NodeFlagValues, 'config' | 'json'>): RawSettings {
   const { label, resource, device, allowHost, allowOrigin, ...same } = options;
   return {
     ...same,

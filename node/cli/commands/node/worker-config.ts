@@ -16,18 +16,18 @@ import {
   defaultDataDir,
   mergeSources,
   readSmallFile,
-  runnerOf,
+  runnerConfigOf,
   type SettingName,
-  type Settings,
+  type NodeSettings,
   splitLabels,
   variableOf,
 } from '../../../server/config/index.ts';
 import type { SpotSource } from '../../../worker/remote/index.ts';
 import { DEADLINE_MARGIN_MS, type WorkerConfig } from '../../../worker/remote/worker-config.ts';
 import { omitUndefined, readDurationFlag } from '../../flags/flag-values.ts';
-import { readValue } from '../../flags/read-value.ts';
+import { readSecretValue } from '../../flags/read-value.ts';
 import type { CommandContext } from '../../terminal/command-context.ts';
-import type { WorkerOptions } from './node-commands.ts';
+import type { WorkerFlagValues } from './node-commands.ts';
 
 const HELP = 'quorate worker --help';
 const FILE_BYTES_MAX = 1024 * 1024;
@@ -62,7 +62,7 @@ type TextOption = 'token' | 'ca' | 'name' | 'deadline' | 'spot' | 'idleExit' | '
  */
 export async function workerConfig(
   context: CommandContext,
-  options: WorkerOptions,
+  options: WorkerFlagValues,
 ): Promise<WorkerConfig & { readonly logLevel: Level }> {
   const { env } = context;
   const given = (name: TextOption): string | undefined => {
@@ -84,7 +84,7 @@ export async function workerConfig(
       dataDir: isTemporary ? resolve(data, `quorate-worker-${randomBytes(8).toString('hex')}`) : data,
       ...(isTemporary && { hasTemporaryData: true }),
       name: given('name') ?? hostname(),
-      runner: runnerOf(settings),
+      runner: runnerConfigOf(settings),
       exec: settings.exec === false ? 'disabled' : 'allowed',
       blobSpaceBytes: settings.blobSpace ?? null,
       diskLimitBytes: diskLimitOf(plainValue(env[DISK_LIMIT_VARIABLE] ?? '')),
@@ -104,7 +104,7 @@ export async function workerConfig(
   }
 }
 
-async function sharedSettings(env: CommandContext['env'], options: WorkerOptions): Promise<Settings> {
+async function sharedSettings(env: CommandContext['env'], options: WorkerFlagValues): Promise<NodeSettings> {
   const { label, resource, device: devices } = options;
   const named: Readonly<Record<string, unknown>> = {
     ...options,
@@ -132,7 +132,9 @@ function urlsOf(text: string): readonly string[] {
 async function tokenOf(context: CommandContext, text: string | undefined): Promise<string | null> {
   if (text === undefined) return null;
   const read = () =>
-    text === '@-' ? readValue(context, 'Token: ') : readSmallFile(text.slice(1), FILE_BYTES_MAX, 'the token file');
+    text === '@-'
+      ? readSecretValue(context, 'Token: ')
+      : readSmallFile(text.slice(1), FILE_BYTES_MAX, 'the token file');
   const token = plainValue((text.startsWith('@') ? await read() : text).trim());
   if (!/^[\x21-\x7e]+$/.test(token)) throw new UsageError('the token is empty or contains invalid characters', HELP);
   return token;

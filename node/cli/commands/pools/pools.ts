@@ -1,18 +1,18 @@
 import type { MachineView, PoolView } from '../../../../src/api/views/pool-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
-import { formatCount, formatDuration, formatSize } from '../../../../src/api/wording/format.ts';
+import { formatCount, formatShortDuration, formatSize } from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/base/object-names.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import type { PoolRequest, PoolsClient } from '../../../../src/client/resources/machine-clients.ts';
-import { nameOf, readText } from '../../../client/read-input.ts';
+import { inputName, readText } from '../../../client/read-input.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { formatLabels } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, listResult, table } from '../../terminal/table.ts';
+import { formatFields, listResult, table } from '../../terminal/table.ts';
 import type { POOL } from './pool-commands.ts';
 
 const MANAGER_POLLS = { count: 10, pauseMs: 200 } as const;
@@ -20,7 +20,7 @@ const MANAGER_POLLS = { count: 10, pauseMs: 200 } as const;
 export const pool: Action<typeof POOL> = {
   async set(context, { name, file }, options) {
     const { parsePoolFile } = await import('./pool-file.ts');
-    const settings = parsePoolFile(await readText(file, context.stdin, 'specBytes'), nameOf(file)) as PoolRequest;
+    const settings = parsePoolFile(await readText(file, context.stdin, 'specBytes'), inputName(file)) as PoolRequest;
     const { pools } = connect(context, options);
     if (options.dryRun !== true) return poolResult(await withManager(pools, await pools.set(name, settings)));
     const check = await pools.check(name, settings);
@@ -95,7 +95,7 @@ function describePool(view: PoolView, columns: number | null): string {
   const { driver, machine, min = 0, max, spare = 0, periods = [], jobsPerMachine } = settings;
   const counts = Object.entries(view.machines).flatMap(([state, count]) => (count === 0 ? [] : [`${count} ${state}`]));
   const hours = projectHours.map(({ project, hours: used }) => `${project ?? 'others'} ${used.toFixed(2)}`);
-  return fields([
+  return formatFields([
     ['pool', view.name],
     ['state', view.state],
     ['engine', (driver.engine ?? driver.kind) === driver.kind ? driver.kind : `${driver.engine} (${driver.kind})`],
@@ -115,7 +115,7 @@ function describePool(view: PoolView, columns: number | null): string {
     ['replaced after', jobsPerMachine === undefined ? null : formatCount(jobsPerMachine, 'job')],
     ['cost', String(settings.cost)],
     ['machines', counts.join(', ') || 'none'],
-    ['time to start', view.startMs === null ? null : formatDuration(view.startMs)],
+    ['time to start', view.startMs === null ? null : formatShortDuration(view.startMs)],
     ['machine hours', `${view.machineHours.toFixed(2)}${hours.length === 0 ? '' : `; used by ${hours.join(', ')}`}`],
     [
       'problem',
@@ -146,6 +146,6 @@ function poolRow(view: PoolView): readonly string[] {
 const MACHINE_HEADING = ['MACHINE', 'STATE', 'AGE', 'JOBS', 'ID', 'WORKER', 'MESSAGE'];
 
 function machineRow({ name, state, lostAt, requestedAt, jobs, id, worker, message }: MachineView): readonly string[] {
-  const age = formatDuration(Math.max(0, Date.now() - Date.parse(requestedAt)));
+  const age = formatShortDuration(Math.max(0, Date.now() - Date.parse(requestedAt)));
   return [name, lostAt === null ? state : `${state} (lost)`, age, String(jobs), id ?? '', worker ?? '', message ?? ''];
 }

@@ -10,7 +10,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { formatLimits, limitOf, limitsOf, sizeLimitOf } from '../../flags/limits.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, pageResult } from '../../terminal/table.ts';
+import { formatFields, pageResult } from '../../terminal/table.ts';
 import type { PROJECT } from './scheduling-commands.ts';
 
 const HEADING = ['PROJECT', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STORED', 'LIMITS'];
@@ -63,7 +63,7 @@ function projectResult(view: ProjectView): Result {
 function describeProject(view: ProjectView): string {
   const { name, weight, queued, running, stored, share, index } = view;
   const inputs = stored.inputs ? ` (${formatSize(stored.inputs)} are inputs)` : '';
-  return fields([
+  return formatFields([
     ['project', name],
     ['weight', String(weight)],
     ['jobs', `${queued} queued, ${running} running, ${formatShare(share)} of the cluster`],

@@ -8,7 +8,7 @@ import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { formatLimits, limitsOf } from '../../flags/limits.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, pageResult } from '../../terminal/table.ts';
+import { formatFields, pageResult } from '../../terminal/table.ts';
 import type { QUEUE } from './scheduling-commands.ts';
 
 const HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE', 'STRATEGY', 'LIMITS'];
@@ -60,7 +60,7 @@ function describeQueue(queue: QueueView): string {
     ({ project, queued, running, share }) =>
       `${project}: ${queued} queued, ${running} running, ${formatShare(share)} of the cluster`,
   );
-  return fields([
+  return formatFields([
     ['queue', queue.name],
     ['state', queue.paused ? 'paused' : 'open'],
     ['weight', String(queue.weight)],

@@ -12,7 +12,7 @@ import { omitUndefined } from '../../flags/flag-values.ts';
 import { readSpec } from '../../flags/read-spec.ts';
 import { specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { Result } from '../../terminal/result.ts';
-import { fields, pageResult, table } from '../../terminal/table.ts';
+import { formatFields, pageResult, table } from '../../terminal/table.ts';
 import type { SCHEDULE } from './scheduling-commands.ts';
 
 export const schedule: Action<typeof SCHEDULE> = {
@@ -85,7 +85,7 @@ function scheduleResult(view: ScheduleView): Result {
  */
 function describeSchedule(view: ScheduleView, columns: number | null): string {
   const { lastError, buffered, next } = view;
-  const head = fields([
+  const head = formatFields([
     ['schedule', view.name],
     ['project', view.spec.project ?? DEFAULT_NAME],
     ['state', view.state],

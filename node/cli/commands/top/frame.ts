@@ -1,25 +1,31 @@
 import type { MemberView, QueueView, RunnerView, StatsView } from '../../../../src/api/views/views.ts';
-import { formatDuration, formatNumber, formatShare, formatSize, trimZero } from '../../../../src/api/wording/format.ts';
+import {
+  formatShortDuration,
+  formatNumber,
+  formatShare,
+  formatSize,
+  trimZero,
+} from '../../../../src/api/wording/format.ts';
 import { shortId } from '../../../../src/base/object-names.ts';
 import { FINAL_STATES } from '../../../../src/jobs/job.ts';
 import { formatAge, formatRunnerLabels } from '../../terminal/format-values.ts';
-import type { Style } from '../../terminal/output.ts';
+import type { Style } from '../../terminal/program-output.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { layOutTable } from '../../terminal/table.ts';
-import { cut } from '../../terminal/text-width.ts';
-import type { Rates, Snapshot } from './snapshot.ts';
+import { truncateToWidth } from '../../terminal/text-width.ts';
+import type { Rates, TopSnapshot } from './top-snapshot.ts';
 
-export type Sort = 'busiest' | 'name';
+export type FrameSort = 'busiest' | 'name';
 
 export interface FrameOptions {
   readonly columns: number;
   /** The height of the frame, or null for no limit. */
   readonly rows: number | null;
-  readonly sort: Sort;
+  readonly sort: FrameSort;
 }
 
 /** One line and its style. */
-export interface Line {
+export interface FrameLine {
   readonly text: string;
   readonly style: Style;
 }
@@ -27,7 +33,7 @@ export interface Line {
 /** A heading and its rows, of which as many are shown as fit. */
 interface Block {
   readonly heading: string;
-  readonly rows: readonly Line[];
+  readonly rows: readonly FrameLine[];
 }
 
 const BAR_WIDTH = 8;
@@ -43,7 +49,7 @@ const QUEUE_HEADING = ['QUEUE', 'STATE', 'WEIGHT', 'QUEUED', 'RUNNING', 'SHARE']
 const BLOCK_OVERHEAD = 2;
 
 /** Renders a frame within the given rows and columns; what does not fit is cut. */
-export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOptions): Line[] {
+export function renderFrame(snapshot: TopSnapshot, { columns, rows, sort }: FrameOptions): FrameLine[] {
   const head = headLines(snapshot);
   const blocks = [
     membersBlock(snapshot, columns),
@@ -52,10 +58,12 @@ export function renderFrame(snapshot: Snapshot, { columns, rows, sort }: FrameOp
   ];
   const present = blocks.filter((tableBlock) => tableBlock !== null);
   const body = fitBlocks(present, rows === null ? null : Math.max(0, rows - head.length));
-  return [...head, ...body].slice(0, rows ?? undefined).map(({ text, style }) => ({ text: cut(text, columns), style }));
+  return [...head, ...body]
+    .slice(0, rows ?? undefined)
+    .map(({ text, style }) => ({ text: truncateToWidth(text, columns), style }));
 }
 
-function headLines({ at, cluster, stats, rates }: Snapshot): Line[] {
+function headLines({ at, cluster, stats, rates }: TopSnapshot): FrameLine[] {
   const { jobs, totals, oldestQueued } = stats;
   const ended = FINAL_STATES.filter((state) => totals.ended[state] > 0).map(
     (state) => `${formatNumber(totals.ended[state])} ${state}`,
@@ -71,11 +79,11 @@ function headLines({ at, cluster, stats, rates }: Snapshot): Line[] {
     line(`oldest  ${oldestQueued === null ? 'none queued' : describeOldest(oldestQueued, at)}`),
     ...warnings
       .slice(0, WARNINGS)
-      .map(({ code, detail }): Line => ({ text: plain(`warning: ${detail} (${code})`), style: 'yellow' })),
+      .map(({ code, detail }): FrameLine => ({ text: plain(`warning: ${detail} (${code})`), style: 'yellow' })),
   ];
 }
 
-function formatTitle(at: string, cluster: Snapshot['cluster']): string {
+function formatTitle(at: string, cluster: TopSnapshot['cluster']): string {
   const time = at.slice(11, 19);
   if (cluster === null) return `quorate  ${time}`;
   const { clusterId, leader, term, commitIndex } = cluster;
@@ -92,11 +100,11 @@ function describeOldest(
   { id, name, queue, project, submittedAt }: NonNullable<StatsView['oldestQueued']>,
   at: string,
 ): string {
-  const age = formatDuration(Math.max(0, Date.parse(at) - Date.parse(submittedAt)));
+  const age = formatShortDuration(Math.max(0, Date.parse(at) - Date.parse(submittedAt)));
   return plain(`submitted ${age} ago: ${id}${name === null ? '' : ` ${name}`}, in ${queue} for ${project}`);
 }
 
-function membersBlock({ at, cluster }: Snapshot, columns: number): Block | null {
+function membersBlock({ at, cluster }: TopSnapshot, columns: number): Block | null {
   if (cluster === null) return null;
   const now = Date.parse(at);
   const rows = cluster.members.map((member) => memberCells(member, cluster.leader, now));
@@ -120,7 +128,7 @@ function memberCells(member: MemberView, leader: string | null, now: number): re
   ];
 }
 
-function runnersBlock({ runners }: Snapshot, columns: number, sort: Sort): Block | null {
+function runnersBlock({ runners }: TopSnapshot, columns: number, sort: FrameSort): Block | null {
   if (runners === null) return null;
   const sorted = runners.toSorted(
     (a, b) => (sort === 'busiest' ? b.running.length - a.running.length : 0) || byText(a.id, b.id),
@@ -151,7 +159,7 @@ function runnerCells(runner: RunnerView): readonly string[] {
   ];
 }
 
-function queuesBlock({ queues }: Snapshot, columns: number, sort: Sort): Block {
+function queuesBlock({ queues }: TopSnapshot, columns: number, sort: FrameSort): Block {
   const work = ({ queued, running }: QueueView): number => queued + running;
   const sorted = queues.toSorted((a, b) => (sort === 'busiest' ? work(b) - work(a) : 0) || byText(a.name, b.name));
   return tableBlock(QUEUE_HEADING, sorted.map(queueCells), columns, (i) =>
@@ -187,7 +195,7 @@ function byText(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-function line(text: string): Line {
+function line(text: string): FrameLine {
   return { text, style: 'plain' };
 }
 
@@ -195,7 +203,7 @@ function line(text: string): Line {
  * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The
  * last line of a truncated block says how many rows were omitted.
  */
-function fitBlocks(blocks: readonly Block[], rows: number | null): Line[] {
+function fitBlocks(blocks: readonly Block[], rows: number | null): FrameLine[] {
   const wanted = blocks.map((tableBlock) => Math.max(1, tableBlock.rows.length) + BLOCK_OVERHEAD);
   const given = rows === null ? wanted : divideRows(wanted, rows);
   return blocks.flatMap((tableBlock, i) => fitBlock(tableBlock, given[i] ?? 0));
@@ -217,7 +225,7 @@ function divideRows(wanted: readonly number[], rows: number): readonly number[] 
   return given;
 }
 
-function fitBlock({ heading, rows }: Block, room: number): Line[] {
+function fitBlock({ heading, rows }: Block, room: number): FrameLine[] {
   if (room <= BLOCK_OVERHEAD) return [];
   const shown = rows.length + BLOCK_OVERHEAD <= room ? rows : rows.slice(0, room - BLOCK_OVERHEAD - 1);
   const rest = rows.length - shown.length;

@@ -1,5 +1,5 @@
 import type { CommandContext } from '../../terminal/command-context.ts';
-import type { Line } from './frame.ts';
+import type { FrameLine } from './frame.ts';
 
 /** The xterm control sequences for the alternate screen, the cursor and synchronized updates. */
 const ENTER = '\u001b[?1049h\u001b[?25l\u001b[2J';
@@ -47,7 +47,7 @@ export class Screen {
   }
 
   /** Writes only the lines that changed. */
-  async draw(lines: readonly Line[]): Promise<void> {
+  async draw(lines: readonly FrameLine[]): Promise<void> {
     if (!this.#isOpen) return;
     const { stdout } = this.#context;
     const painted = lines.map(({ style, text }) => stdout.paint(style, text));

@@ -8,10 +8,10 @@ import type { StopSignal } from '../../terminal/command-context.ts';
 import { interruptExitCode } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { cut } from '../../terminal/text-width.ts';
-import { type Line, renderFrame, type Sort } from './frame.ts';
+import { truncateToWidth } from '../../terminal/text-width.ts';
+import { type FrameLine, renderFrame, type FrameSort } from './frame.ts';
 import { Screen } from './screen.ts';
-import { type Snapshot, SnapshotSource } from './snapshot.ts';
+import { type TopSnapshot, SnapshotSource } from './top-snapshot.ts';
 import type { TOP } from './top-commands.ts';
 
 const MIN_INTERVAL_MS = 100;
@@ -40,8 +40,8 @@ class TopView {
   readonly #intervalMs: number;
   readonly #stop = new AbortController();
   #endedBy: StopSignal | null = null;
-  #sort: Sort = 'busiest';
-  #snapshot: Snapshot | null = null;
+  #sort: FrameSort = 'busiest';
+  #snapshot: TopSnapshot | null = null;
   /** Why the snapshot is out of date. */
   #staleReason: string | null = null;
 
@@ -134,7 +134,7 @@ class TopView {
     }
   }
 
-  #lines(): Line[] {
+  #lines(): FrameLine[] {
     const { stdout } = this.#context;
     const columns = stdout.columns ?? SMALL_TERMINAL.columns;
     const rows = stdout.rows ?? SMALL_TERMINAL.rows;
@@ -142,9 +142,9 @@ class TopView {
     const frame = renderFrame(this.#snapshot, { columns, rows: Math.max(0, rows - 1), sort: this.#sort });
     while (frame.length < rows - 1) frame.push({ text: '', style: 'plain' });
     const keys = `q quit  s sort by ${this.#sort === 'busiest' ? 'name' : 'activity'}`;
-    const foot: Line =
+    const foot: FrameLine =
       this.#staleReason === null ? { text: keys, style: 'dim' } : { text: plain(this.#staleReason), style: 'red' };
-    return [...frame, { ...foot, text: cut(foot.text, columns) }];
+    return [...frame, { ...foot, text: truncateToWidth(foot.text, columns) }];
   }
 }
 

@@ -71,7 +71,7 @@ interface Volume extends SharedPath {
   readonly hasOwner: boolean;
 }
 
-export interface BundleOptions {
+export interface ContainerBundleOptions {
   /** The folder of the container, in which its image is or will be mounted. */
   readonly folder: string;
   /** The files of the image. */
@@ -91,7 +91,7 @@ export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
  * Creates the volumes and small files of a container, and returns its configuration.
  * @throws Rejection `invalidRequest` or a system error
  */
-export function makeBundle(wanted: WantedContainer, options: BundleOptions): Bundle {
+export function makeBundle(wanted: WantedContainer, options: ContainerBundleOptions): Bundle {
   const { folder, system, seccomp, deviceFiles, borrowedUser } = options;
   const { name, hostname, gpus = [], privileged } = wanted;
   const user = borrowedUser

@@ -1,10 +1,10 @@
 import { type DiskUnit, diskUsage } from '../../../platform/fs/disk-room.ts';
-import type { Launcher } from '../../launch/launcher.ts';
+import type { ProcessLauncher } from '../../launch/launcher.ts';
 import { createRunHelper, type RunHelper } from '../../launch/run-helper.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile, type MakeMemoryFile } from '../../system/memory-file.ts';
 import { type HolderDependencies, startHolder } from '../network/namespace-holder.ts';
-import { type Hold, openUserNamespace, type UserNamespace } from '../users/user-namespace.ts';
+import { type StartNamespaceHolder, openUserNamespace, type UserNamespace } from '../users/user-namespace.ts';
 
 /** The means by which a runner process without root acts as root of the user namespace of its containers. */
 export interface ContainerRoot extends UserNamespace {
@@ -16,7 +16,7 @@ export interface ContainerRoot extends UserNamespace {
  * Opens the user namespace of containers.
  * @returns null if this process is root itself, or a string that describes what is missing
  */
-export async function openContainerRoot(launcher: Launcher): Promise<ContainerRoot | string | null> {
+export async function openContainerRoot(launcher: ProcessLauncher): Promise<ContainerRoot | string | null> {
   if (process.getuid?.() === 0) return null;
   if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'they need Linux on x86-64 or arm64';
   const makeMemoryFile = await createMakeMemoryFile();
@@ -27,7 +27,7 @@ export async function openContainerRoot(launcher: Launcher): Promise<ContainerRo
   return { ...found, makeMemoryFile, runHelper: createRunHelper({ launcher, makeMemoryFile }) };
 }
 
-function holdWith(dependencies: HolderDependencies): Hold {
+function holdWith(dependencies: HolderDependencies): StartNamespaceHolder {
   return (command) =>
     new Promise((resolve, reject) => {
       let isReady = false;

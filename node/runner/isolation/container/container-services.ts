@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { bundleFolder, type WantedContainer } from './container-bundle.ts';
 import { variablesOf } from './container-config.ts';
-import type { StartPlace } from './container-start.ts';
+import type { ContainerStartContext } from './container-start.ts';
 import { ENTER_GROUP } from './privileged-container.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
@@ -17,7 +17,7 @@ const PORTS_MAX = 20;
 const HIGHEST_PORT = 65_535;
 
 /** A container that runs beside that of the job. */
-export interface Service {
+export interface ServiceContainer {
   readonly container: Omit<WantedContainer, 'shared'>;
   readonly hostNames: readonly string[];
   /**
@@ -33,7 +33,10 @@ export interface Service {
  * Returns the services of a job.
  * @param images the images of the services, in the order of the spec
  */
-export function servicesOf(specs: readonly ServiceSpec[], images: readonly ContainerImage[]): readonly Service[] {
+export function servicesOf(
+  specs: readonly ServiceSpec[],
+  images: readonly ContainerImage[],
+): readonly ServiceContainer[] {
   const taken = new Set(specs.flatMap(aliasesOf).map((alias) => alias.toLowerCase()));
   return specs.flatMap((spec, index) => {
     const image = images[index];
@@ -51,18 +54,18 @@ export function servicesOf(specs: readonly ServiceSpec[], images: readonly Conta
   });
 }
 
-function reactionToEarlyEnd(kind: Service['kind'], { optional }: ServiceSpec): Service['onEarlyEnd'] {
+function reactionToEarlyEnd(kind: ServiceContainer['kind'], { optional }: ServiceSpec): ServiceContainer['onEarlyEnd'] {
   if (kind === 'deniedDaemon') return 'ignore';
   return optional ? 'warn' : 'fail';
 }
 
-function kindOf({ image, privileged }: ServiceSpec): Service['kind'] {
+function kindOf({ image, privileged }: ServiceSpec): ServiceContainer['kind'] {
   if (isDockerDaemon(image)) return privileged ? 'daemon' : 'deniedDaemon';
   return privileged ? 'privileged' : 'ordinary';
 }
 
 /** Returns the ports that are awaited. A service is ready once it listens on one of them. */
-function awaitedPorts({ container: { image, env }, kind }: Service): readonly number[] {
+function awaitedPorts({ container: { image, env }, kind }: ServiceContainer): readonly number[] {
   const variables = Object.entries({ ...variablesOf(image.env), ...env });
   // As in gitlab-runner, the name may have any case.
   const named = Number(variables.find(([name]) => name.toUpperCase() === 'HEALTHCHECK_TCP_PORT')?.[1]);
@@ -100,7 +103,7 @@ const BASE64_LINE = /^\s*(?:[\w+/=-]{4})+\s*$/;
  * Returns the last output of the services, for the log of their job.
  * @throws a system error
  */
-export function lastOutputOf(services: readonly Service[], folder: string): string {
+export function lastOutputOf(services: readonly ServiceContainer[], folder: string): string {
   const count = existsSync(`${folder}/job.pid`) ? LOG_LINES.afterJob : LOG_LINES.beforeJob;
   const texts = services.map(({ container: { name, hostname } }) => {
     const lines = readLastLines(`${folder}/${name}.log`, count);
@@ -174,7 +177,10 @@ done
 exec "$@"`;
 
 /** Returns the beginning of a command that starts the services, and then runs the rest. */
-export function startServices(services: readonly Service[], { layout, runtime }: StartPlace): readonly string[] {
+export function startServices(
+  services: readonly ServiceContainer[],
+  { layout, runtime }: ContainerStartContext,
+): readonly string[] {
   if (services.length === 0) return [];
   const texts = services.map((service) => {
     const { name, hostname } = service.container;

@@ -1,7 +1,13 @@
 import { chownSync, mkdirSync, writeFileSync } from 'node:fs';
 import { type AttemptLayout, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
 import { giveFolders } from '../users/job-folders.ts';
-import { type Bundle, bundleFolder, type BundleOptions, makeBundle, type WantedContainer } from './container-bundle.ts';
+import {
+  type Bundle,
+  bundleFolder,
+  type ContainerBundleOptions,
+  makeBundle,
+  type WantedContainer,
+} from './container-bundle.ts';
 import type { ContainerProcess } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
@@ -25,7 +31,7 @@ export interface StagedContainers {
 /** Where the containers of an attempt start: their images are mounted there, and their bundles are in `MEMORY`. */
 export interface ContainerStage {
   readonly process: ContainerProcess;
-  /** The user who may open the job's streams again. See `Preparation`. */
+  /** The user who may open the job's streams again. See `LaunchPreparation`. */
   readonly owner?: { readonly uid: number; readonly gid: number };
   /**
    * Returns a command that runs another one on this stage.
@@ -39,7 +45,7 @@ export interface ContainerStage {
   readonly namespaces: readonly string[];
   /** The beginning of a command that runs the rest with streams that the user of the job may open again. */
   readonly giveStreams: readonly string[];
-  /** Runs after the job's processes have ended, and before the end is reported. See `Preparation`. */
+  /** Runs after the job's processes have ended, and before the end is reported. See `LaunchPreparation`. */
   readonly settle?: (done: () => void) => void;
   /** Releases what the stage holds. It may be called repeatedly. */
   close(): void;
@@ -72,7 +78,7 @@ export function createRootStages(
     }));
     const bound = services.flatMap(({ name, privileged }) => (privileged ? groupFiles(name, privileged.group) : []));
     const mounts = mountPrivately({ bound, overlays, readOnly: '/sys/fs/cgroup', hidden });
-    const write = (container: WantedContainer, more: Pick<BundleOptions, 'borrowedUser'> = {}): Bundle => {
+    const write = (container: WantedContainer, more: Pick<ContainerBundleOptions, 'borrowedUser'> = {}): Bundle => {
       const folder = folderIn(layout, container);
       const system = { layers: [mountPoint(folder)] };
       const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'created', ...more });

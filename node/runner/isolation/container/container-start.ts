@@ -12,7 +12,7 @@ import { bundleFolder } from './container-bundle.ts';
 export const CONTAINERS = { before: 'before', job: 'job', after: 'after' } as const;
 
 /** What the steps that start containers need to know about the attempt. */
-export interface StartPlace {
+export interface ContainerStartContext {
   readonly layout: AttemptLayout;
   /** The call of the runtime, without its command. Its words contain no blanks. */
   readonly runtime: readonly string[];
@@ -95,7 +95,7 @@ exec "$@"`;
  * Runs `helper.before`, and the rest only if that succeeds.
  * @param receivers the containers that get the variables which it has written
  */
-export function runBefore(place: StartPlace, receivers: readonly string[]): readonly string[] {
+export function runBefore(place: ContainerStartContext, receivers: readonly string[]): readonly string[] {
   return [SHELL, '-c', RUN_BEFORE, SHELL, helperCommand(place, CONTAINERS.before), place.stdin, receivers.join(' ')];
 }
 
@@ -117,12 +117,12 @@ ofHelper=$?
 exit "$ofHelper"`;
 
 /** Runs the rest, which is the job, and then `helper.after`. The first failure decides the exit code. */
-export function runAfter(place: StartPlace): readonly string[] {
+export function runAfter(place: ContainerStartContext): readonly string[] {
   const pid = pidFile(place.layout, CONTAINERS.job);
   return [SHELL, '-c', RUN_AFTER, SHELL, helperCommand(place, CONTAINERS.after), place.stdin, pid];
 }
 
-export function runJob({ layout, runtime }: StartPlace): readonly string[] {
+export function runJob({ layout, runtime }: ContainerStartContext): readonly string[] {
   const log = ['--log', `${layout.container}/log`, '--log-format', 'json'];
   return [...runtime, ...log, ...runArguments(layout, CONTAINERS.job)];
 }
@@ -132,7 +132,7 @@ export function pidFile({ container }: AttemptLayout, name: string): string {
   return `${container}/${name}.pid`;
 }
 
-function helperCommand({ layout, runtime }: StartPlace, name: string): string {
+function helperCommand({ layout, runtime }: ContainerStartContext, name: string): string {
   return [...runtime, ...runArguments(layout, name)].map(quote).join(' ');
 }
 

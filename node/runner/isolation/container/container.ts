@@ -9,8 +9,13 @@ import { attemptName, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attem
 import type { Remover } from '../../folders/remover.ts';
 import type { Enclose, EnteringProcess, ReadyPreparation } from '../../launch/enclosure.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import { failed, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
-import { jobInContainer, killContainer, mountName, type StopSignal } from '../../processes/container-processes.ts';
+import { jobFaultEnd, machineFailed, machineUnable } from '../../launch/launch-failure.ts';
+import {
+  jobInContainer,
+  killContainer,
+  mountName,
+  type ContainerStopSignals,
+} from '../../processes/container-processes.ts';
 import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { readResolver, resolverInside } from '../network/resolver.ts';
@@ -18,7 +23,7 @@ import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/in
 import { giveInputs } from '../users/job-folders.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
-import { hostsFileOf, lastOutputOf, type Service, servicesOf, startServices } from './container-services.ts';
+import { hostsFileOf, lastOutputOf, type ServiceContainer, servicesOf, startServices } from './container-services.ts';
 import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
 import {
   buildsMountPoint,
@@ -28,7 +33,7 @@ import {
   runAfter,
   runBefore,
   runJob,
-  type StartPlace,
+  type ContainerStartContext,
 } from './container-start.ts';
 import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
 import { MEMORY } from './mount-namespace.ts';
@@ -94,7 +99,7 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
       network?.release();
       dependencies.gpus.release(gpus);
       dependencies.remover.remove(layout.container);
-      if (error instanceof Rejection) return { kind: 'refused', end: failed(null, error.message) };
+      if (error instanceof Rejection) return { kind: 'refused', end: jobFaultEnd(null, error.message) };
       return { kind: 'refused', end: machineUnable('this machine could not prepare its container', error) };
     }
   };
@@ -179,8 +184,8 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
 /** Returns the command that starts all containers of the attempt, in their order. */
 function startCommand(
   { assignment, images }: Wanted,
-  services: readonly Service[],
-  place: StartPlace,
+  services: readonly ServiceContainer[],
+  place: ContainerStartContext,
 ): readonly string[] {
   const { helper, buildsFolder } = assignment.spec;
   const { before, after } = (images.helper && helper) ?? {};
@@ -193,7 +198,7 @@ function startCommand(
   ];
 }
 
-function receiversOfVariables(services: readonly Service[]): readonly string[] {
+function receiversOfVariables(services: readonly ServiceContainer[]): readonly string[] {
   return [JOB, ...services.map(({ container }) => container.name)];
 }
 
@@ -202,7 +207,7 @@ function receiversOfVariables(services: readonly Service[]): readonly string[] {
  * in its own way. A command of the job, such as a shell script, may not, so its other processes get TERM.
  * @throws Rejection `invalidRequest`
  */
-function stopSignalFor({ spec }: Assignment, image: ContainerImage): StopSignal | null {
+function stopSignalFor({ spec }: Assignment, image: ContainerImage): ContainerStopSignals | null {
   const first = imageStopSignal(image);
   if (first === null) return null;
   const hasEntrypoint = typeof spec.image === 'object' && spec.image.entrypoint !== undefined;
@@ -210,7 +215,11 @@ function stopSignalFor({ spec }: Assignment, image: ContainerImage): StopSignal 
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
-function makeStage(dependencies: ContainerDependencies, all: Wanted, services: readonly Service[]): ContainerStage {
+function makeStage(
+  dependencies: ContainerDependencies,
+  all: Wanted,
+  services: readonly ServiceContainer[],
+): ContainerStage {
   const { assignment, layout, wanted, gpus } = all;
   const { api } = all.network;
   const folder = layout.container;

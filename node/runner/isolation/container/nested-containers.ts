@@ -3,7 +3,7 @@
 // help it: without configuration, Docker and BuildKit accept a registry without TLS only at a loopback address.
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import { NESTED_API_PORT, targetOf } from '../network/job-networks.ts';
+import { NESTED_API_PORT, parseApiTarget } from '../network/job-networks.ts';
 import type { WantedContainer } from './container-bundle.ts';
 import { variablesOf } from './container-config.ts';
 
@@ -71,7 +71,7 @@ connect() {
   [ ! "/proc/$pid/ns/net" -ef /proc/self/ns/net ] || return
   gateway=$(inside ip -4 route | sed -n 's/^default via \\([0-9.]*\\).*/\\1/p')
   [ -n "$gateway" ] || return
-  ${api === null ? '' : `redirect_port ${targetOf(api).port} ${NESTED_API_PORT}`}
+  ${api === null ? '' : `redirect_port ${parseApiTarget(api).port} ${NESTED_API_PORT}`}
   redirect_names
 }
 

@@ -4,7 +4,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { MakeMemoryFile } from '../../system/memory-file.ts';
-import { type Bundle, type BundleOptions, makeBundle, type WantedContainer } from './container-bundle.ts';
+import { type Bundle, type ContainerBundleOptions, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
 import type { ContainerUser } from '../users/container-user.ts';
@@ -94,7 +94,10 @@ export function createUserNamespaceStages(
   return (staged) => {
     const { job, services, helpers, layout } = staged;
     const trap = staged.hasOverlay ? dependencies.trap : null;
-    const bundleOf = (container: WantedContainer, options: Pick<BundleOptions, 'seccomp' | 'borrowedUser'>) => {
+    const bundleOf = (
+      container: WantedContainer,
+      options: Pick<ContainerBundleOptions, 'seccomp' | 'borrowedUser'>,
+    ) => {
       const folder = folderIn(layout, container);
       makeOverlayFolders({ folder, layers: container.image.layers });
       const system = { layers: container.image.layers, isOpaque };

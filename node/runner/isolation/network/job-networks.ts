@@ -160,7 +160,7 @@ export class JobNetworks {
   take(wanted: WantedNetwork): JobNetwork {
     const { reach, api, adbPort, isPrivileged } = wanted;
     let isReusable = adbPort === undefined && !isPrivileged;
-    const target = api === null ? null : targetOf(api);
+    const target = api === null ? null : parseApiTarget(api);
     const kind = `${reach} ${target?.url ?? ''}`;
     const namespace = (isReusable ? this.#reuse(kind) : null) ?? this.#make(kind, wanted, target);
     const options = this.#enterOptions;
@@ -396,7 +396,7 @@ interface ApiTarget {
  */
 const DIRECT = new Set(['127.0.0.1', '::1', 'localhost', '0.0.0.0', '::']);
 
-export function targetOf(url: string): ApiTarget {
+export function parseApiTarget(url: string): ApiTarget {
   const { hostname, port } = new URL(url);
   const host = hostname.replaceAll(/^\[|\]$/g, '');
   const number = Number(port || 80);

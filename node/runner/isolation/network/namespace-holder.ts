@@ -1,13 +1,13 @@
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import type { Launcher } from '../../launch/launcher.ts';
+import type { ProcessLauncher } from '../../launch/launcher.ts';
 import { isGroupLeft, signalGroup } from '../../processes/process-group.ts';
 import type { InputPipe, MakeInputPipe, MakePipe, Pipe } from '../../system/make-pipe.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 
 export interface HolderDependencies {
-  readonly launcher: Pick<Launcher, 'launch'>;
+  readonly launcher: Pick<ProcessLauncher, 'launch'>;
   readonly makePipe: MakePipe;
   readonly makeInputPipe: MakeInputPipe;
   readonly makeMemoryFile: MakeMemoryFile;

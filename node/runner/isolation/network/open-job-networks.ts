@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
-import type { Launcher } from '../../launch/launcher.ts';
+import type { ProcessLauncher } from '../../launch/launcher.ts';
 import { createRunHelper } from '../../launch/run-helper.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
@@ -19,7 +19,7 @@ export async function openJobNetworks({
   launcher,
 }: {
   readonly logger: Logger;
-  readonly launcher: Launcher;
+  readonly launcher: ProcessLauncher;
 }): Promise<JobNetworks | string> {
   if (process.platform !== 'linux' || launcher.name !== 'posixSpawn') return 'it needs Linux on x86-64 or arm64';
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;

@@ -3,7 +3,7 @@ import {
   AUDIT,
   encodeFilter,
   forArchitecture,
-  give,
+  returnDecision,
   IF_EQUAL,
   load,
   NOTIFY,
@@ -28,10 +28,10 @@ export function findRenameCall(architecture: number, number: number): RenameCall
 /** Returns a filter that passes each rename to its listener, and allows everything else. */
 export function renameFilter(): Uint8Array {
   const blocks = [...NUMBERS].flatMap(([audit, calls]) => {
-    const rules = [...calls.keys()].flatMap((number) => [unless(IF_EQUAL, number), give(NOTIFY)]);
-    return forArchitecture(audit, [load(NUMBER), ...rules, give(ALLOW)]);
+    const rules = [...calls.keys()].flatMap((number) => [unless(IF_EQUAL, number), returnDecision(NOTIFY)]);
+    return forArchitecture(audit, [load(NUMBER), ...rules, returnDecision(ALLOW)]);
   });
-  return encodeFilter([...blocks, give(ALLOW)]);
+  return encodeFilter([...blocks, returnDecision(ALLOW)]);
 }
 
 function byNumber(numbers: Partial<Record<RenameCall, number>>): ReadonlyMap<number, RenameCall> {

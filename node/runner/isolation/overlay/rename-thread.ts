@@ -6,7 +6,7 @@ import { retryOnEmfile } from '../../system/descriptors.ts';
 import { type Libc, loadLibc } from '../../system/libc.ts';
 import { findRenameCall, renameFilter } from './rename-calls.ts';
 import { SpawnSlot } from './spawn-slot.ts';
-import { loadTrapCalls, type Notification, type TrapCalls } from './trap-calls.ts';
+import { loadTrapCalls, type SeccompNotification, type TrapCalls } from './trap-calls.ts';
 
 /**
  * The thread of `RenameTrap`. It lets the rename of a file continue at once, and passes that of a folder to the main
@@ -25,7 +25,7 @@ export interface RenameThreadData {
 export type FromRenameThread =
   | { readonly kind: 'ready' }
   /** A call that waits, with descriptors of the folders that it would move. The receiver closes them. */
-  | { readonly kind: 'folders'; readonly call: Notification; readonly folders: readonly number[] };
+  | { readonly kind: 'folders'; readonly call: SeccompNotification; readonly folders: readonly number[] };
 
 const AT_FDCWD = -100n;
 const RENAME_EXCHANGE = 2n;
@@ -83,7 +83,7 @@ interface PathArgument {
   readonly address: bigint;
 }
 
-function movedPaths({ architecture, number, args }: Notification): readonly PathArgument[] {
+function movedPaths({ architecture, number, args }: SeccompNotification): readonly PathArgument[] {
   const call = findRenameCall(architecture, number);
   const [first = 0n, second = 0n, third = 0n, fourth = 0n, flags = 0n] = args;
   if (call === undefined) return [];
@@ -97,7 +97,7 @@ function movedPaths({ architecture, number, args }: Notification): readonly Path
  * Opens the folder at a path of the calling process, or returns null if the path leads to no folder.
  * @throws a system error, for example if the process has ended
  */
-function openFolder(calls: TrapCalls, { pid }: Notification, { base, address }: PathArgument): number | null {
+function openFolder(calls: TrapCalls, { pid }: SeccompNotification, { base, address }: PathArgument): number | null {
   const path = readText(pid, address);
   const root = `/proc/${pid}/root`;
   if (path.toString('latin1', 0, 1) === '/') return calls.findFolder(root, path);

@@ -9,7 +9,7 @@ import type { Libc } from '../../system/libc.ts';
 import { copyUpFolder } from './copy-up-folder.ts';
 import type { FromRenameThread, RenameThreadData } from './rename-thread.ts';
 import { SpawnSlot } from './spawn-slot.ts';
-import { loadTrapCalls, type Notification } from './trap-calls.ts';
+import { loadTrapCalls, type SeccompNotification } from './trap-calls.ts';
 
 /**
  * Lets jobs rename their input folders on an overlay that was mounted without root, for which Linux answers EXDEV. A
@@ -70,7 +70,7 @@ export async function openRenameTrap(folder: string): Promise<RenameTrap | strin
   }
 
   const served = new Map<string, ServedAttempt>();
-  async function copyUp(call: Notification, folders: readonly number[]): Promise<void> {
+  async function copyUp(call: SeccompNotification, folders: readonly number[]): Promise<void> {
     for (const fd of folders) {
       const attempt = served.get(mountOf(call.pid, fd) ?? '');
       if (attempt !== undefined) {

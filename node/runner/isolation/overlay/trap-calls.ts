@@ -4,7 +4,7 @@ import { createAllocator, loadLibrary, O_CLOEXEC } from '../../system/libc.ts';
 import { INSTRUCTION_BYTES } from '../../system/seccomp-filter.ts';
 
 /** A system call at which a process waits for its listener; see seccomp_unotify(2). */
-export interface Notification {
+export interface SeccompNotification {
   readonly listener: number;
   readonly id: bigint;
   /** The id of the thread that has made the call. */
@@ -29,9 +29,9 @@ export interface TrapCalls {
   /** Blocks until some of the descriptors can be read or have ended. */
   poll(descriptors: readonly number[]): ReadonlyMap<number, 'readable' | 'ended'>;
   /** Returns the next waiting call, or null if it was interrupted meanwhile. */
-  receive(listener: number): Notification | null;
+  receive(listener: number): SeccompNotification | null;
   /** Lets Linux run the call. It never throws, because the calling process may have ended. */
-  resume(call: Pick<Notification, 'listener' | 'id'>): void;
+  resume(call: Pick<SeccompNotification, 'listener' | 'id'>): void;
   /** Opens a folder as a process with this root would find it. Returns null if the path leads to none. */
   findFolder(root: string, path: Buffer): number | null;
 }

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readlinkSync } from 'node:fs';
 import { Fault } from '../../../../src/base/errors.ts';
-import type { Entry } from '../../launch/enclosure.ts';
+import type { ExecPreparation } from '../../launch/enclosure.ts';
 import { createAllocator, loadLibc } from '../../system/libc.ts';
 import type { MemoryFile } from '../../system/memory-file.ts';
 import { becomeUser, type JobAccount, NSENTER, withVariables } from '../users/job-account.ts';
@@ -102,7 +102,7 @@ export function enterSandbox(
   { executable, seccomp, account, openOwner }: EnteredSandbox,
   { command, env, cwd }: EnteringProgram,
   first: number,
-): Entry {
+): ExecPreparation {
   const inside = firstInside(first);
   if (inside === null) return { kind: 'notReady' };
   const { variables, argv } = withVariables(command, env, 'reset', cwd);

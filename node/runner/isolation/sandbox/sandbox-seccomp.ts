@@ -4,7 +4,7 @@ import {
   AUDIT,
   encodeFilter,
   forArchitecture,
-  give,
+  returnDecision,
   IF_ANY_BIT,
   IF_AT_LEAST,
   IF_EQUAL,
@@ -112,30 +112,35 @@ const ENOSYS = REFUSE | 38;
  */
 export function seccompProgram(architecture: string): Uint8Array {
   const blocks = architecture === 'arm64' ? [ARM64] : [X64, X86];
-  return encodeFilter([...blocks.flatMap(block), give(EPERM)]);
+  return encodeFilter([...blocks.flatMap(block), returnDecision(EPERM)]);
 }
 
 /** Decides all calls of one architecture, and continues after the block for others. */
 function block({ audit, refused, clone, setns, ioctl, socket }: Architecture): readonly Instruction[] {
   const rules = [
     load(NUMBER),
-    ...(audit === X64.audit ? [unless(IF_AT_LEAST, X32), give(ENOSYS)] : []),
-    ...refused.flatMap((number) => [unless(IF_EQUAL, number), give(EPERM)]),
+    ...(audit === X64.audit ? [unless(IF_AT_LEAST, X32), returnDecision(ENOSYS)] : []),
+    ...refused.flatMap((number) => [unless(IF_EQUAL, number), returnDecision(EPERM)]),
     unless(IF_EQUAL, CLONE3),
-    give(ENOSYS),
-    ...onArgument(clone, 0, [unless(IF_ANY_BIT, NEW_NAMESPACES), give(EPERM)]),
+    returnDecision(ENOSYS),
+    ...onArgument(clone, 0, [unless(IF_ANY_BIT, NEW_NAMESPACES), returnDecision(EPERM)]),
     // Entering a user namespace needs privileges in it, which a job has in none. The call is allowed because commands
     // use it to enter the job's user namespace.
-    ...onArgument(setns, 1, [unless(IF_EQUAL, USER_NAMESPACE), give(ALLOW), give(EPERM)]),
-    ...onArgument(ioctl, 1, [unless(IF_EQUAL, TIOCSTI), give(EPERM), unless(IF_EQUAL, TIOCLINUX), give(EPERM)]),
-    ...onArgument(socket, 0, [unless(IF_EQUAL, AF_VSOCK), give(EPERM)]),
-    give(ALLOW),
+    ...onArgument(setns, 1, [unless(IF_EQUAL, USER_NAMESPACE), returnDecision(ALLOW), returnDecision(EPERM)]),
+    ...onArgument(ioctl, 1, [
+      unless(IF_EQUAL, TIOCSTI),
+      returnDecision(EPERM),
+      unless(IF_EQUAL, TIOCLINUX),
+      returnDecision(EPERM),
+    ]),
+    ...onArgument(socket, 0, [unless(IF_EQUAL, AF_VSOCK), returnDecision(EPERM)]),
+    returnDecision(ALLOW),
   ];
   return forArchitecture(audit, rules);
 }
 
 function onArgument(number: number, index: number, rules: readonly Instruction[]): readonly Instruction[] {
-  return [[IF_EQUAL, 0, rules.length + 2, number], load(argument(index)), ...rules, give(ALLOW)];
+  return [[IF_EQUAL, 0, rules.length + 2, number], load(argument(index)), ...rules, returnDecision(ALLOW)];
 }
 
 function numbers(column: 0 | 1 | 2): readonly number[] {

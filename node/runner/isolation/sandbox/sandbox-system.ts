@@ -48,9 +48,9 @@ export async function openSandboxSystem(user: SandboxUser, dataDir: string): Pro
     const folders = shownFolders({ user, dataDir, added });
     const shows = (file: string) => howShown(folders, file) !== null;
     const options = [
-      ...words(`--proc /proc --dir /sys --dir /sys/devices --ro-bind-try ${PROCESSORS} ${PROCESSORS}`),
-      ...words(`--dev /dev ${memoryAt('/dev/shm')} ${memoryAt('/tmp')}`),
-      ...words('--dir /var --symlink ../tmp /var/tmp --symlink ../run /var/run'),
+      ...splitArguments(`--proc /proc --dir /sys --dir /sys/devices --ro-bind-try ${PROCESSORS} ${PROCESSORS}`),
+      ...splitArguments(`--dev /dev ${memoryAt('/dev/shm')} ${memoryAt('/tmp')}`),
+      ...splitArguments('--dir /var --symlink ../tmp /var/tmp --symlink ../run /var/run'),
       ...folders.flatMap((folder) => mountOptions(folder, folders, copy)),
       ...resolverOptions(dataDir, shows),
     ];
@@ -86,7 +86,7 @@ function emptyAt(path: string): readonly string[] {
 }
 
 /** Splits fixed arguments of bwrap at spaces. Paths that may contain spaces must not be among them. */
-export function words(text: string): readonly string[] {
+export function splitArguments(text: string): readonly string[] {
   return text.split(' ');
 }
 

@@ -2,7 +2,7 @@ import { chownSync, existsSync, realpathSync } from 'node:fs';
 import { BUILDS_FOLDER, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
-import type { Enclose, Preparation, ReadyPreparation, WantedProcess } from '../../launch/enclosure.ts';
+import type { Enclose, LaunchPreparation, ReadyPreparation, WantedProcess } from '../../launch/enclosure.ts';
 import { jobEnvironment } from '../../launch/job-environment.ts';
 import { commandNotFound, machineUnable } from '../../launch/launch-failure.ts';
 import type { Assignment } from '../../protocol/ports.ts';
@@ -20,7 +20,7 @@ import {
   type SandboxAccount,
   startCommand,
 } from './sandbox-commands.ts';
-import { type DescribeSystem, parentFolders, words, type SandboxSystem } from './sandbox-system.ts';
+import { type DescribeSystem, parentFolders, splitArguments, type SandboxSystem } from './sandbox-system.ts';
 import { isWithin } from './shown-folders.ts';
 
 export interface SandboxDependencies {
@@ -35,7 +35,7 @@ export interface SandboxDependencies {
   readonly renames: FolderRenames;
 }
 
-const NAMESPACES = words('--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try');
+const NAMESPACES = splitArguments('--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try');
 /** The descriptors at which bwrap finds its files, in the order of `LaunchRequest.files`. */
 const ARGUMENTS = '3';
 const SECCOMP = '4';
@@ -44,7 +44,7 @@ const NETWORK = 5;
 const TMP = '/tmp';
 /** How bwrap reports the exit code for a program that does not exist. */
 const NOT_FOUND = '{ "exit-code": 127 }';
-const OWN_MOUNTS = words('/usr/bin/unshare --mount --propagation slave --');
+const OWN_MOUNTS = splitArguments('/usr/bin/unshare --mount --propagation slave --');
 
 /**
  * Runs a job in namespaces of its own, which bwrap creates: it sees the system of the machine, read-only, and of the
@@ -92,7 +92,7 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
         return found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null;
       };
       const program = { command, env, cwd, stdin, before, network, options, whyNotFound };
-      const ready = prepare({ ...dependencies, account }, program, layout);
+      const ready = prepareBwrap({ ...dependencies, account }, program, layout);
       const trapped = mount.length > 0 && renames.kind === 'byTrap' ? startedBy(renames.trap, ready) : ready;
       return withInputOverlay(trapped, assignment, layout, renames);
     } catch (error) {
@@ -157,7 +157,7 @@ interface Sandboxed {
  * Prepares the start of bwrap.
  * @throws Fault or a system error
  */
-export function prepare(
+export function prepareBwrap(
   {
     executable,
     seccomp,
@@ -176,7 +176,7 @@ export function prepare(
     ...options,
     '--chdir',
     cwd,
-    ...words(`--remount-ro /dev --remount-ro / --seccomp ${SECCOMP} --json-status-fd 1 --clearenv`),
+    ...splitArguments(`--remount-ro /dev --remount-ro / --seccomp ${SECCOMP} --json-status-fd 1 --clearenv`),
     ...start.options,
   ];
   // The options are passed in a file, because other users can read the arguments of a process, and the variables may be
@@ -265,6 +265,6 @@ function buildsFolderOptions({ spec }: Assignment, { work }: AttemptLayout): rea
   return spec.buildsFolder === true ? ['--bind', `${work}/${BUILDS_FOLDER}`, `/${BUILDS_FOLDER}`] : [];
 }
 
-function refused(end: AttemptEnd): Preparation {
+function refused(end: AttemptEnd): LaunchPreparation {
   return { kind: 'refused', end };
 }

@@ -24,7 +24,9 @@ const FIRST_FREE = 100_000;
  * Starts a command that writes a pid and continues until its input is closed.
  * @throws Error with what it wrote to its standard error if it ended before
  */
-export type Hold = (command: readonly string[]) => Promise<{ readonly pid: number; readonly end: () => void }>;
+export type StartNamespaceHolder = (
+  command: readonly string[],
+) => Promise<{ readonly pid: number; readonly end: () => void }>;
 
 export interface UserNamespace {
   /** The beginning of a command that runs the rest there, as long as this process is running. */
@@ -54,7 +56,7 @@ interface Entry extends IdRange {
  * enter it itself, because it has several threads.
  * @returns a string that describes what is missing if there can be none here
  */
-export async function openUserNamespace(hold: Hold): Promise<UserNamespace | string> {
+export async function openUserNamespace(hold: StartNamespaceHolder): Promise<UserNamespace | string> {
   for (const name of ['newuidmap', 'newgidmap']) {
     const found = findCommand(name, { path: DEFAULT_PATH, cwd: '/' });
     if (found.kind !== 'found') return `install uidmap or shadow-utils, which provide ${name}`;

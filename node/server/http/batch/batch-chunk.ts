@@ -7,7 +7,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { BatchKey } from '../../../../src/state/member.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { SubmitItem, SubmitResult } from '../../service/jobs/submitter.ts';
-import { problem } from '../requests/problem.ts';
+import { createProblem } from '../requests/problem.ts';
 
 export type LineOutcome =
   | { readonly kind: 'accepted'; readonly id: JobId }
@@ -103,7 +103,7 @@ function resolveOrRefuse(line: ChunkLine, { names }: ChunkDependencies) {
     return names.specOf(line.spec);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    settleLine(line, { kind: 'refused', error: problem(error.code, error.message, error.details) });
+    settleLine(line, { kind: 'refused', error: createProblem(error.code, error.message, error.details) });
     return null;
   }
 }
@@ -134,7 +134,7 @@ function settleByResult(line: ChunkLine, result: SubmitResult): readonly OpenLin
 
 function refusalToProblem(refusal: Refusal): Problem {
   const { code, message, details } = toRejection(refusal);
-  return problem(code, message, details);
+  return createProblem(code, message, details);
 }
 
 /** The names of the lines of one batch, for later lines that depend on them. */
@@ -156,7 +156,7 @@ export class LineNames {
         field: 'ref',
       });
     }
-    this.#refs.take(this.#project, 'ref');
+    this.#refs.acquire(this.#project, 'ref');
     const line: NamedLine = { state: 'open', id, refusedAs: null };
     this.#lines.set(name, line);
     return line;

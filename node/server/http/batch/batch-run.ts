@@ -1,5 +1,5 @@
 import type { Problem } from '../../../../src/api/views/views.ts';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { toUtf8 } from '../../../../src/base/decode-text.ts';
 import { assert, Rejection, unreachable } from '../../../../src/base/errors.ts';
@@ -10,7 +10,7 @@ import { refOfLine } from '../../../../src/jobs/batch-line.ts';
 import { checkBatchLine } from '../../../../src/jobs/check-spec.ts';
 import type { BatchKey } from '../../../../src/state/member.ts';
 import type { SubmitItem, SubmitResult } from '../../service/jobs/submitter.ts';
-import { problem, problemOf } from '../requests/problem.ts';
+import { createProblem, problemOf } from '../requests/problem.ts';
 import { type ChunkLine, type LineNames, type NamedLine, settleLine, submitChunk } from './batch-chunk.ts';
 import { type BatchText, type LineError, splitBatch } from './batch-splitter.ts';
 import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
@@ -43,7 +43,7 @@ export interface LineIdentity {
   readonly batch?: BatchKey;
 }
 
-export interface BatchOptions {
+export interface BatchRunOptions {
   /** The number of the first line. */
   readonly from: number;
   readonly requestId: string;
@@ -58,11 +58,11 @@ export interface BatchOptions {
 export async function* runBatch(
   dependencies: BatchDependencies,
   input: AsyncIterable<Buffer>,
-  options: BatchOptions,
+  options: BatchRunOptions,
 ): AsyncGenerator<Uint8Array, void> {
   const splitter = splitBatch(LIMITS.batchLineBytes);
   const { names } = dependencies;
-  const changed = new Condition();
+  const changed = new ConditionVariable();
   const answers: Promise<Uint8Array>[] = [];
   const unread = new UnreadAnswers(dependencies.answerMemory);
   let chunk: ChunkLine[] = [];
@@ -207,7 +207,7 @@ function readLine(text: BatchText, names: LineNames, identity: LineIdentity): Ch
     return { ...identity, spec, name, outcome: null };
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    return refusedLine(identity, name, problem(error.code, error.message, error.details));
+    return refusedLine(identity, name, createProblem(error.code, error.message, error.details));
   }
 }
 
@@ -220,20 +220,20 @@ function refusedLine(identity: LineIdentity, name: NamedLine | null, error: Prob
 function problemOfLineError(error: LineError): Problem {
   switch (error.kind) {
     case 'oversized':
-      return problem('tooLarge', `the job is larger than ${LIMITS.batchLineBytes} bytes`, {
+      return createProblem('tooLarge', `the job is larger than ${LIMITS.batchLineBytes} bytes`, {
         limit: { name: 'batchLineBytes', value: LIMITS.batchLineBytes },
       });
     case 'notUtf8':
-      return problem('invalidRequest', 'the job is not UTF-8: save the file as UTF-8');
+      return createProblem('invalidRequest', 'the job is not UTF-8: save the file as UTF-8');
     case 'broken':
       if (error === TOO_MANY) {
-        return problem('tooLarge', error.detail, { limit: { name: 'batchJobs', value: LIMITS.batchJobs } });
+        return createProblem('tooLarge', error.detail, { limit: { name: 'batchJobs', value: LIMITS.batchJobs } });
       }
       if (error === UNREAD) {
         const limit = { name: 'batchUnreadBytes', value: LIMITS.batchUnreadBytes };
-        return problem('tooManyRequests', error.detail, { limit });
+        return createProblem('tooManyRequests', error.detail, { limit });
       }
-      return problem('invalidRequest', error.detail);
+      return createProblem('invalidRequest', error.detail);
     default:
       return unreachable(error);
   }

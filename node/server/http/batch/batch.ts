@@ -8,13 +8,13 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { newId } from '../../../platform/new-id.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { readChunks } from '../requests/body.ts';
 import type { HttpMetrics } from '../requests/http-metrics.ts';
 import { readIdempotencyKey } from '../requests/idempotency-key.ts';
 import { problemOf } from '../requests/problem.ts';
 import { refusedPrivileges, refusedRequest } from '../requests/refused-request.ts';
-import { type Answer, handle, type Route, type RouteInput } from '../requests/route.ts';
+import { type RouteAnswer, handle, type HttpRoute, type RouteInput } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import { LineNames } from './batch-chunk.ts';
 import { type BatchDependencies, errorLine, runBatch } from './batch-run.ts';
@@ -27,7 +27,7 @@ import { AnswerMemory } from './unread-answers.ts';
 const JOBS_IN_FLIGHT = 2 * LIMITS.batchChunkJobs;
 
 export interface BatchRouteDependencies {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly logger: HttpLogger;
   readonly metrics: HttpMetrics;
 }
@@ -35,7 +35,7 @@ export interface BatchRouteDependencies {
 /**
  * Returns the route for batches, which answers while it reads: one line for each job, accepted or refused, in order.
  */
-export function batchRoutes(dependencies: BatchRouteDependencies): readonly Route[] {
+export function batchRoutes(dependencies: BatchRouteDependencies): readonly HttpRoute[] {
   const batches = new SharedLimit('batchesInFlight');
   const refs = new SharedLimit('batchRefs');
   const answerMemory = new AnswerMemory();
@@ -43,7 +43,7 @@ export function batchRoutes(dependencies: BatchRouteDependencies): readonly Rout
   return [
     handle(submitBatch, async (input) => {
       const project = shareHolder(input.identity);
-      batches.takeUntil(project, input.signal());
+      batches.acquireUntil(project, input.signal());
       const names = new LineNames(refs, project);
       const identify = await identifierOf(input, dependencies.core);
       return answerBatch(input, { identify, names, answerMemory, window, from: input.query.from }, dependencies);
@@ -68,7 +68,7 @@ const BASE_MS = 1000;
  */
 async function identifierOf(
   { headers, identity }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'identity'>,
-  core: Core,
+  core: CoreServices,
 ): Promise<BatchDependencies['identify']> {
   const key = readIdempotencyKey(headers);
   if (key === null) return countIds();
@@ -96,7 +96,7 @@ function answerBatch(
   input: RouteInput<unknown, unknown, unknown>,
   { identify, names, answerMemory, window, from }: BatchParts,
   { core, logger, metrics }: BatchRouteDependencies,
-): Answer<never> {
+): RouteAnswer<never> {
   const { requestId } = input;
   const pieces = runBatch(
     {

@@ -1,19 +1,23 @@
 import type { z } from 'zod';
 import type { ResponseDoc } from '../../../../src/api/endpoints/endpoint.ts';
 import type { NamedEndpoint } from '../../../../src/api/endpoints/named-endpoints.ts';
-import { problem } from '../../../../src/api/views/problem.ts';
+import { problemSchema } from '../../../../src/api/views/problem.ts';
 import { NamedSchemas, pascalCase } from './named-schemas.ts';
-import { type JsonSchema, portableSchema } from './portable-schema.ts';
+import { type PortableSchema, portableSchema } from './portable-schema.ts';
 
 export interface OpenApi {
   readonly openapi: string;
   readonly info: { readonly title: string; readonly version: string };
   readonly tags: readonly { readonly name: string }[];
   readonly paths: Readonly<Record<string, Readonly<Record<string, object>>>>;
-  readonly components: { readonly schemas: Readonly<Record<string, JsonSchema>>; readonly securitySchemes: object };
+  readonly components: { readonly schemas: Readonly<Record<string, PortableSchema>>; readonly securitySchemes: object };
 }
 
-const PROBLEM: ResponseDoc = { description: 'A problem.', mediaType: 'application/problem+json', schema: problem };
+const PROBLEM: ResponseDoc = {
+  description: 'A problem.',
+  mediaType: 'application/problem+json',
+  schema: problemSchema,
+};
 
 /**
  * The parameter for the rest of a path with its slashes. OpenAPI has no such parameter, so it gets a name like the
@@ -73,7 +77,7 @@ function operation(described: NamedEndpoint): object {
 function parameters(place: 'path' | 'query' | 'header', schema: z.ZodType | undefined): object[] {
   if (schema === undefined) return [];
   const { properties = {}, required = [] } = portableSchema(schema, 'request');
-  return Object.entries(properties as Record<string, JsonSchema>).map(([name, { description, ...property }]) => ({
+  return Object.entries(properties as Record<string, PortableSchema>).map(([name, { description, ...property }]) => ({
     name: name === REST ? REST_NAME : name,
     in: place,
     ...(description !== undefined && { description }),
@@ -87,10 +91,10 @@ function parameters(place: 'path' | 'query' | 'header', schema: z.ZodType | unde
  * types of released documents stay in `allOf`, for tools that compare documents. They restrict nothing, and generators
  * use the first member.
  */
-function parameterSchema(schema: JsonSchema): JsonSchema {
+function parameterSchema(schema: PortableSchema): PortableSchema {
   const { type, format, items } = schema;
-  if (type === 'integer') return { ...schema, allOf: [{ type, format }, { type: 'number' }] } as JsonSchema;
-  if (type === 'array') return { ...schema, allOf: [{ type, items }, { anyOf: [{ type }, items] }] } as JsonSchema;
+  if (type === 'integer') return { ...schema, allOf: [{ type, format }, { type: 'number' }] } as PortableSchema;
+  if (type === 'array') return { ...schema, allOf: [{ type, items }, { anyOf: [{ type }, items] }] } as PortableSchema;
   // Any other union stays a class. Without a default, generated clients send it only if the caller sets it.
   const { default: _, ...withoutDefault } = schema;
   return Array.isArray(type) ? withoutDefault : schema;
@@ -122,8 +126,8 @@ function response(doc: ResponseDoc, place: string, schemas: NamedSchemas): objec
  * Describes the content for each media type. Content without a schema is text or bytes, which generated clients would
  * parse as JSON if it had no type.
  */
-function contentOf(types: readonly string[], schema: JsonSchema | undefined): object {
-  const plain = (type: string): JsonSchema => ({
+function contentOf(types: readonly string[], schema: PortableSchema | undefined): object {
+  const plain = (type: string): PortableSchema => ({
     type: 'string',
     ...(!type.startsWith('text/') && { format: 'binary' }),
   });

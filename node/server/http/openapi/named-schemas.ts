@@ -1,11 +1,11 @@
 import type { z } from 'zod';
-import { type Direction, type JsonSchema, portableSchema } from './portable-schema.ts';
+import { type Direction, type PortableSchema, portableSchema } from './portable-schema.ts';
 
 /** What stays the same while the parts of one schema are named. */
 interface Source {
   readonly direction: Direction;
   /** The schemas with an id to which the schema refers. */
-  readonly definitions: Readonly<Record<string, JsonSchema>>;
+  readonly definitions: Readonly<Record<string, PortableSchema>>;
 }
 
 /**
@@ -13,16 +13,16 @@ interface Source {
  * name: the `id` or `title` in its metadata, or else that of the first place where it occurs, such as `JobSpecInputs`.
  */
 export class NamedSchemas {
-  readonly byName: Record<string, JsonSchema> = {};
+  readonly byName: Record<string, PortableSchema> = {};
   readonly #namesByStructure = new Map<string, string>();
 
   /** Returns what stands for the schema in the document. */
-  add(schema: z.ZodType, direction: Direction, place: string): JsonSchema {
+  add(schema: z.ZodType, direction: Direction, place: string): PortableSchema {
     const { $schema: _, $defs: definitions = {}, ...root } = portableSchema(schema, direction);
     return this.#visit(root, place, { direction, definitions });
   }
 
-  #visit(schema: JsonSchema, place: string, source: Source): JsonSchema {
+  #visit(schema: PortableSchema, place: string, source: Source): PortableSchema {
     const { $ref, id: _, title, description, ...structure } = schema;
     const ofThisUse = description === undefined ? {} : { description };
     if ($ref !== undefined) {
@@ -42,12 +42,13 @@ export class NamedSchemas {
     return { $ref: `#/components/schemas/${name}`, ...ofThisUse };
   }
 
-  #visitParts({ oneOf, ...schema }: JsonSchema, name: string, source: Source): JsonSchema {
-    const visit = (part: unknown, place: string): JsonSchema => this.#visit(part as JsonSchema, place, source);
+  #visitParts({ oneOf, ...schema }: PortableSchema, name: string, source: Source): PortableSchema {
+    const visit = (part: unknown, place: string): PortableSchema => this.#visit(part as PortableSchema, place, source);
     // Generated clients cannot distinguish the members of `oneOf` by a constant, so it becomes `anyOf`.
     const { properties, items, additionalProperties, anyOf = oneOf } = schema;
     const fields = Object.entries(properties ?? {}).map(([key, field]) => [key, visit(field, name + pascalCase(key))]);
-    const placeOf = (member: JsonSchema): string => (isUnion({ anyOf: anyOf ?? [] }) ? name + variantOf(member) : name);
+    const placeOf = (member: PortableSchema): string =>
+      isUnion({ anyOf: anyOf ?? [] }) ? name + variantOf(member) : name;
     return {
       ...schema,
       ...(properties && { properties: Object.fromEntries(fields) }),
@@ -59,7 +60,7 @@ export class NamedSchemas {
     };
   }
 
-  #register(schema: JsonSchema, title: string | undefined, place: string): string {
+  #register(schema: PortableSchema, title: string | undefined, place: string): string {
     return this.#namesByStructure.getOrInsertComputed(JSON.stringify({ title, schema }), () => {
       const name = title === undefined || title in this.byName ? place : title;
       if (name in this.byName) throw new Error(`two schemas are named ${name}: give one a title in its metadata`);
@@ -73,13 +74,13 @@ export class NamedSchemas {
  * Returns whether a schema has several alternatives other than null. A value that may be null needs no class of its
  * own.
  */
-function isUnion({ anyOf = [] }: JsonSchema): boolean {
+function isUnion({ anyOf = [] }: PortableSchema): boolean {
   return anyOf.filter(({ type }) => type !== 'null').length > 1;
 }
 
 /** Names a member of a union by the value of its tag, or else by its first field. */
-function variantOf({ properties = {}, required = [] }: JsonSchema): string {
-  const fields = required.map((name) => (properties[name] ?? {}) as JsonSchema);
+function variantOf({ properties = {}, required = [] }: PortableSchema): string {
+  const fields = required.map((name) => (properties[name] ?? {}) as PortableSchema);
   const tag = fields.map((field) => field.const ?? field.enum?.[0]).find((value) => typeof value === 'string');
   return pascalCase(tag ?? `with-${Object.keys(properties)[0] ?? 'value'}`);
 }

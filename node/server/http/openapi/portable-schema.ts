@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { projectField } from '../../../../src/api/fields/fields.ts';
 import { isOptionalList } from '../../../../src/base/omit-null-lists.ts';
 
-export type JsonSchema = z.core.JSONSchema.JSONSchema;
+export type PortableSchema = z.core.JSONSchema.JSONSchema;
 
 /** Whether the client writes the value or reads it. */
 export type Direction = 'request' | 'response';
 
 /** Converts a schema to JSON Schema, in the forms from which generators of clients make correct code. */
-export function portableSchema(schema: z.core.$ZodType, direction: Direction): JsonSchema {
+export function portableSchema(schema: z.core.$ZodType, direction: Direction): PortableSchema {
   return z.toJSONSchema(schema, {
     io: direction === 'request' ? 'input' : 'output',
     unrepresentable: 'any',
@@ -26,7 +26,7 @@ export function portableSchema(schema: z.core.$ZodType, direction: Direction): J
  * Lets the optional lists of an object be null, because Java clients otherwise send an empty list for each. An empty
  * list often has a meaning of its own: with `retry.on`, it would turn retries off.
  */
-function allowNullLists(object: z.ZodObject, { properties = {} }: JsonSchema): void {
+function allowNullLists(object: z.ZodObject, { properties = {} }: PortableSchema): void {
   for (const [name, property] of Object.entries(properties)) {
     if (typeof property === 'object' && isOptionalList(object, name)) property.type = ['array', 'null'];
   }
@@ -35,7 +35,7 @@ function allowNullLists(object: z.ZodObject, { properties = {} }: JsonSchema): v
 /**
  * Describes a number or list in a query by its parsed type, which is what clients need, although a query has only text.
  */
-function describeParsedParameter({ in: given, out: parsed }: z.ZodPipe, json: JsonSchema): void {
+function describeParsedParameter({ in: given, out: parsed }: z.ZodPipe, json: PortableSchema): void {
   const isNumber = given instanceof z.ZodNumber && given.def.coerce === true;
   if (!isNumber && !(parsed instanceof z.ZodArray)) return;
   const { $schema: _, ...exact } = portableSchema(parsed, 'request');
@@ -43,7 +43,7 @@ function describeParsedParameter({ in: given, out: parsed }: z.ZodPipe, json: Js
   Object.assign(json, exact);
 }
 
-function simplifyScalar(json: JsonSchema): void {
+function simplifyScalar(json: PortableSchema): void {
   const types = [json.type].flat();
   // Without a format, generators choose 32 bits, which do not hold a size.
   if (types.includes('integer')) json.format = 'int64';

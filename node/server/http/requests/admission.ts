@@ -3,14 +3,14 @@ import { shareHolder, type Identity } from '../../../../src/access/auth.ts';
 import { type Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../platform/shared-limit.ts';
-import type { Route } from './route.ts';
+import type { HttpRoute } from './route.ts';
 
 /** The class of a request, which decides the limit that it counts towards. */
-export type Group = 'withToken' | 'publicWrite' | 'publicRead' | 'hosted';
+export type RequestClass = 'withToken' | 'publicWrite' | 'publicRead' | 'hosted';
 
 /** A request in flight. */
 export interface Admitted {
-  readonly group: Group;
+  readonly group: RequestClass;
   /**
    * Counts the request for the project of its token, once that is known.
    * @throws Rejection `tooManyRequests`
@@ -24,7 +24,7 @@ export interface Admitted {
  * Counts the requests in flight and limits them. Requests that need no token have a limit of their own: otherwise
  * anyone could keep out all others with requests that never end.
  */
-export class Admission {
+export class RequestAdmission {
   readonly #inFlight = { withToken: 0, publicWrite: 0, publicRead: 0, hosted: 0 };
   readonly #shared = { withToken: new SharedLimit('httpInflight'), hosted: new SharedLimit('hostedRequests') };
 
@@ -32,7 +32,7 @@ export class Admission {
     return Object.values(this.#inFlight).reduce((sum, count) => sum + count, 0);
   }
 
-  enter(route: Route, headers: IncomingHttpHeaders): Admitted {
+  enter(route: HttpRoute, headers: IncomingHttpHeaders): Admitted {
     const hosted = route.protocol?.hostedHolder?.(headers) ?? null;
     const group = hosted === null ? groupOf(route) : 'hosted';
     const limit = group === 'withToken' || group === 'hosted' ? this.#shared[group] : null;
@@ -44,7 +44,7 @@ export class Admission {
       chargeTo: (identity) => {
         if (limit === null || hasLeft) return;
         const holder = hosted ?? shareHolder(identity);
-        limit.take(holder);
+        limit.acquire(holder);
         project = holder;
       },
       leave: () => {
@@ -60,7 +60,7 @@ export class Admission {
    * node's health, are always answered.
    * @throws Rejection `tooManyRequests`; `stopping`
    */
-  check(group: Group, stopping: Fault | null): void {
+  check(group: RequestClass, stopping: Fault | null): void {
     if (group === 'publicRead') return;
     if (stopping !== null) throw stopping;
     const limit = { name: 'httpPublicInflight', value: LIMITS.httpPublicInflight };
@@ -69,7 +69,7 @@ export class Admission {
   }
 }
 
-function groupOf({ scope, method, protocol }: Route): Group {
+function groupOf({ scope, method, protocol }: HttpRoute): RequestClass {
   if (protocol?.hostedHolder !== undefined) return 'publicWrite';
   if (scope !== 'public') return 'withToken';
   return method === 'POST' ? 'publicWrite' : 'publicRead';

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { unreachable } from '../../../../src/base/errors.ts';
-import type { Answer, Headers } from './route.ts';
+import type { RouteAnswer, Headers } from './route.ts';
 
 /** Answers are only for the caller, so they are not cached, and a browser must never run anything in them. */
 const COMMON_HEADERS = {
@@ -25,11 +25,11 @@ export interface AnswerContext {
 }
 
 /** Resolves when the answer is written or the client is gone. */
-export async function sendAnswer(response: ServerResponse, answer: Answer, context: AnswerContext): Promise<void> {
+export async function sendAnswer(response: ServerResponse, answer: RouteAnswer, context: AnswerContext): Promise<void> {
   switch (answer.kind) {
     case 'json':
       if (isReadByBrowser(response.req)) return await sendCompressed(response, answer, context.index);
-      return sendText(response, answer.status, { ...JSON_TYPE, ...answer.headers }, context.index, answer.body);
+      return sendJsonText(response, answer.status, { ...JSON_TYPE, ...answer.headers }, context.index, answer.body);
     case 'text':
       writeHead(response, answer.status, context.index, {
         'content-type': answer.mediaType,
@@ -75,7 +75,7 @@ function isReadByBrowser({ method, headers }: IncomingMessage): boolean {
 
 async function sendCompressed(
   response: ServerResponse,
-  { status, headers, body }: Extract<Answer, { kind: 'json' }>,
+  { status, headers, body }: Extract<RouteAnswer, { kind: 'json' }>,
   index: number,
 ): Promise<void> {
   const text = JSON.stringify(body);
@@ -95,7 +95,7 @@ function emptyBodyHeaders(status: number): Headers {
 }
 
 /** Sends a value, such as a problem, as uncompressed JSON. */
-export function sendText(
+export function sendJsonText(
   response: ServerResponse,
   status: number,
   headers: Headers,
@@ -113,7 +113,7 @@ function writeHead(response: ServerResponse, status: number, index: number, head
 
 async function sendPieces(
   response: ServerResponse,
-  answer: Extract<Answer, { kind: 'stream' }>,
+  answer: Extract<RouteAnswer, { kind: 'stream' }>,
   context: AnswerContext,
 ): Promise<void> {
   try {
@@ -135,7 +135,7 @@ async function sendPieces(
  * Drops the body of an answer. The iteration is started and then closed, because a generator that never started would
  * not release its resources.
  */
-export async function discardAnswer(answer: Answer): Promise<void> {
+export async function discardAnswer(answer: RouteAnswer): Promise<void> {
   if (answer.kind !== 'stream') return;
   try {
     for await (const _ of answer.pieces) break;

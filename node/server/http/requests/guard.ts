@@ -9,7 +9,7 @@ import { crossesNetworkInClear, type SecureConnections } from './secure-connecti
  * resolves to it (the Host check), or by requests across sites (the Origin check on methods that change something, and
  * on WebSockets).
  */
-export interface Guard {
+export interface HttpGuard {
   /**
    * @throws Rejection `forbidden`; `invalidRequest` for two Host headers, since a proxy may use the other one;
    *   HttpError `badHttp` for a request that should have been encrypted
@@ -38,7 +38,7 @@ const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 export const WILDCARDS = new Set(['0.0.0.0', '::']);
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '[::1]'];
 
-export function createGuard(options: GuardOptions): Guard {
+export function createGuard(options: GuardOptions): HttpGuard {
   const exact = new Set(LOOPBACK_NAMES.map((name) => `${name}:${options.boundPort}`));
   exact.add(`${bracketed(options.boundHost)}:${options.boundPort}`);
   const defaultPort = options.secure === null ? DEFAULT_PORTS.http : DEFAULT_PORTS.https;

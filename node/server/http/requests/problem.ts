@@ -96,7 +96,7 @@ export const STATUS_OF: Readonly<Record<RejectionCode | FaultCode | HttpCode, nu
 
 const RETRY_AFTER_SECONDS = '1';
 
-export function problem(
+export function createProblem(
   code: RejectionCode | FaultCode | HttpCode,
   detail: string,
   details: Pick<Problem, 'field' | 'limit'> = {},
@@ -110,11 +110,11 @@ export function problem(
  * the request's id.
  */
 export function problemOf(error: unknown, requestId: string): Problem {
-  if (error instanceof Rejection) return problem(error.code, error.message, error.details);
-  if (error instanceof QuorumLost) return problem(error.code, error.message, { limit: error.limit });
-  if (error instanceof Fault) return problem(error.code, publicDetail(error));
-  if (error instanceof HttpError) return problem(error.code, error.message);
-  return problem('internal', `internal error; for details, search the log of this node for request ${requestId}`);
+  if (error instanceof Rejection) return createProblem(error.code, error.message, error.details);
+  if (error instanceof QuorumLost) return createProblem(error.code, error.message, { limit: error.limit });
+  if (error instanceof Fault) return createProblem(error.code, publicDetail(error));
+  if (error instanceof HttpError) return createProblem(error.code, error.message);
+  return createProblem('internal', `internal error; for details, search the log of this node for request ${requestId}`);
 }
 
 /** Returns the headers for an error, which are added to those of every answer. */

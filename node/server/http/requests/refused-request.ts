@@ -7,12 +7,12 @@ import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { plainAddress } from '../../../platform/net/address.ts';
 import type { RefusedRequest } from '../../identity/access-notes.ts';
-import type { Route } from './route.ts';
+import type { HttpRoute } from './route.ts';
 
 /** Returns the audit entry for a failed request, or null unless it was refused for lack of permission. */
 export function refusedRequest(
   error: unknown,
-  { method, path, name }: Pick<Route, 'method' | 'path' | 'name'>,
+  { method, path, name }: Pick<HttpRoute, 'method' | 'path' | 'name'>,
   {
     raw,
     params,

@@ -19,7 +19,7 @@ export interface RouteInput<Params, Query, Body> extends EndpointInput<Params, Q
 
 export type Headers = Readonly<Record<string, string>>;
 
-export type Answer<Body = unknown> =
+export type RouteAnswer<Body = unknown> =
   | { readonly kind: 'json'; readonly status: 200 | 201 | 503; readonly body: Body; readonly headers?: Headers }
   | { readonly kind: 'text'; readonly status: 200 | 207; readonly text: string; readonly mediaType: string }
   | { readonly kind: 'bytes'; readonly status: 200; readonly bytes: Uint8Array }
@@ -38,8 +38,8 @@ export type Answer<Body = unknown> =
     };
 
 /** An endpoint with its handler. */
-export type Route = Endpoint & {
-  handle(input: RouteInput<unknown, unknown, unknown>): Promise<Answer>;
+export type HttpRoute = Endpoint & {
+  handle(input: RouteInput<unknown, unknown, unknown>): Promise<RouteAnswer>;
   /** The name of the endpoint, as in `NamedEndpoint`. Routes of other protocols have none. */
   readonly name?: string;
   /** The protocol of another system to which the route belongs. Routes of the job API have none. */
@@ -85,7 +85,7 @@ export interface ErrorAnswer {
  * Returns whether a request is refused without a quorum. A member then serves only what is needed to diagnose the loss,
  * and reads that accept an old state.
  */
-export function needsQuorum({ quorum, protocol, scope, method }: Route, query: unknown): boolean {
+export function needsQuorum({ quorum, protocol, scope, method }: HttpRoute, query: unknown): boolean {
   if (quorum === 'optional') return false;
   if (protocol !== undefined) return true;
   if (scope === 'public' || scope === 'metrics:read') return false;
@@ -104,12 +104,12 @@ export function handle<
   endpoint: Endpoint<Method, string, Params, Query, Body, Answers>,
   handler: (
     input: RouteInput<z.output<Params>, z.output<Query>, z.output<Body>>,
-  ) => Promise<Answer<AnswerBody<Answers>>>,
-): Route {
+  ) => Promise<RouteAnswer<AnswerBody<Answers>>>,
+): HttpRoute {
   return { ...(endpoint as unknown as Endpoint), handle: handler };
 }
 
-export function json<Body>(body: Body): Answer<Body> {
+export function json<Body>(body: Body): RouteAnswer<Body> {
   return { kind: 'json', status: 200, body };
 }
 

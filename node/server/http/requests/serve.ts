@@ -11,17 +11,17 @@ import { omitNullLists } from '../../../../src/base/omit-null-lists.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import { plainAddress } from '../../../platform/net/address.ts';
 import { watchAccess } from '../../identity/watch-access.ts';
-import type { Named } from '../../service/access/job-token-access.ts';
-import type { InProject } from '../../service/access/project-access.ts';
-import type { Core } from '../../service/core.ts';
-import { Admission } from './admission.ts';
-import { discardAnswer, sendAnswer, sendText } from './answer.ts';
+import type { RequestObject } from '../../service/access/job-token-access.ts';
+import type { ProjectObject } from '../../service/access/project-access.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { RequestAdmission } from './admission.ts';
+import { discardAnswer, sendAnswer, sendJsonText } from './answer.ts';
 import { checkMediaType, hasBody, readText } from './body.ts';
-import type { Guard } from './guard.ts';
+import type { HttpGuard } from './guard.ts';
 import type { HttpMetrics } from './http-metrics.ts';
 import { isInternal, problemHeaders, problemOf } from './problem.ts';
 import { refusedRequest } from './refused-request.ts';
-import { needsQuorum, readBearerToken, type Route, type RouteProtocol } from './route.ts';
+import { needsQuorum, readBearerToken, type HttpRoute, type RouteProtocol } from './route.ts';
 import { isSessionKey, tokenOfSession } from './session-cookie.ts';
 import { isUpgrade, tokenOfWebSocket } from './web-socket.ts';
 
@@ -34,7 +34,7 @@ export interface HttpLogger {
 }
 
 /** One request and its answer as they came from the router. */
-export interface Exchange {
+export interface HttpExchange {
   readonly raw: IncomingMessage;
   readonly response: ServerResponse;
   readonly params: unknown;
@@ -43,14 +43,14 @@ export interface Exchange {
 }
 
 /** The route of a refused request. For an unknown path only the protocol is known. */
-type RefusedRoute = Partial<Pick<Route, 'method' | 'path'>> & { readonly protocol?: RouteProtocol | undefined };
+type RefusedRoute = Partial<Pick<HttpRoute, 'method' | 'path'>> & { readonly protocol?: RouteProtocol | undefined };
 
 export interface ServeDependencies {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly metrics: HttpMetrics;
   readonly logger: HttpLogger;
   /** Returns the guard, which is created once the bound port is known. */
-  readonly guard: () => Guard;
+  readonly guard: () => HttpGuard;
   /** How requests without a token are treated: the cluster may accept them only on loopback. */
   readonly anonymous: 'asConfigured' | 'refused';
 }
@@ -70,7 +70,7 @@ const INTERRUPTED = 'this node lost contact with a majority of the voters; the r
 export class Serving {
   readonly #dependencies: ServeDependencies;
   readonly #open = new Set<AbortController>();
-  readonly #admission = new Admission();
+  readonly #admission = new RequestAdmission();
   #stopping: Fault | null = null;
 
   constructor(dependencies: ServeDependencies) {
@@ -88,7 +88,7 @@ export class Serving {
   }
 
   /** Serves one request, and resolves when the answer is written. Never rejects. */
-  async serve(route: Route, exchange: Exchange): Promise<void> {
+  async serve(route: HttpRoute, exchange: HttpExchange): Promise<void> {
     const startedAt = performance.now();
     const { raw, response } = exchange;
     const admitted = this.#admission.enter(route, raw.headers);
@@ -152,7 +152,7 @@ export class Serving {
   }
 
   /** Answers with a problem, or what the route's protocol has instead, also for paths that are not in the table. */
-  refuse(error: unknown, route: RefusedRoute, exchange: Exchange): void {
+  refuse(error: unknown, route: RefusedRoute, exchange: HttpExchange): void {
     const { response, requestId } = exchange;
     if (isOver(response)) return;
     this.#logError(error, route, requestId);
@@ -167,13 +167,13 @@ export class Serving {
       body: problem,
     };
     const all = { ...problemHeaders(error, problem), ...headers };
-    sendText(response, status, all, this.#dependencies.core.appliedIndex(), body);
+    sendJsonText(response, status, all, this.#dependencies.core.appliedIndex(), body);
   }
 
   /**
    * Refuses a request for a path that is not in the table: with the guard's error if it has one, or else with `error`.
    */
-  refuseUnknown(error: Error, exchange: Exchange, protocol: RouteProtocol | undefined): void {
+  refuseUnknown(error: Error, exchange: HttpExchange, protocol: RouteProtocol | undefined): void {
     const { raw, response } = exchange;
     response.once('close', () => {
       if (!raw.complete) linger(raw);
@@ -187,7 +187,7 @@ export class Serving {
     }
   }
 
-  #expectQuorum(route: Route, query: unknown): void {
+  #expectQuorum(route: HttpRoute, query: unknown): void {
     const loss = this.#dependencies.core.quorum.loss();
     if (loss !== null && needsQuorum(route, query)) throw loss;
   }
@@ -196,7 +196,11 @@ export class Serving {
    * Repeats the checks of an open request.
    * @param before the access of the calling job when the request began
    */
-  async #authorizeAgain(route: Route, { raw, response, query }: Exchange, before: Identity['access']): Promise<void> {
+  async #authorizeAgain(
+    route: HttpRoute,
+    { raw, response, query }: HttpExchange,
+    before: Identity['access'],
+  ): Promise<void> {
     this.#expectQuorum(route, query);
     await route.protocol?.checkTokens?.(raw.headers);
     const identity = await this.#authenticate(route, raw);
@@ -207,20 +211,20 @@ export class Serving {
   }
 
   /** Ends a request whose handler ignores the signal, as transfers do, or whose client does not read. */
-  #cutOff(reason: Rejection | Fault, route: Route, exchange: Exchange): void {
+  #cutOff(reason: Rejection | Fault, route: HttpRoute, exchange: HttpExchange): void {
     const { raw, response } = exchange;
     if (response.writableFinished) return;
     if (response.headersSent || isUpgrade(raw)) response.destroy();
     else this.refuse(reason, route, exchange);
   }
 
-  async #authenticate(route: Route, raw: IncomingMessage): Promise<Identity> {
+  async #authenticate(route: HttpRoute, raw: IncomingMessage): Promise<Identity> {
     const identity = route.scope === 'public' ? NOBODY : await this.#authenticateToken(route, raw);
     const address = plainAddress(raw.socket.remoteAddress);
     return address === null ? identity : { ...identity, principal: { ...identity.principal, address } };
   }
 
-  #authenticateToken(route: Route, raw: IncomingMessage): Promise<Identity> {
+  #authenticateToken(route: HttpRoute, raw: IncomingMessage): Promise<Identity> {
     const { authorization } = raw.headers;
     const bearer =
       route.protocol === undefined ? readBearerToken(authorization) : route.protocol.tokenOf(authorization);
@@ -236,7 +240,7 @@ export class Serving {
    * Checks that a job's token is used only for what belongs to that job, whatever its scopes allow. Returns the
    * identity under which the request acts.
    */
-  async #checkOwn({ own, scope }: Route, identity: Identity, params: unknown): Promise<Identity> {
+  async #checkOwn({ own, scope }: HttpRoute, identity: Identity, params: unknown): Promise<Identity> {
     if (own === 'handler' || own === 'project' || scope === 'anyToken') return identity;
     const { jobTokenAccess } = this.#dependencies.core;
     const named = own === undefined ? null : namedBy(own, params);
@@ -248,7 +252,7 @@ export class Serving {
    * Checks that a token that is limited to projects has the scope in the project of the object in the path. Returns
    * null if there is nothing to check.
    */
-  #checkProject(route: Route, identity: Identity, params: unknown): Promise<void> | null {
+  #checkProject(route: HttpRoute, identity: Identity, params: unknown): Promise<void> | null {
     const { scope } = route;
     if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return null;
     const target = targetOf(projectRuleOf(route), params);
@@ -270,7 +274,7 @@ function isOver({ destroyed, writableEnded }: ServerResponse): boolean {
 }
 
 /** @throws Rejection `forbidden` */
-function expectScope(route: Route, identity: Identity): void {
+function expectScope(route: HttpRoute, identity: Identity): void {
   const { scope, own } = route;
   if (own === 'project') expectProjectAccess(identity);
   if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
@@ -279,7 +283,7 @@ function expectScope(route: Route, identity: Identity): void {
   throw new Rejection('forbidden', `this needs the scope ${scope} in the whole cluster`);
 }
 
-function namedBy(own: 'new' | 'job' | 'group', params: unknown): Named {
+function namedBy(own: 'new' | 'job' | 'group', params: unknown): RequestObject {
   const { id = '' } = params as { readonly id?: string };
   switch (own) {
     case 'new':
@@ -296,13 +300,13 @@ function namedBy(own: 'new' | 'job' | 'group', params: unknown): Named {
 type ProjectRule = 'job' | 'group' | 'each';
 
 /** Returns how the project of a request is found, or null if the scope is needed in the whole cluster. */
-function projectRuleOf({ own, project }: Pick<Route, 'own' | 'project'>): ProjectRule | null {
+function projectRuleOf({ own, project }: Pick<HttpRoute, 'own' | 'project'>): ProjectRule | null {
   if (project !== undefined) return project;
   if (own === 'new' || own === 'project') return 'each';
   return own === 'job' || own === 'group' ? own : null;
 }
 
-function targetOf(rule: ProjectRule | null, params: unknown): InProject | null {
+function targetOf(rule: ProjectRule | null, params: unknown): ProjectObject | null {
   const { id = '' } = (params ?? {}) as { readonly id?: string };
   switch (rule) {
     case 'job':
@@ -316,7 +320,7 @@ function targetOf(rule: ProjectRule | null, params: unknown): InProject | null {
 
 const NOBODY: Identity = { principal: { id: 'nobody', token: null, kind: 'local' }, scopes: [] };
 
-function checkQuery(route: Route, { raw, query }: Exchange, identity: Identity): unknown {
+function checkQuery(route: HttpRoute, { raw, query }: HttpExchange, identity: Identity): unknown {
   expectUtf8Query(raw.url ?? '');
   if (route.query !== undefined) return checkInput(route.query, fillProjectField(route.query, query, identity));
   const [unknownField] = Object.keys(query as object);
@@ -336,7 +340,7 @@ function expectUtf8Query(url: string): void {
   }
 }
 
-async function bodyOf(route: Route, raw: IncomingMessage, identity: Identity): Promise<unknown> {
+async function bodyOf(route: HttpRoute, raw: IncomingMessage, identity: Identity): Promise<unknown> {
   const rule = route.body;
   if (rule === undefined) {
     // An unauthenticated client must not make the node wait for a body that it does not need.

@@ -5,8 +5,8 @@ import type { NamedEndpoint } from '../../../../src/api/endpoints/named-endpoint
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
 import type { AuditItem } from '../../service/access/audit-log.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, json, type HttpRoute } from '../requests/route.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
 /** The actions that are recorded without a request to an endpoint. */
@@ -22,7 +22,11 @@ const OTHER_ACTIONS = [
 /** Refused requests of other protocols are named by their route or their gRPC method. */
 const OF_OTHER_PROTOCOL = /^([A-Z]+ \/[!-~]*|[A-Z]\w*\.[A-Z]\w*)$/;
 
-export function auditRoutes(core: Core, followers: SharedLimit, endpoints: readonly NamedEndpoint[]): readonly Route[] {
+export function auditRoutes(
+  core: CoreServices,
+  followers: SharedLimit,
+  endpoints: readonly NamedEndpoint[],
+): readonly HttpRoute[] {
   const actions = [...endpoints.map(({ name }) => name), ...OTHER_ACTIONS].toSorted();
   return [
     handle(listAudit, async ({ query: { limit, cursor = null, consistency, ...filter } }) => {
@@ -33,7 +37,7 @@ export function auditRoutes(core: Core, followers: SharedLimit, endpoints: reado
       expectAction(query.action, actions);
       const after = lastEventId(headers, parseAuditPosition);
       const ended = signal();
-      followers.takeUntil(shareHolder(identity), ended);
+      followers.acquireUntil(shareHolder(identity), ended);
       return serverSentEvents(encodeBatches(core.audit.follow(after, query, ended), encode, ended), requestId);
     }),
   ];

@@ -6,10 +6,10 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/index.ts';
 import { CronLines } from '../../leader/cron-line.ts';
-import type { Core } from '../../service/core.ts';
-import { type Answer, handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { type RouteAnswer, handle, json, type HttpRoute } from '../requests/route.ts';
 
-export function backupRoutes(core: Core, blobs: Pick<BlobStore, 'exportAll'>): readonly Route[] {
+export function backupRoutes(core: CoreServices, blobs: Pick<BlobStore, 'exportAll'>): readonly HttpRoute[] {
   return [
     handle(setBackupSchedule, async ({ body: { passphrase, credentials, keep = null, ...settings }, identity }) => {
       new CronLines().expectToFire(settings.cron, settings.timeZone, Date.now());
@@ -34,7 +34,7 @@ export function backupRoutes(core: Core, blobs: Pick<BlobStore, 'exportAll'>): r
   ];
 }
 
-function download(pieces: AsyncIterable<Uint8Array>): Answer<never> {
+function download(pieces: AsyncIterable<Uint8Array>): RouteAnswer<never> {
   const headers = { 'content-type': 'application/octet-stream', 'content-disposition': 'attachment' };
   return { kind: 'stream', status: 200, headers, pieces };
 }

@@ -16,7 +16,7 @@ import { type BlobName, blobName, type Digest, formatName, parseFileName } from 
 import type { BlobStore } from '../../../blobs/index.ts';
 import { readChunks } from '../requests/body.ts';
 import { HttpError } from '../requests/problem.ts';
-import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
+import { type RouteAnswer, handle, type Headers, json, type HttpRoute, type RouteInput } from '../requests/route.ts';
 
 /** What the routes need of the blobs. */
 export type ServedBlobs = Pick<
@@ -26,15 +26,15 @@ export type ServedBlobs = Pick<
 
 export type Precondition = 'holds' | 'notModified' | 'failed';
 
-export type ByteRange =
+export type RequestedRange =
   | { readonly kind: 'whole' }
   /** `end` is the last byte. */
   | { readonly kind: 'part'; readonly start: number; readonly end: number }
   | { readonly kind: 'unsatisfiable' };
 
-const WHOLE: ByteRange = { kind: 'whole' };
+const WHOLE: RequestedRange = { kind: 'whole' };
 
-export function blobRoutes(blobs: ServedBlobs): readonly Route[] {
+export function blobRoutes(blobs: ServedBlobs): readonly HttpRoute[] {
   return [
     handle(putBlob, async ({ params, headers, raw, identity }) => {
       const announced = headers['content-length'];
@@ -95,7 +95,7 @@ export async function serveBlob(
   blobs: Pick<ServedBlobs, 'open'>,
   { size, ...name }: Digest,
   { headers: wanted, raw }: Pick<RouteInput<unknown, unknown, unknown>, 'headers' | 'raw'>,
-): Promise<Extract<Answer, { readonly kind: 'empty' | 'stream' }>> {
+): Promise<Extract<RouteAnswer, { readonly kind: 'empty' | 'stream' }>> {
   const own = blobHeaders(name);
   if (isUnmodified(wanted, own.etag)) return { kind: 'empty', status: 304, headers: own };
   const range = parseRange(raw.method === 'GET' ? requestedRange(wanted, own.etag) : undefined, size);
@@ -200,7 +200,7 @@ function requestedRange({ range, 'if-range': ifRange }: IncomingHttpHeaders, eta
 }
 
 /** Parses the Range header of RFC 9110 §14. Several ranges and other units are ignored, as the RFC allows. */
-export function parseRange(header: string | undefined, size: number): ByteRange {
+export function parseRange(header: string | undefined, size: number): RequestedRange {
   const match = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header?.trim() ?? '');
   const [, first = '', last = ''] = match ?? [];
   if (first === '' && last === '') return WHOLE;
@@ -211,7 +211,7 @@ export function parseRange(header: string | undefined, size: number): ByteRange 
   return start >= size ? { kind: 'unsatisfiable' } : { kind: 'part', start, end };
 }
 
-function suffix(length: number, size: number): ByteRange {
+function suffix(length: number, size: number): RequestedRange {
   if (length === 0 || size === 0) return { kind: 'unsatisfiable' };
   return { kind: 'part', start: Math.max(0, size - length), end: size - 1 };
 }

@@ -12,16 +12,16 @@ import { checkHealth, checkReadiness, getOpenApi, readMetrics } from '../../../.
 import { getLoadHistory } from '../../../../src/api/endpoints/load.ts';
 import { checkPool } from '../../../../src/api/endpoints/pools.ts';
 import type { ChangeMode } from '../../service/cluster/member-service.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, json, type HttpRoute } from '../requests/route.ts';
 
 export interface HealthDependencies {
-  readonly core: Core;
+  readonly core: CoreServices;
   readonly registry: Registry;
   readonly openApi: () => { readonly openapi: string };
 }
 
-export function clusterRoutes(core: Core): readonly Route[] {
+export function clusterRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
     handle(getCluster, async ({ query }) => json(await core.cluster.view(query.consistency))),
     handle(addMember, async ({ body, identity }) => {
@@ -59,7 +59,7 @@ function changeMode(forced: boolean): ChangeMode {
 }
 
 /** Returns the routes with which monitoring systems and other tools query one node. */
-export function healthRoutes({ core, registry, openApi }: HealthDependencies): readonly Route[] {
+export function healthRoutes({ core, registry, openApi }: HealthDependencies): readonly HttpRoute[] {
   return [
     handle(checkHealth, async () => ({
       kind: 'text',

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { Answer, Headers, Route } from '../requests/route.ts';
+import type { RouteAnswer, Headers, HttpRoute } from '../requests/route.ts';
 import { type ConsoleFiles, INDEX } from './console-files.ts';
 
 const ROOT = '/ui/';
@@ -31,7 +31,7 @@ const STATIC = {
 /**
  * Redirects a browser to the console. The route is not registered, so API clients get the answer for an unknown path.
  */
-export const ENTRANCE: Route = {
+export const ENTRANCE: HttpRoute = {
   ...STATIC,
   path: '/',
   // The location is relative, so that a browser below the path prefix of a proxy reaches the page that explains the
@@ -56,8 +56,8 @@ export function refusePathPrefix({ method, url = '', headers }: IncomingMessage)
   );
 }
 
-export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly Route[] {
-  const serve: Route['handle'] = async ({ raw, headers }) => {
+export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly HttpRoute[] {
+  const serve: HttpRoute['handle'] = async ({ raw, headers }) => {
     const [path = ''] = (raw.url ?? '').slice(ROOT.length).split('?', 1);
     const name = path.startsWith(ASSETS) ? path : INDEX;
     const compressed = await files.read(name);
@@ -88,7 +88,7 @@ function pageHeaders(host: string): Headers {
   return { 'content-security-policy': policy.join('; '), 'referrer-policy': 'same-origin' };
 }
 
-async function fileAnswer(compressed: Buffer, headers: Headers, request: IncomingHttpHeaders): Promise<Answer> {
+async function fileAnswer(compressed: Buffer, headers: Headers, request: IncomingHttpHeaders): Promise<RouteAnswer> {
   const acceptsGzip = /\bgzip\b(?!\s*;\s*q=0(?:\.0*)?\s*(?:,|$))/i.test(request['accept-encoding'] ?? '');
   const body = acceptsGzip ? compressed : await promisify(gunzip)(compressed);
   return {

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { problemOf } from '../requests/problem.ts';
-import type { Answer } from '../requests/route.ts';
+import type { RouteAnswer } from '../requests/route.ts';
 
 /** Returns a response with server-sent events. If the stream fails, its last event is the problem. */
-export function serverSentEvents(pieces: AsyncIterable<string | Uint8Array>, requestId: string): Answer<never> {
+export function serverSentEvents(pieces: AsyncIterable<string | Uint8Array>, requestId: string): RouteAnswer<never> {
   return {
     kind: 'stream',
     status: 200,

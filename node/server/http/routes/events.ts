@@ -13,10 +13,10 @@ import {
 import { type EventPosition, formatPosition, parsePosition } from '../../../../src/api/views/to-event-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
-import type { Named } from '../../service/access/job-token-access.ts';
+import type { RequestObject } from '../../service/access/job-token-access.ts';
 import { projectFilter } from '../../service/access/project-access.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, type HttpRoute } from '../requests/route.ts';
 import { encodeBatches, lastEventId, serverSentEvents } from './event-stream.ts';
 
 /** The events of jobs, groups and layers belong to projects, and need this scope in them. */
@@ -34,7 +34,7 @@ const IN_CLUSTER: Readonly<Partial<Record<EventKind, Scope>>> = {
 type Query = z.output<NonNullable<typeof followEvents.query>>;
 type Follow = (after: EventPosition | null) => AsyncGenerator<readonly FeedItem[], void>;
 
-export function eventRoutes(core: Core, followers: SharedLimit, layers: LayerEventRules): readonly Route[] {
+export function eventRoutes(core: CoreServices, followers: SharedLimit, layers: LayerEventRules): readonly HttpRoute[] {
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
       // Events contain no specs, so a job with access to its project may follow all of that project.
@@ -42,7 +42,7 @@ export function eventRoutes(core: Core, followers: SharedLimit, layers: LayerEve
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, await core.jobTokenAccess.identityFor(identity, ownPart(query)));
       const ended = signal();
-      followers.takeUntil(shareHolder(identity), ended);
+      followers.acquireUntil(shareHolder(identity), ended);
       const isForeign = after !== null && (await isAheadOfCluster(core, after));
       const follow: Follow = (from) => core.events.follow(from, filter, ended, layers);
       const items = isForeign ? followAfterGap(core, after, follow) : follow(after);
@@ -55,13 +55,13 @@ export function eventRoutes(core: Core, followers: SharedLimit, layers: LayerEve
  * Returns whether a position is ahead of the whole cluster, and so is from another cluster or from before a restore. A
  * position from a faster member is only ahead of this member.
  */
-async function isAheadOfCluster(core: Core, { index }: EventPosition): Promise<boolean> {
+async function isAheadOfCluster(core: CoreServices, { index }: EventPosition): Promise<boolean> {
   const isAhead = (): boolean => index > core.appliedIndex();
   return isAhead() && (await core.state.read('linearizable', isAhead));
 }
 
 async function* followAfterGap(
-  core: Core,
+  core: CoreServices,
   after: EventPosition,
   follow: Follow,
 ): AsyncGenerator<readonly FeedItem[], void> {
@@ -82,7 +82,7 @@ function encode(item: FeedItem): string {
 }
 
 /** Returns the part of the filter that limits the events to what one job may own. */
-function ownPart({ job, parent, group }: Query): Named | null {
+function ownPart({ job, parent, group }: Query): RequestObject | null {
   const id = job ?? parent;
   if (id !== undefined) return { kind: 'job', id };
   return group === undefined ? null : { kind: 'jobsOfGroup', id: group };

@@ -9,7 +9,7 @@ import {
   execStart,
   STREAM_BYTES,
 } from '../../../../src/api/views/exec-messages.ts';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
@@ -17,12 +17,18 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJson } from '../../../../src/base/parse-json.ts';
 import type { FromMachine, ProcessChannel } from '../../../worker/index.ts';
 import { endsAccess } from '../../identity/watch-access.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { problemOf } from '../requests/problem.ts';
 import { refusedRequest } from '../requests/refused-request.ts';
-import { handle, type Route } from '../requests/route.ts';
+import { handle, type HttpRoute } from '../requests/route.ts';
 import { acceptWebSocket } from '../requests/web-socket.ts';
-import { closeWhenSilent, messagesOf, send, untilReceived, type WebSocketMessage } from './web-socket-messages.ts';
+import {
+  closeWhenSilent,
+  messagesOf,
+  sendMessage,
+  untilReceived,
+  type WebSocketMessage,
+} from './web-socket-messages.ts';
 
 /** The maximum size of a client's message: a command with its arguments, or a part of the input. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
@@ -39,7 +45,7 @@ const HANG_UP_MS = 5_000;
 /** The close code for a normal end (RFC 6455, 7.4.1). */
 const NORMAL_CLOSURE = 1000;
 
-export function execRoutes(core: Core): readonly Route[] {
+export function execRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
     handle(execInJob, async ({ raw, identity, params, requestId, signal }) => {
       const socket = await acceptWebSocket(raw, { protocol: EXEC_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX });
@@ -105,7 +111,7 @@ interface Flow {
  */
 function localFlow(socket: WebSocket, channel: ProcessChannel, window: number | undefined): Flow {
   let room = window ?? Infinity;
-  const changed = new Condition();
+  const changed = new ConditionVariable();
   const open = (bytes: number): void => {
     room += bytes;
     changed.notify();
@@ -240,7 +246,7 @@ async function forwardOutput(socket: WebSocket, message: FromMachine, flow: Flow
       const { stream, data } = message;
       if (data.length === 0) return;
       await flow.admitOutput(data.length);
-      return send(socket, Buffer.concat([Buffer.of(STREAM_BYTES[stream]), data]), UNSENT_BYTES_MAX);
+      return sendMessage(socket, Buffer.concat([Buffer.of(STREAM_BYTES[stream]), data]), UNSENT_BYTES_MAX);
     }
     case 'exited': {
       const { kind: _, ...exit } = message;
@@ -254,5 +260,5 @@ async function forwardOutput(socket: WebSocket, message: FromMachine, flow: Flow
 }
 
 function answer(socket: WebSocket, message: ExecAnswer): Promise<void> {
-  return send(socket, JSON.stringify(message), UNSENT_BYTES_MAX);
+  return sendMessage(socket, JSON.stringify(message), UNSENT_BYTES_MAX);
 }

@@ -5,9 +5,9 @@ import { groupListing, listGroups } from '../../../../src/api/endpoints/groups.t
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toGroupView } from '../../../../src/api/views/group-view.ts';
 import { type Listed, newestRecords } from '../../../../src/state/member.ts';
-import type { ClusterState, Listing } from '../../../../src/state/index.ts';
+import type { ClusterState, RecordListing } from '../../../../src/state/index.ts';
 import type { StateAccess } from '../../replica/state-access.ts';
-import { handle, json, type Route, type RouteInput } from '../requests/route.ts';
+import { handle, json, type HttpRoute, type RouteInput } from '../requests/route.ts';
 
 /** The number of records that are examined before other work has its turn, because this thread also runs consensus. */
 export const RECORDS_PER_TURN = 2000;
@@ -20,7 +20,7 @@ interface PageQuery {
 type StateReader = Pick<StateAccess, 'read'>;
 
 /** Returns the route that lists groups. Like the lists of the layers, that list is in memory and grows with history. */
-export function historyListRoutes({ state }: { readonly state: StateReader }): readonly Route[] {
+export function historyListRoutes({ state }: { readonly state: StateReader }): readonly HttpRoute[] {
   return [
     handle(listGroups, async (request) => {
       const groups = await findRecords(state, request, groupListing);
@@ -37,7 +37,7 @@ export function historyListRoutes({ state }: { readonly state: StateReader }): r
 export async function findRecords<Value extends Listed, Query extends PageQuery>(
   state: StateReader,
   request: Pick<RouteInput<unknown, Query, unknown>, 'query' | 'identity' | 'signal'>,
-  listingOf: (state: ClusterState, query: NoInfer<Query>, sees: Sees) => Listing<Value>,
+  listingOf: (state: ClusterState, query: NoInfer<Query>, sees: Sees) => RecordListing<Value>,
 ): Promise<readonly Value[]> {
   const { query, identity } = request;
   const sees: Sees = (project) => allowsIn(identity, 'jobs:read', project);

@@ -6,7 +6,7 @@ import {
   deleteJob,
   explainJob,
   getJob,
-  type JobFilter,
+  type JobListFilter,
   type JobListQuery,
   listJobs,
   listJobTimes,
@@ -26,14 +26,14 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { identify } from '../../../../src/state/index.ts';
 import { capacityFor } from '../../../../src/state/member.ts';
-import type { Named } from '../../service/access/job-token-access.ts';
+import type { RequestObject } from '../../service/access/job-token-access.ts';
 import { grantedProjects } from '../../service/access/project-access.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { type Answer, handle, json, type Route, type RouteInput } from '../requests/route.ts';
+import { type RouteAnswer, handle, json, type HttpRoute, type RouteInput } from '../requests/route.ts';
 import { refusedPrivileges } from '../requests/refused-request.ts';
 
-export function jobRoutes(core: Core): readonly Route[] {
+export function jobRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
     handle(submitJob, async ({ body, query, ...request }) => await submitOne(core, body, request, query.keyScope)),
     handle(listJobs, async ({ query, identity }) => json(await listFor(core, identity, query))),
@@ -73,7 +73,7 @@ export function jobRoutes(core: Core): readonly Route[] {
   ];
 }
 
-export function groupRoutes(core: Core): readonly Route[] {
+export function groupRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
     handle(
       submitToGroup,
@@ -87,11 +87,11 @@ export function groupRoutes(core: Core): readonly Route[] {
 }
 
 async function submitOne(
-  core: Core,
+  core: CoreServices,
   spec: JobSpec,
   { identity, headers }: Pick<RouteInput<unknown, unknown, unknown>, 'identity' | 'headers'>,
   keyScope: 'token' | 'group' = 'token',
-): Promise<Answer<JobView>> {
+): Promise<RouteAnswer<JobView>> {
   const item = { spec, idempotency: idempotencyOf(headers, spec), ...(keyScope === 'group' && { keyScope }) };
   const [result] = await core.submitter.submit(identity, [item], headers['traceparent']);
   if (result === undefined) throw new Error('the core returned no result for a submission');
@@ -113,7 +113,7 @@ async function submitOne(
  * Returns a job that was just submitted. This node has applied the entry, so its own state normally has the job;
  * otherwise it has to ask the leader.
  */
-async function readBack(core: Core, id: JobId): Promise<JobView> {
+async function readBack(core: CoreServices, id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'stale');
   } catch (error) {
@@ -126,7 +126,7 @@ async function readBack(core: Core, id: JobId): Promise<JobView> {
  * Returns the job that was submitted earlier under the same key.
  * @throws Rejection `gone` if that job was purged, because it is not created again
  */
-async function readKept(core: Core, id: JobId): Promise<JobView> {
+async function readKept(core: CoreServices, id: JobId): Promise<JobView> {
   try {
     return await core.jobs.get(id, 'linearizable');
   } catch (error) {
@@ -142,7 +142,7 @@ async function readKept(core: Core, id: JobId): Promise<JobView> {
 async function answerWait<View>(
   signal: AbortSignal,
   wait: (signal: AbortSignal) => Promise<View>,
-): Promise<Answer<View>> {
+): Promise<RouteAnswer<View>> {
   try {
     return json(await wait(signal));
   } catch (error) {
@@ -152,7 +152,7 @@ async function answerWait<View>(
 }
 
 async function listFor(
-  core: Core,
+  core: CoreServices,
   caller: Identity,
   { limit, cursor, consistency, ...given }: JobListQuery,
 ): Promise<Page<JobView>> {
@@ -167,12 +167,12 @@ async function listFor(
  * Limits the list of a job with access to its project to that job's children, unless the filter names a parent or a
  * group. The reason is that jobs show their environment.
  */
-function withinOwn({ principal: { job }, access }: Identity, filter: JobFilter): JobFilter {
+function withinOwn({ principal: { job }, access }: Identity, filter: JobListFilter): JobListFilter {
   return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };
 }
 
 /** Returns the part of the filter that limits the list to what one job may own. */
-function ownPart({ parent, group }: JobFilter): Named | null {
+function ownPart({ parent, group }: JobListFilter): RequestObject | null {
   if (parent !== undefined) return { kind: 'job', id: parent };
   return group === undefined ? null : { kind: 'jobsOfGroup', id: group };
 }

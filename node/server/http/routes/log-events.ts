@@ -1,4 +1,4 @@
-import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
+import type { LogEvent, LogReadPosition } from '../../../../src/api/views/views.ts';
 import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 
 /**
@@ -67,7 +67,7 @@ class TextEvents {
   }
 
   /** Moves a position back by the bytes that were held back, which a reader that reconnects has not received. */
-  #withoutPartial({ attempt, stdout, stderr }: LogPosition): LogPosition {
+  #withoutPartial({ attempt, stdout, stderr }: LogReadPosition): LogReadPosition {
     const { stdout: out, stderr: err } = this.#partial;
     return { attempt, stdout: Math.max(0, stdout - out.length), stderr: Math.max(0, stderr - err.length) };
   }
@@ -112,7 +112,7 @@ class Base64Events {
   }
 }
 
-function textEvent(stream: Stream, at: string, data: string, next?: LogPosition): string {
+function textEvent(stream: Stream, at: string, data: string, next?: LogReadPosition): string {
   return data === '' ? '' : logEvent({ stream, at, data }, next);
 }
 
@@ -124,7 +124,7 @@ function truncatedEvent({ stream, at }: LogEvent): string {
  * Formats a `log` event. Its id says where to continue: `ATTEMPT.STDOUT.STDERR`, with the number of bytes of each
  * output before that position.
  */
-function logEvent(fields: object, next: LogPosition | undefined): string {
+function logEvent(fields: object, next: LogReadPosition | undefined): string {
   const id = next === undefined ? '' : `id: ${next.attempt}.${next.stdout}.${next.stderr}\n`;
   return `${id}event: log\ndata: ${JSON.stringify(fields)}\n\n`;
 }

@@ -4,16 +4,16 @@ import type { LogEvent } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { SharedLimit } from '../../../platform/shared-limit.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { LogLines } from '../../service/logs/log-lines.ts';
-import type { AttemptLog, LogQuery } from '../../service/logs/log-service.ts';
-import { type Answer, handle, type Headers, json, type Route, type RouteInput } from '../requests/route.ts';
+import type { AttemptLog, JobLogQuery } from '../../service/logs/log-service.ts';
+import { type RouteAnswer, handle, type Headers, json, type HttpRoute, type RouteInput } from '../requests/route.ts';
 import { serverSentEvents } from './event-stream.ts';
 import { encodeLogEvents, type LogEncoding } from './log-events.ts';
 
 const TEXT_HEADERS: Headers = { 'content-type': 'text/plain; charset=utf-8' };
 
-export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] {
+export function logRoutes(core: CoreServices, followers: SharedLimit): readonly HttpRoute[] {
   return [
     ...lineRoutes(core, followers),
     handle(readLogs, async (input) => {
@@ -21,8 +21,8 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
       const { id } = input.params;
       const { requestId } = input;
       const signal = input.signal();
-      if (follow) followers.takeUntil(shareHolder(input.identity), signal);
-      const query: LogQuery = {
+      if (follow) followers.acquireUntil(shareHolder(input.identity), signal);
+      const query: JobLogQuery = {
         stream,
         follow,
         tail: tail ?? null,
@@ -37,16 +37,16 @@ export function logRoutes(core: Core, followers: SharedLimit): readonly Route[] 
   ];
 }
 
-function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
+function lineRoutes(core: CoreServices, followers: SharedLimit): readonly HttpRoute[] {
   const lines = new LogLines();
   /** Answers a request for lines of a log. It may read the whole log, so it counts as a request that follows a log. */
   async function answer<View>(
     input: RouteInput<{ readonly id: JobId }, { readonly attempt?: number | undefined }, unknown>,
     read: (log: AttemptLog, signal: AbortSignal) => Promise<View>,
-  ): Promise<Answer<View>> {
+  ): Promise<RouteAnswer<View>> {
     const holder = shareHolder(input.identity);
     const signal = input.signal();
-    followers.take(holder);
+    followers.acquire(holder);
     try {
       return json(await read(await core.logs.find(input.params.id, input.query.attempt ?? null, signal), signal));
     } finally {
@@ -64,7 +64,9 @@ function lineRoutes(core: Core, followers: SharedLimit): readonly Route[] {
  * Reads the position from the id of the last event that the client received.
  * @throws Rejection `invalidRequest`
  */
-function resumePosition({ headers }: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<LogQuery, 'from'> {
+function resumePosition({
+  headers,
+}: Pick<RouteInput<unknown, unknown, unknown>, 'headers'>): Pick<JobLogQuery, 'from'> {
   const id = headers['last-event-id'];
   if (id === undefined || id === '') return {};
   const [, attempt, stdout, stderr] = /^([1-9]\d{0,14})\.(\d{1,15})\.(\d{1,15})$/.exec(String(id)) ?? [];

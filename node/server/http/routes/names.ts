@@ -20,15 +20,15 @@ import { kindOfName } from '../../../../src/space/kinds.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
 import { readDirectory } from '../../../blobs/trees/index.ts';
 import { NameUses } from '../../replica/name-uses.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, json, type HttpRoute } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import type { ServedBlobs } from './blobs.ts';
 
 type ReadBlobs = Pick<ServedBlobs, 'open' | 'missing' | 'stat'>;
 
 export interface NameDependencies {
-  readonly core: Pick<Core, 'state'>;
+  readonly core: Pick<CoreServices, 'state'>;
   readonly blobs: ReadBlobs & Pick<ServedBlobs, 'keepAsLog'>;
   readonly logger: HttpLogger;
 }
@@ -39,7 +39,7 @@ const ENTRIES_PER_TURN = 1000;
 const CONCURRENT_STATS = 16;
 
 /** Returns the routes of content names. Listing needs no handler, because its endpoint defines the answer. */
-export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly Route[] {
+export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly HttpRoute[] {
   const uses = new NameUses(core.state, logger);
   return [
     handle(findNameEndpoint, async ({ query, identity }) => {

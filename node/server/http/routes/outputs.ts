@@ -9,10 +9,10 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import { type BlobName, type Digest, parseName } from '../../../../src/content/cas/digest.ts';
 import type { Directory, FileNode } from '../../../../src/content/cas/directory.ts';
 import { type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
-import type { Outputs } from '../../../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../../../src/jobs/job.ts';
 import { readDirectory } from '../../../blobs/trees/index.ts';
-import type { Core } from '../../service/core.ts';
-import { type Answer, handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { type RouteAnswer, handle, json, type HttpRoute } from '../requests/route.ts';
 import { serveBlob, type ServedBlobs, throwGone } from './blobs.ts';
 
 /** The number of folders and entries that are read before the event loop may serve other requests. */
@@ -28,7 +28,7 @@ interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
 }
 
 /** Returns the routes for the outputs of jobs, which any node lists from their trees and reads as blobs. */
-export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
+export function outputRoutes(core: CoreServices, blobs: ServedBlobs): readonly HttpRoute[] {
   const onMissing = throwGone('an output of the job', 'to get it again, retry the job');
   const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(onMissing);
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
@@ -36,7 +36,7 @@ export function outputRoutes(core: Core, blobs: ServedBlobs): readonly Route[] {
   return [listRoute(core, outputBlobs), readRoute(core, outputBlobs)];
 }
 
-function listRoute(core: Core, blobs: OutputBlobs): Route {
+function listRoute(core: CoreServices, blobs: OutputBlobs): HttpRoute {
   return handle(listOutputs, async ({ params, query }) => {
     const found = findOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { outputs } = found;
@@ -64,7 +64,7 @@ function listRoute(core: Core, blobs: OutputBlobs): Route {
   });
 }
 
-function readRoute(core: Core, blobs: OutputBlobs): Route {
+function readRoute(core: CoreServices, blobs: OutputBlobs): HttpRoute {
   return handle(readOutput, async ({ params, query, ...request }) => {
     const found = findOutputs(await core.jobs.get(params.id, query.consistency), query.attempt);
     const { digest } = await findFile(blobs, found, params['*']);
@@ -72,7 +72,7 @@ function readRoute(core: Core, blobs: OutputBlobs): Route {
   });
 }
 
-function summarize(outputs: Outputs | null) {
+function summarize(outputs: AttemptOutputTree | null) {
   return { rootDigest: outputs?.rootDigest ?? null, entries: outputs?.entries ?? 0, bytes: outputs?.bytes ?? 0 };
 }
 
@@ -139,7 +139,7 @@ async function findFile(blobs: OutputBlobs, found: AttemptOutputs, path: string)
   throw new Rejection('notFound', `there is no ${path} in the outputs of the job`);
 }
 
-function asTar(blobs: OutputBlobs, root: BlobName | null, id: JobId): Answer<never> {
+function asTar(blobs: OutputBlobs, root: BlobName | null, id: JobId): RouteAnswer<never> {
   return {
     kind: 'stream',
     status: 200,

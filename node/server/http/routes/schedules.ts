@@ -18,9 +18,9 @@ import { nameOfSchedule, type Schedule } from '../../../../src/schedules/schedul
 import { findNamed } from '../../../../src/state/index.ts';
 import type { FullName } from '../../../../src/state/member.ts';
 import { projectFilter } from '../../service/access/project-access.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import { handle, json, type HttpRoute } from '../requests/route.ts';
 
 interface NamingRequest {
   readonly params: { readonly name: string };
@@ -28,7 +28,7 @@ interface NamingRequest {
   readonly identity: Identity;
 }
 
-export function scheduleRoutes(core: Core): readonly Route[] {
+export function scheduleRoutes(core: CoreServices): readonly HttpRoute[] {
   /** @throws Rejection `unknownSchedule`, and as `findNamed` */
   async function find(
     { params: { name }, query: { project, consistency = 'linearizable' }, identity }: NamingRequest,

@@ -14,9 +14,9 @@ import type { CallerView } from '../../../../src/api/views/token-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { expectOwnOrigin } from '../requests/guard.ts';
-import { type Answer, handle, json, readBearerToken, type Route } from '../requests/route.ts';
+import { type RouteAnswer, handle, json, readBearerToken, type HttpRoute } from '../requests/route.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 import {
   forgetToken,
@@ -27,8 +27,8 @@ import {
   tokenOfSession,
 } from '../requests/session-cookie.ts';
 
-export interface SessionDependencies {
-  readonly core: Core;
+export interface SessionRouteDependencies {
+  readonly core: CoreServices;
   readonly logger: HttpLogger;
   /** How requests without a token are treated. */
   readonly anonymous: 'asConfigured' | 'refused';
@@ -40,7 +40,7 @@ export interface SessionDependencies {
  */
 const PROBE_HEADERS = { 'cross-origin-resource-policy': 'cross-origin' } as const;
 
-export function sessionRoutes(dependencies: SessionDependencies): readonly Route[] {
+export function sessionRoutes(dependencies: SessionRouteDependencies): readonly HttpRoute[] {
   const { core } = dependencies;
   // The code for single sign-on is loaded on first use, because most nodes never need it.
   const singleSignOn = async () => new (await import('./single-sign-on.ts')).SingleSignOn(dependencies);
@@ -74,10 +74,10 @@ export function sessionRoutes(dependencies: SessionDependencies): readonly Route
 
 /** @throws Rejection `unauthenticated`, `tokenExpired`, `forbidden` */
 async function logIn(
-  core: Core,
+  core: CoreServices,
   raw: IncomingMessage,
   { key, token }: { readonly key: string; readonly token: string },
-): Promise<Answer<CallerView>> {
+): Promise<RouteAnswer<CallerView>> {
   expectOwnOrigin(raw.headers);
   const identity = await core.tokens.authenticate(token);
   if (identity.principal.kind === 'job') throw new Rejection('forbidden', 'the token of a job cannot log in');
@@ -85,7 +85,10 @@ async function logIn(
 }
 
 /** Returns the caller's identity, or null instead of a refusal, which browsers would report as an error of the page. */
-async function findIdentity({ core, anonymous }: SessionDependencies, raw: IncomingMessage): Promise<Identity | null> {
+async function findIdentity(
+  { core, anonymous }: SessionRouteDependencies,
+  raw: IncomingMessage,
+): Promise<Identity | null> {
   const bearer = readBearerToken(raw.headers.authorization);
   const token = isSessionKey(bearer) ? tokenOfSession(bearer, raw.headers) : bearer;
   if (token === null && anonymous === 'refused') return null;
@@ -98,7 +101,7 @@ async function findIdentity({ core, anonymous }: SessionDependencies, raw: Incom
   }
 }
 
-async function describeSession(core: Core, identity: Identity): Promise<SessionView> {
+async function describeSession(core: CoreServices, identity: Identity): Promise<SessionView> {
   const { node, leader, appliedIndex: index, members } = await core.cluster.view('stale');
   const others = members.flatMap(({ id, http, health }) =>
     id === node || http === null ? [] : [{ url: http, isAlive: health === 'alive' }],
@@ -112,7 +115,7 @@ async function describeSession(core: Core, identity: Identity): Promise<SessionV
   };
 }
 
-async function describeCaller(core: Core, identity: Identity): Promise<CallerView> {
+async function describeCaller(core: CoreServices, identity: Identity): Promise<CallerView> {
   const { principal, scopes, grants = [] } = identity;
   const id = principal.token;
   const token = await core.state.read('stale', ({ tokens }) => (id === null ? undefined : tokens.get(id)));

@@ -11,13 +11,13 @@ import {
   redeemCode,
 } from '../../../platform/oauth/oauth-client.ts';
 import { loginFailed } from '../../../platform/oauth/provider-request.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import type { HttpLogger } from '../requests/serve.ts';
 
 const RETURN_PATH = '/ui/login';
 
 interface SingleSignOnDependencies {
-  readonly core: Pick<Core, 'state'>;
+  readonly core: Pick<CoreServices, 'state'>;
   readonly logger: Pick<HttpLogger, 'warn'>;
 }
 

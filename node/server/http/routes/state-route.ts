@@ -8,12 +8,12 @@ import type { ClusterState } from '../../../../src/state/index.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { newId } from '../../../platform/new-id.ts';
-import type { Core } from '../../service/core.ts';
+import type { CoreServices } from '../../service/core.ts';
 import { idempotencyOf } from '../requests/idempotency-key.ts';
-import { type Answer, json, type Route } from '../requests/route.ts';
+import { type RouteAnswer, json, type HttpRoute } from '../requests/route.ts';
 
 /** Serves an endpoint whose definition says which command it proposes, or what it answers from the state. */
-export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpoint): Route {
+export function stateRoute(core: Pick<CoreServices, 'state' | 'sealer'>, endpoint: Endpoint): HttpRoute {
   return {
     ...endpoint,
     async handle({ identity, headers, params, query, body }) {
@@ -45,8 +45,8 @@ export function stateRoute(core: Pick<Core, 'state' | 'sealer'>, endpoint: Endpo
 }
 
 /** Adds the size of the inputs to what the endpoints of projects answer from the state, which does not know it. */
-export function projectRoutes(core: Pick<Core, 'state' | 'sealer' | 'storage'>): readonly Route[] {
-  return CORE_ENDPOINTS.filter(({ path }) => path.startsWith('/v1/projects')).map((endpoint): Route => {
+export function projectRoutes(core: Pick<CoreServices, 'state' | 'sealer' | 'storage'>): readonly HttpRoute[] {
+  return CORE_ENDPOINTS.filter(({ path }) => path.startsWith('/v1/projects')).map((endpoint): HttpRoute => {
     const route = stateRoute(core, endpoint);
     return {
       ...route,
@@ -72,7 +72,7 @@ function commandAnswer(
   input: Parameters<NonNullable<Endpoint['answer']>>[1],
   state: ClusterState,
   moment: StateMoment,
-): Answer {
+): RouteAnswer {
   if (endpoint.answer === undefined) return { kind: 'empty', status: 204 };
   const body = endpoint.answer(state, input, moment);
   const isNew = 201 in endpoint.responses && moment.result.existed !== true;

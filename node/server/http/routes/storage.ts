@@ -2,10 +2,10 @@ import { getStorage, getStorageWarnings, setBucket } from '../../../../src/api/e
 import { Rejection } from '../../../../src/base/errors.ts';
 import { parseSize } from '../../../../src/base/units.ts';
 import { LEAST_BUCKET_SPACE_BYTES, TOO_LITTLE_BUCKET_SPACE } from '../../../../src/space/bucket.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, json, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, json, type HttpRoute } from '../requests/route.ts';
 
-export function storageRoutes(core: Pick<Core, 'storageUse' | 'bucket'>): readonly Route[] {
+export function storageRoutes(core: Pick<CoreServices, 'storageUse' | 'bucket'>): readonly HttpRoute[] {
   return [
     handle(getStorage, async ({ identity, query }) => json(await core.storageUse.view(identity, query))),
     handle(getStorageWarnings, async ({ identity }) => json(core.storageUse.warnings(identity))),

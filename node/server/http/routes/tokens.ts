@@ -27,10 +27,10 @@ import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
 import { permitControl, usesOf, withCreated } from '../../../../src/state/member.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
-import type { Core } from '../../service/core.ts';
-import { handle, json, readBearerToken, type Route } from '../requests/route.ts';
+import type { CoreServices } from '../../service/core.ts';
+import { handle, json, readBearerToken, type HttpRoute } from '../requests/route.ts';
 
-export function tokenRoutes(core: Core): readonly Route[] {
+export function tokenRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
     handle(createToken, async ({ body: { name, scopes, grants, ttl = null, runners, workers }, identity }) => {
       const rights = scopes.length + grants.length;

@@ -1,5 +1,5 @@
 import type { WebSocket } from 'ws';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 
 export type WebSocketMessage =
   | { readonly kind: 'text'; readonly text: string }
@@ -8,7 +8,7 @@ export type WebSocketMessage =
 /** Yields the messages of a client until it is gone. While the messages are not read, the client cannot send more. */
 export async function* messagesOf(socket: WebSocket): AsyncGenerator<WebSocketMessage, void> {
   const waiting: WebSocketMessage[] = [];
-  const changed = new Condition();
+  const changed = new ConditionVariable();
   const receive = (data: unknown, isBinary: boolean): void => {
     // The library passes one Buffer, unless it was configured otherwise.
     const bytes = data as Buffer;
@@ -89,7 +89,11 @@ export async function untilReceived(socket: WebSocket, signal: AbortSignal): Pro
 }
 
 /** Sends a message, and resolves when the connection accepts more or is gone. */
-export async function send(socket: WebSocket, data: string | Uint8Array, bufferedBytesMax: number): Promise<void> {
+export async function sendMessage(
+  socket: WebSocket,
+  data: string | Uint8Array,
+  bufferedBytesMax: number,
+): Promise<void> {
   if (socket.readyState !== socket.OPEN) return;
   const { promise, resolve } = Promise.withResolvers<void>();
   socket.send(data, () => resolve());

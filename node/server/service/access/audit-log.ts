@@ -12,10 +12,10 @@ import {
   NO_AUDIT,
   ofEachChain,
 } from '../../../../src/access/audit/entry.ts';
-import { type AuditFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
+import { type AuditEntryFilter, matchesAudit } from '../../../../src/access/audit/filter.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toAuditView, type AuditEntryView, type AuditPageView } from '../../../../src/api/views/audit-view.ts';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -33,8 +33,8 @@ import {
 import { auditKey } from '../../../../src/state/member.ts';
 import type { Replica } from '../../replica/replica.ts';
 
-export interface AuditQuery {
-  readonly filter: AuditFilter;
+export interface AuditLogQuery {
+  readonly filter: AuditEntryFilter;
   readonly limit: number;
   /** The numbers of the last entries that the caller has received; null for the first page. */
   readonly cursor: AuditPosition | null;
@@ -88,7 +88,7 @@ const isEntry = shape({
 export class AuditLog {
   readonly #replica: Pick<Replica, 'state' | 'barrier' | 'applier'>;
   readonly #times: AuditLogTimes;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
   #known: AuditEnds | undefined;
   #waking: NodeJS.Timeout | null = null;
 
@@ -98,7 +98,7 @@ export class AuditLog {
   }
 
   /** Examines a bounded number of entries and returns the cursor for the next ones. */
-  async list({ filter, limit, cursor }: AuditQuery, consistency: Consistency): Promise<AuditPageView> {
+  async list({ filter, limit, cursor }: AuditLogQuery, consistency: Consistency): Promise<AuditPageView> {
     if (consistency === 'linearizable') await this.#replica.barrier();
     const ends = this.#ends;
     const position = ofEachChain((chain) => Math.min(cursor?.[chain] ?? Infinity, ends[chain].number + 1));
@@ -124,7 +124,7 @@ export class AuditLog {
    */
   async *follow(
     after: AuditPosition | null,
-    filter: AuditFilter,
+    filter: AuditEntryFilter,
     signal: AbortSignal,
   ): AsyncGenerator<readonly AuditItem[], void> {
     if (after !== null) await this.#expectReached(after);
@@ -189,7 +189,7 @@ export class AuditLog {
    * Yields the entries before `number`, newest first. Only searches include the reserve, because it has gaps, which a
    * client that verifies the chains would report.
    */
-  async *#before(chain: AuditChain, number: number, filter: AuditFilter): AsyncGenerator<AuditEntry, void> {
+  async *#before(chain: AuditChain, number: number, filter: AuditEntryFilter): AsyncGenerator<AuditEntry, void> {
     const after = this.#ends[chain].number - AUDIT_LIMITS[chain];
     yield* this.#read(chain, { after, through: number - 1 }, 'newestFirst');
     if (after <= 0 || !isSearch(filter)) return;
@@ -232,7 +232,7 @@ export class AuditLog {
   }
 }
 
-function isSearch({ principal, action, kind, object, project, outcome }: AuditFilter): boolean {
+function isSearch({ principal, action, kind, object, project, outcome }: AuditEntryFilter): boolean {
   return [principal, action, kind, object, project, outcome].some((given) => given !== undefined);
 }
 

@@ -7,7 +7,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 
 /** The object of a request, if a job may own it. `new`: the request creates it. */
-export type Named =
+export type RequestObject =
   | { readonly kind: 'new' }
   | { readonly kind: 'job'; readonly id: JobId }
   | { readonly kind: 'group' | 'jobsOfGroup'; readonly id: GroupId };
@@ -29,7 +29,7 @@ export class JobTokenAccess {
    * Checks that a job's token may be used for the object. Other tokens always pass.
    * @throws Rejection `forbidden`
    */
-  async check({ principal, access }: Identity, named: Named | null): Promise<void> {
+  async check({ principal, access }: Identity, named: RequestObject | null): Promise<void> {
     const { job } = principal;
     if (job === undefined) return;
     if (named !== null && (await this.#isOwn(job, named))) return;
@@ -41,13 +41,13 @@ export class JobTokenAccess {
    * Returns the identity for a request. For an object that the job owns, it has the job's own scopes, so that access to
    * its project does not keep a job from what it owns in other projects.
    */
-  async identityFor(identity: Identity, named: Named | null): Promise<Identity> {
+  async identityFor(identity: Identity, named: RequestObject | null): Promise<Identity> {
     const { principal, ownScopes } = identity;
     if (principal.job === undefined || ownScopes === undefined || named === null) return identity;
     return (await this.#isOwn(principal.job, named)) ? { ...identity, scopes: ownScopes } : identity;
   }
 
-  async #isBelow(own: JobId, named: Named): Promise<boolean> {
+  async #isBelow(own: JobId, named: RequestObject): Promise<boolean> {
     if (named.kind === 'new') return true;
     let above = named.kind === 'job' ? named.id : this.#creatorOf(named.id);
     for (let depth = 0; above !== null && above !== own && depth <= LIMITS.childDepth; depth += 1) {
@@ -64,7 +64,7 @@ export class JobTokenAccess {
     return jobOfPrincipal(createdBy);
   }
 
-  async #isOwn({ id: own }: JobAttempt, named: Named): Promise<boolean> {
+  async #isOwn({ id: own }: JobAttempt, named: RequestObject): Promise<boolean> {
     const { jobs, groups } = this.#replica.state;
     const made = (id: GroupId) => groups.get(id)?.createdBy === jobPrincipalId(own);
     switch (named.kind) {

@@ -7,7 +7,9 @@ import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 
 /** A job or a group, each of which belongs to a project. */
-export type InProject = { readonly kind: 'job'; readonly id: JobId } | { readonly kind: 'group'; readonly id: GroupId };
+export type ProjectObject =
+  | { readonly kind: 'job'; readonly id: JobId }
+  | { readonly kind: 'group'; readonly id: GroupId };
 
 /** Checks the access of tokens that are limited to projects. */
 export class ProjectAccess {
@@ -27,7 +29,7 @@ export class ProjectAccess {
    * @throws Rejection `forbidden` if it has not. An object in a project that the caller cannot read is reported as not
    *   found
    */
-  async check(identity: Identity, scope: Scope, target: InProject): Promise<void> {
+  async check(identity: Identity, scope: Scope, target: ProjectObject): Promise<void> {
     const project = await this.#findProject(target);
     if (allowsIn(identity, scope, project)) return;
     if (!isVisibleTo(identity, project)) throw unknown(target);
@@ -35,7 +37,7 @@ export class ProjectAccess {
   }
 
   /** @throws the usual Rejection if the object does not exist */
-  async #findProject(target: InProject): Promise<string> {
+  async #findProject(target: ProjectObject): Promise<string> {
     // A failed lookup is repeated after the barrier, and the error of that second lookup is thrown.
     const known = await this.#projectOf(target).catch(() => null);
     if (known !== null) return known;
@@ -44,7 +46,7 @@ export class ProjectAccess {
     return await this.#projectOf(target);
   }
 
-  async #projectOf(target: InProject): Promise<string> {
+  async #projectOf(target: ProjectObject): Promise<string> {
     const { state } = this.#replica;
     switch (target.kind) {
       case 'job':
@@ -58,7 +60,7 @@ export class ProjectAccess {
 }
 
 /** Returns the same error as for an object that does not exist. */
-function unknown(target: InProject): Rejection {
+function unknown(target: ProjectObject): Rejection {
   switch (target.kind) {
     case 'job':
       return new Rejection('notFound', `no job has the id ${target.id}`);

@@ -31,7 +31,7 @@ export class RequestRates {
   /** @throws Rejection `tooManyRequests` */
   count(identity: Identity): void {
     for (const [project, rate] of this.#findRates(identity)) {
-      if (this.#limiter.take(project, 1 / rate) === 0) continue;
+      if (this.#limiter.tryAcquire(project, 1 / rate) === 0) continue;
       const message = `the project ${project} may send ${rate} requests per second to a node`;
       throw new Rejection('tooManyRequests', message, { limit: { name: 'requests', value: rate } });
     }

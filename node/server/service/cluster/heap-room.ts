@@ -2,7 +2,7 @@ import { getHeapStatistics } from 'node:v8';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { withRemedies } from '../../../../src/base/limit-guide.ts';
-import type { Holding, Shares } from '../../../../src/base/shares.ts';
+import type { ProjectAmount, Shares } from '../../../../src/base/shares.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Fill } from '../../../../src/state/index.ts';
@@ -100,7 +100,7 @@ export class HeapRoom {
 
   #areFew(specs: readonly Pick<JobSpec, 'project'>[]): boolean {
     const jobs = this.#liveJobs();
-    const wanted = specs.map(({ project = DEFAULT_NAME }): Holding => [project, 1]);
+    const wanted = specs.map(({ project = DEFAULT_NAME }): ProjectAmount => [project, 1]);
     return jobs.hasRoom(Math.ceil(jobs.total * CROWDED), wanted);
   }
 }

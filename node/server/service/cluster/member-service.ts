@@ -58,7 +58,7 @@ export class MemberService {
     role: 'voter' | 'learner' | 'automatic',
     mode: ChangeMode,
   ): Promise<void> {
-    requireScope(identity);
+    requireClusterWrite(identity);
     await this.#requireMember(id);
     if (role === 'automatic') return this.#setDesiredRole(identity, id, 'none');
     if (role === 'voter') return this.#promote(identity, id);
@@ -73,7 +73,7 @@ export class MemberService {
    * @throws as `setRole`
    */
   async remove(identity: Identity, id: NodeId, mode: ChangeMode): Promise<void> {
-    requireScope(identity);
+    requireClusterWrite(identity);
     const { replica, self } = this.#member;
     const { removed } = this.#dependencies;
     await replica.barrier();
@@ -121,7 +121,7 @@ export class MemberService {
    * @throws Rejection `notFound`, `notVoter`, `memberUnreachable`, `memberBehind`; Fault `timedOut`
    */
   async transfer(identity: Identity, to: NodeId): Promise<void> {
-    requireScope(identity);
+    requireClusterWrite(identity);
     await this.#requireMember(to);
     const { replica } = this.#member;
     if (!this.#configuration.voters.includes(to)) {
@@ -282,7 +282,7 @@ function requireReady(report: MemberReport, id: NodeId): void {
  * Requires the scope `cluster:write` for changes that consensus makes without a command, where `apply` cannot check the
  * principal.
  */
-export function requireScope(identity: Identity): void {
+export function requireClusterWrite(identity: Identity): void {
   if (!allows(identity.scopes, 'cluster:write')) {
     throw new Rejection('forbidden', 'this needs the scope cluster:write');
   }

@@ -5,7 +5,7 @@ import { alertOf } from '../../../../src/pools/problem.ts';
 import { loadOfPools } from '../../../../src/scheduling/index.ts';
 import { type ClusterState, lastBackupsOf } from '../../../../src/state/index.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
-import { collectedMetrics, oncePerScrape, type Sample } from '../../observability/collected-metrics.ts';
+import { collectedMetrics, oncePerScrape, type MetricSample } from '../../observability/collected-metrics.ts';
 
 const POOL_LOADS = [
   { name: 'quorate_pool_jobs', what: 'Jobs', field: 'jobs', perUnit: 1 },
@@ -70,7 +70,7 @@ function registerPoolMetrics(registry: Registry, state: () => ClusterState): voi
   for (const { name, what, field, perUnit } of POOL_LOADS) {
     gauges(name, ['pool', 'state'], `${what} that are queued for a pool, or running on its workers.`, () =>
       [...currentLoads()].flatMap(([pool, load]) =>
-        Object.entries(load).map(([jobState, amounts]): Sample => [[pool, jobState], amounts[field] / perUnit]),
+        Object.entries(load).map(([jobState, amounts]): MetricSample => [[pool, jobState], amounts[field] / perUnit]),
       ),
     );
   }
@@ -100,12 +100,12 @@ function registerPoolMetrics(registry: Registry, state: () => ClusterState): voi
   );
 }
 
-function* machineCounts({ pools, machines }: ClusterState): Generator<Sample> {
+function* machineCounts({ pools, machines }: ClusterState): Generator<MetricSample> {
   for (const pool of pools.keys()) for (const state of MACHINE_STATES) yield [[pool, state], 0];
   for (const { pool, state } of machines.values()) yield [[pool, state], 1];
 }
 
-function* problems({ pools, machines }: ClusterState, now: number): Generator<Sample> {
+function* problems({ pools, machines }: ClusterState, now: number): Generator<MetricSample> {
   const byPool = Map.groupBy(machines.values(), ({ pool }) => pool);
   for (const pool of pools.values()) {
     const found = alertOf(pool, byPool.get(pool.name) ?? [], now);
@@ -113,7 +113,7 @@ function* problems({ pools, machines }: ClusterState, now: number): Generator<Sa
   }
 }
 
-function* machineSeconds({ pools, machines }: ClusterState, now: number): Generator<Sample> {
+function* machineSeconds({ pools, machines }: ClusterState, now: number): Generator<MetricSample> {
   for (const { name, endedMachineMs = 0 } of pools.values()) yield [[name], endedMachineMs / 1000];
   for (const machine of machines.values()) yield [[machine.pool], machineAgeMs(machine, now) / 1000];
 }

@@ -7,7 +7,7 @@ import { dispatch, type LevelRequest } from '../../p2p/dispatch-messages.ts';
 import type { Upgrader } from '../../leader/upgrader.ts';
 import type { PeerNetwork } from '../../p2p/network.ts';
 import type { DataFolder } from '../../storage/data-folder.ts';
-import { requireScope } from './member-service.ts';
+import { requireClusterWrite } from './member-service.ts';
 
 const TOO_OLD = 'is too old';
 const PREPARE_MS = 10_000;
@@ -33,7 +33,7 @@ export class UpgradeService {
    *   `timedOut`
    */
   async upgrade(identity: Identity, upgrader: Pick<Upgrader, 'raise'>): Promise<void> {
-    requireScope(identity);
+    requireClusterWrite(identity);
     const { self, replica, network } = this.#member;
     await replica.barrier();
     const { leader } = replica;

@@ -10,11 +10,11 @@ import {
   type KeptEvent,
   toEventView,
 } from '../../../../src/api/views/to-event-view.ts';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import type { ChangeEvent } from '../../../../src/state/index.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
-import { KeptEvents } from './kept-events.ts';
+import { EventBuffer } from './kept-events.ts';
 
 export interface FeedLimits {
   /** The total weight of the kept events: one for each event, and one for each label of its job. */
@@ -51,12 +51,12 @@ interface FeedReader {
 export class EventFeed {
   readonly #limits: FeedLimits;
   readonly #times: FeedTimes;
-  readonly #events = new KeptEvents();
+  readonly #events = new EventBuffer();
   #weight = 0;
   /** All events after this position are kept. */
   #since: EventPosition;
   #last: EventPosition;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
   #waking: NodeJS.Timeout | null = null;
 
   /** @param applied the log index of the state */

@@ -1,18 +1,18 @@
 import TinyQueue from 'tinyqueue';
 import { isAmong } from '../../../../src/access/grants.ts';
-import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
+import type { JobListFilter } from '../../../../src/api/endpoints/jobs.ts';
 import { endsId } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { copiedLogKey, logKey, type LogRecord } from '../../../../src/state/member.ts';
+import { copiedLogKey, logKey, type LogLocationRecord } from '../../../../src/state/member.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Candidate } from '../../storage/ports.ts';
+import type { SearchCandidate } from '../../storage/ports.ts';
 
 export interface ListQuery {
-  readonly filter: JobFilter;
+  readonly filter: JobListFilter;
   /** The projects that the caller may see, written as in a grant. If this is absent, it may see all. */
   readonly projects?: readonly string[];
   readonly limit: number;
@@ -55,13 +55,13 @@ export class JobStore {
   }
 
   /** Returns the record of an attempt's archived log, or else of an archived copy, or null while there is neither. */
-  async findLog(id: JobId, attempt: number): Promise<LogRecord | null> {
+  async findLog(id: JobId, attempt: number): Promise<LogLocationRecord | null> {
     const whole = await this.findWholeLog(id, attempt);
     return whole ?? (await this.#replica.applier.read((store) => store.get('log', copiedLogKey(id, attempt))));
   }
 
   /** Returns the record of an attempt's log only if the attempt's own machine archived it. */
-  async findWholeLog(id: JobId, attempt: number): Promise<LogRecord | null> {
+  async findWholeLog(id: JobId, attempt: number): Promise<LogLocationRecord | null> {
     return await this.#replica.applier.read((store) => store.get('log', logKey(id, attempt)));
   }
 
@@ -86,7 +86,7 @@ interface JobPage {
  * Yields the assigned and running jobs, newest first. A heap orders only the jobs that the page reads, because with
  * many runners there are a lot of others.
  */
-function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<Candidate, void> {
+function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<SearchCandidate, void> {
   const ids: JobId[] = [];
   for (const allocation of allocations.values()) {
     for (const id of allocation.jobs) if (before === null || id < before) ids.push(id);
@@ -98,7 +98,7 @@ function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | nu
 }
 
 async function readPage(
-  candidates: AsyncIterable<Candidate> | Iterable<Candidate>,
+  candidates: AsyncIterable<SearchCandidate> | Iterable<SearchCandidate>,
   query: ListQuery,
 ): Promise<JobPage> {
   const jobs: Job[] = [];

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../../src/state/index.ts';
 
@@ -28,7 +28,7 @@ export class JobWatch {
     signal: AbortSignal,
     check: (changed: Job | null) => Promise<Found | undefined> | Found | undefined,
   ): Promise<Found | null> {
-    const change = new Condition();
+    const change = new ConditionVariable();
     let latest: Job | null = null;
     const onChange = (job: Job | null): void => {
       latest = job;

@@ -23,7 +23,7 @@ interface Block {
  * Holds the newest events, numbered from 0 since the start. The events of jobs are compressed once the node is no
  * longer busy, because as objects they would be most of the heap of a node that has run many jobs.
  */
-export class KeptEvents {
+export class EventBuffer {
   /** Full blocks, by the number of their first event divided by `BLOCK_EVENTS`. */
   readonly #blocks = new Map<number, Block>();
   #newest: KeptEvent[] = [];

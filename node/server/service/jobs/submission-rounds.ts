@@ -1,4 +1,4 @@
-import { Condition } from '../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../src/async/wait.ts';
 
 /**
  * While fewer submissions than this are in flight, a new one does not wait. With more, the cost of commits matters more
@@ -17,7 +17,7 @@ export class SubmissionRounds {
   /** The number of submissions that have begun and have no result yet. */
   #inFlight = 0;
   #waiting = 0;
-  readonly #begun = new Condition();
+  readonly #begun = new ConditionVariable();
   #timer: NodeJS.Timeout | undefined;
 
   /**

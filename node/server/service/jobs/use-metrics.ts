@@ -2,7 +2,7 @@ import { Histogram, type Registry } from 'prom-client';
 import { laneLoads } from '../../../../src/api/views/load-view.ts';
 import type { Resources } from '../../../../src/resources/resources.ts';
 import { type ChangeEvent, type ClusterState, isLive } from '../../../../src/state/index.ts';
-import { collectedMetrics, type Sample } from '../../observability/collected-metrics.ts';
+import { collectedMetrics, type MetricSample } from '../../observability/collected-metrics.ts';
 
 const WAIT_BUCKETS = [0.1, 1, 5, 15, 60, 180, 600, 1800, 7200];
 
@@ -89,7 +89,7 @@ export class UseMetrics {
     if (pool !== undefined) this.#poolWait.observe({ pool: this.#poolLabel(pool) }, seconds);
   }
 
-  *#jobs(): Generator<Sample> {
+  *#jobs(): Generator<MetricSample> {
     for (const { project, queued, running } of laneLoads(this.#state())) {
       yield [[this.#projectLabel(project), 'queued'], queued];
       yield [[this.#projectLabel(project), 'running'], running];
@@ -108,7 +108,7 @@ export class UseMetrics {
     return waits;
   }
 
-  *#used(of: (resources: Resources) => number): Generator<Sample> {
+  *#used(of: (resources: Resources) => number): Generator<MetricSample> {
     for (const { projects } of this.#state().use.queues.values()) {
       for (const [project, { use }] of projects) yield [[this.#projectLabel(project)], of(use.taken)];
     }
@@ -118,7 +118,7 @@ export class UseMetrics {
    * Yields the capacity of each pool. It is summed here, because a sample for each of thousands of runners would take
    * milliseconds.
    */
-  *#offered(of: (resources: Resources) => number): Generator<Sample> {
+  *#offered(of: (resources: Resources) => number): Generator<MetricSample> {
     const totals = new Map([['', 0]]);
     for (const { record } of this.#state().allocationList) {
       const pool = record.worker?.pool ?? '';

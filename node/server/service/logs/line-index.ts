@@ -9,7 +9,7 @@ const BLOCK_BYTES = 200;
 const SECTION_BYTES = 1024;
 
 /** Consecutive lines that one stream wrote at one time. */
-export interface Block {
+export interface LineBlock {
   readonly stream: OutputStream;
   readonly at: string;
   /** The offsets in the stream at which the block starts and ends. */
@@ -23,7 +23,7 @@ export interface Block {
   readonly bytes?: Buffer;
 }
 
-type UnfinishedLine = Required<Omit<Block, 'firstLine' | 'lines' | 'style'>>;
+type UnfinishedLine = Required<Omit<LineBlock, 'firstLine' | 'lines' | 'style'>>;
 
 /** Records where the lines of a log are, with one entry for each piece. A line gets its number when it is finished. */
 export class LineIndex {
@@ -31,7 +31,7 @@ export class LineIndex {
   readonly landmarks = new Landmarks();
   /** How much of each stream was added. */
   readonly offsets = { stdout: 0, stderr: 0 };
-  readonly #blocks: Block[] = [];
+  readonly #blocks: LineBlock[] = [];
   readonly #unfinished = new Map<OutputStream, UnfinishedLine>();
   readonly #styles = { stdout: '', stderr: '' };
   #finishedLines = 0;
@@ -74,7 +74,7 @@ export class LineIndex {
   }
 
   /** Returns the blocks that have any of these lines. Unfinished lines come last. */
-  blocksOf(first: number, last: number): Block[] {
+  blocksOf(first: number, last: number): LineBlock[] {
     if (first > last) return [];
     const rests = [...this.#unfinished.values()].map((rest, i) => ({
       ...rest,

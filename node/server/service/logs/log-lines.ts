@@ -5,7 +5,7 @@ import { KeyedLock } from '../../../../src/async/keyed-lock.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { styleAfter } from '../../../../src/base/text-style.ts';
 import { FairTurns } from '../../../platform/fair-turns.ts';
-import { type Block, LineIndex } from './line-index.ts';
+import { type LineBlock, LineIndex } from './line-index.ts';
 import { isCut, overwrittenText, plainText, shownText, withoutEscapes } from './line-text.ts';
 import type { AttemptLog } from './log-service.ts';
 import { ChangedLog, linesOf, readBlocks } from './read-blocks.ts';
@@ -68,7 +68,7 @@ export class LogLines {
       const last = first + limit - 1;
       const items: LogLine[] = [];
       for await (const [block, bytes] of readBlocks(log, index.blocksOf(first, last))) {
-        await this.#turns.take();
+        await this.#turns.waitForTurn();
         const { stream, at } = block;
         const textOf = linesOf(block, bytes);
         const skipped = bytes.includes('\x1b') ? numbersIn(block, 1, first - 1) : [];
@@ -100,7 +100,7 @@ export class LogLines {
       };
       let bytesLeft = this.#limits.searchBytes;
       for await (const [block, bytes] of readBlocks(log, inOrder(index.blocksOf(first, last)))) {
-        await this.#turns.take();
+        await this.#turns.waitForTurn();
         if (mayMatch(bytes.toString())) {
           const textOf = linesOf(block, bytes);
           for (const line of inOrder(numbersIn(block, first, last))) {
@@ -145,7 +145,7 @@ export class LogLines {
     try {
       for await (const piece of log.read('both', { from: { ...index.offsets }, maxBytes: null })) {
         if (piece.offset !== index.offsets[piece.stream]) throw new ChangedLog();
-        await this.#turns.take();
+        await this.#turns.waitForTurn();
         index.add(piece);
       }
       signal.throwIfAborted();
@@ -163,7 +163,7 @@ function lineAt(position: number, { lineCount }: LogState): number {
   return position < 0 ? lineCount + 1 + position : position;
 }
 
-function numbersIn({ firstLine, lines }: Block, first: number, last: number): number[] {
+function numbersIn({ firstLine, lines }: LineBlock, first: number, last: number): number[] {
   const from = Math.max(first, firstLine);
   return Array.from({ length: Math.min(last + 1, firstLine + lines) - from }, (_, i) => from + i);
 }

@@ -1,5 +1,5 @@
 import { isWorkerId } from '../../../../src/access/worker-credential.ts';
-import type { LogEvent, LogPosition } from '../../../../src/api/views/views.ts';
+import type { LogEvent, LogReadPosition } from '../../../../src/api/views/views.ts';
 import { assert, Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
@@ -13,7 +13,7 @@ import type { JobWatch } from '../jobs/job-watch.ts';
 import { LogSources } from './log-sources.ts';
 import { type LogName, SharedLogs } from './shared-logs.ts';
 
-export interface LogQuery {
+export interface JobLogQuery {
   readonly stream: 'stdout' | 'stderr' | 'both';
   /** Whether reading continues until the attempt has ended. */
   readonly follow: boolean;
@@ -22,7 +22,7 @@ export interface LogQuery {
   /** The number of the attempt, or null for the last one. */
   readonly attempt: number | null;
   /** The position to continue from. With it, `tail` is ignored. */
-  readonly from?: LogPosition;
+  readonly from?: LogReadPosition;
 }
 
 export interface LogServiceDependencies {
@@ -66,7 +66,7 @@ export class LogService {
    * Returns the events of a log. It rejects before the first event if possible, so that the error can still be answered
    * with a status. If the query names no attempt, following continues through retries until the job is final.
    */
-  async read(id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
+  async read(id: JobId, query: JobLogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> {
     await this.#member.replica.barrier();
     const job = await this.#dependencies.jobs.get(id);
     const wanted = query.from?.attempt ?? query.attempt ?? (lastAttempt(job)?.attempt || 1);
@@ -110,12 +110,12 @@ export class LogService {
     };
   }
 
-  async *#readOnce(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+  async *#readOnce(id: JobId, attempt: Attempt, query: JobLogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     yield* this.#open(id, attempt, query, signal);
     yield* cutsOf(attempt, query);
   }
 
-  async *#follow(id: JobId, first: number, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+  async *#follow(id: JobId, first: number, query: JobLogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     for (let number = first; !signal.aborted; number += 1) {
       const started = await this.#waitFor(id, number, signal, ({ state }) => state === 'running');
       if (started === null) return;
@@ -154,7 +154,7 @@ export class LogService {
     return found === 'never' ? null : found;
   }
 
-  async *#open(id: JobId, attempt: Attempt, query: LogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
+  async *#open(id: JobId, attempt: Attempt, query: JobLogQuery, signal: AbortSignal): AsyncIterable<LogEvent> {
     expectNotLost(attempt);
     const { stream, follow, tail, from: position } = query;
     const name: LogName = { ...logLocationOf(attempt), job: id, attempt: attempt.attempt, stream, follow };
@@ -201,7 +201,7 @@ function hasOutput(attempt: Attempt): boolean {
 }
 
 /** Reports requested output that was not kept. */
-function cutsOf(attempt: Attempt, { stream: wanted }: LogQuery): readonly LogEvent[] {
+function cutsOf(attempt: Attempt, { stream: wanted }: JobLogQuery): readonly LogEvent[] {
   if (attempt.state !== 'ended') return [];
   const at = new Date(attempt.endedAt).toISOString();
   const cut = (attempt.cut ?? []).filter((stream) => wanted === 'both' || wanted === stream);

@@ -1,7 +1,7 @@
 import { sleepOrAbort } from '../../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
-import type { LogRecord } from '../../../../src/state/member.ts';
+import type { LogLocationRecord } from '../../../../src/state/member.ts';
 import { isBucketFault } from '../../../platform/object-storage/await-bucket.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../../runner/index.ts';
 import type { ArchivedLogs } from '../../logs/archived-logs.ts';
@@ -13,7 +13,7 @@ export interface LogSourcesDependencies {
   readonly reader: LogReader;
   readonly archive: Pick<ArchivedLogs, 'read' | 'tail'>;
   /** Returns the record of an attempt's archived log, or null while there is none. */
-  readonly findLog: (job: JobId, attempt: number) => Promise<LogRecord | null>;
+  readonly findLog: (job: JobId, attempt: number) => Promise<LogLocationRecord | null>;
   /** Returns the member that now has a log that can move, according to this replica. */
   readonly holderOf: (name: LogName) => Promise<NodeId | undefined>;
   /** Whether the cluster has given up the machine with this log: it lost the attempt, or was removed. */
@@ -161,7 +161,7 @@ export class LogSources {
     return OPEN.decodeAnswer('logTail', Buffer.concat(await Array.fromAsync(chunks)));
   }
 
-  async #find({ job, attempt }: LogName): Promise<LogRecord> {
+  async #find({ job, attempt }: LogName): Promise<LogLocationRecord> {
     const log = await this.#dependencies.findLog(job, attempt);
     if (log === null) throw new NotArchived();
     return log;

@@ -1,5 +1,5 @@
 import type { OutputStream } from '../../../platform/attempts/output-times.ts';
-import type { Block } from './line-index.ts';
+import type { LineBlock } from './line-index.ts';
 import { lineEnds } from './line-text.ts';
 import type { AttemptLog } from './log-service.ts';
 
@@ -15,8 +15,8 @@ export class ChangedLog extends Error {}
  */
 export async function* readBlocks(
   log: AttemptLog,
-  blocks: readonly Block[],
-): AsyncGenerator<readonly [Block, Buffer], void> {
+  blocks: readonly LineBlock[],
+): AsyncGenerator<readonly [LineBlock, Buffer], void> {
   for (const window of windowsOf(blocks)) {
     const parts = { stdout: await readPart(log, 'stdout', window), stderr: await readPart(log, 'stderr', window) };
     for (const block of window) {
@@ -30,15 +30,15 @@ export async function* readBlocks(
  * Returns a function that decodes a line of the block by its number.
  * @throws ChangedLog
  */
-export function linesOf({ firstLine, lines }: Block, bytes: Buffer): (line: number) => string {
+export function linesOf({ firstLine, lines }: LineBlock, bytes: Buffer): (line: number) => string {
   const ends = lineEnds(bytes);
   if (ends.at(-1) !== bytes.length) ends.push(bytes.length);
   if (ends.length !== lines) throw new ChangedLog();
   return (line) => bytes.toString('utf8', ends[line - firstLine - 1], ends[line - firstLine]);
 }
 
-function* windowsOf(blocks: readonly Block[]): Generator<readonly Block[], void> {
-  let window: Block[] = [];
+function* windowsOf(blocks: readonly LineBlock[]): Generator<readonly LineBlock[], void> {
+  let window: LineBlock[] = [];
   let bytes = 0;
   for (const block of blocks) {
     window.push(block);
@@ -54,7 +54,7 @@ function* windowsOf(blocks: readonly Block[]): Generator<readonly Block[], void>
 async function readPart(
   log: AttemptLog,
   stream: OutputStream,
-  window: readonly Block[],
+  window: readonly LineBlock[],
 ): Promise<{ readonly start: number; readonly bytes: Buffer }> {
   const stored = window.filter((block) => block.stream === stream && block.bytes === undefined);
   const first = stored[0];

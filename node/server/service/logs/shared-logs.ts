@@ -73,7 +73,7 @@ export class SharedLogs {
       for (;;) {
         const step = await log.stepAt(at, signal);
         if (step.kind !== 'piece') return;
-        await this.#turns.take();
+        await this.#turns.waitForTurn();
         yield step.piece;
         at = step.next;
       }

@@ -7,10 +7,10 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { bucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
 import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
-import { claimPrefix, readOwner } from '../../../blobs/bucket/owner.ts';
+import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketSettings } from '../../../blobs/index.ts';
-import { s3PlaceIn } from '../../../platform/object-storage/s3-settings.ts';
-import type { Target } from '../../../platform/object-storage/target.ts';
+import { s3LocationIn } from '../../../platform/object-storage/s3-settings.ts';
+import type { StorageTarget } from '../../../platform/object-storage/target.ts';
 import type { BucketCredentials } from '../../blobs/bucket-credentials.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
@@ -25,7 +25,7 @@ export interface BucketRequest {
 
 export interface BucketServiceDependencies {
   readonly credentials: BucketCredentials;
-  readonly connect: (access: Pick<BucketSettings, 'address' | 'env'>) => Promise<Target>;
+  readonly connect: (access: Pick<BucketSettings, 'address' | 'env'>) => Promise<StorageTarget>;
 }
 
 /**
@@ -76,7 +76,7 @@ export class BucketService {
 
   #hasEndpointOf(sealed: string | null, env: NodeJS.ProcessEnv): boolean {
     const stored = this.#dependencies.credentials.open(sealed);
-    return stored !== null && s3PlaceIn(stored).endpoint === s3PlaceIn(env).endpoint;
+    return stored !== null && s3LocationIn(stored).endpoint === s3LocationIn(env).endpoint;
   }
 }
 

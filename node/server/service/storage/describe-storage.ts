@@ -44,7 +44,7 @@ export interface BucketSources {
 }
 
 /** What a caller has asked for and may see. */
-export interface Selection {
+export interface StorageSelection {
   /** Whether the selection includes the members, and the limits that are not those of a project. */
   readonly hasCluster: boolean;
   hasContentOf(project: string): boolean;
@@ -55,7 +55,7 @@ export interface Selection {
  * Returns what the caller may see of the wanted project, or of the whole cluster.
  * @throws Rejection `forbidden` if the caller may see neither the project nor those below it
  */
-export function selectionFor(rights: Rights, wanted?: string): Selection {
+export function selectionFor(rights: Rights, wanted?: string): StorageSelection {
   const sees = (project: string): boolean => allowsIn(rights, 'jobs:read', project);
   if (wanted === undefined)
     return { hasCluster: allows(rights.scopes, 'cluster:read'), hasContentOf: sees, hasLimitsOf: sees };
@@ -70,7 +70,7 @@ export function selectionFor(rights: Rights, wanted?: string): Selection {
 }
 
 /** Sums what the members have counted. Nothing is guessed for members that have not. */
-export function describeStorage(sources: StorageSources, selection: Selection): StorageView {
+export function describeStorage(sources: StorageSources, selection: StorageSelection): StorageView {
   const members = sources.answers.map(toMemberView);
   const parts = sources.answers.flatMap(({ report }) =>
     typeof report === 'string' ? [] : (report.usage?.parts ?? []),
@@ -83,7 +83,10 @@ export function describeStorage(sources: StorageSources, selection: Selection): 
   };
 }
 
-export function describeBucket({ settings, status, usage }: BucketSources, selection: Selection): BucketStorageView {
+export function describeBucket(
+  { settings, status, usage }: BucketSources,
+  selection: StorageSelection,
+): BucketStorageView {
   return {
     usage: usage === null ? null : describeParts(usage.parts, selection),
     details: selection.hasCluster ? { ...settings, blobs: status.blobs, damagedBlobs: status.damagedBlobs } : null,
@@ -92,7 +95,7 @@ export function describeBucket({ settings, status, usage }: BucketSources, selec
 
 function describeParts(
   all: readonly Part[],
-  selection: Selection,
+  selection: StorageSelection,
 ): Pick<StorageView, 'bytes' | 'keptBytes' | 'projects'> {
   const parts = all.filter(({ project }) => selection.hasContentOf(project));
   const projects = Array.from(
@@ -106,7 +109,7 @@ function describeParts(
   };
 }
 
-export function describeLimits({ self, uses, answers }: StorageSources, selection: Selection): LimitUseView[] {
+export function describeLimits({ self, uses, answers }: StorageSources, selection: StorageSelection): LimitUseView[] {
   const ofOthers = answers.filter(({ id }) => id !== self).flatMap(reportedUses);
   return [...uses.map((use) => ({ ...use, member: self })), ...ofOthers]
     .filter(({ project }) => (project === null ? selection.hasCluster : selection.hasLimitsOf(project)))

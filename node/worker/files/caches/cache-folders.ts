@@ -7,11 +7,11 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { JobCache } from '../../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { AMPLE, diskUsage, type Room, shareInBytes } from '../../../platform/fs/disk-room.ts';
+import { AMPLE, diskUsage, type DiskRoom, shareInBytes } from '../../../platform/fs/disk-room.ts';
 import { readTool } from '../../../platform/run-tool.ts';
 
 export interface CacheFoldersDependencies {
-  readonly room: (path: string) => Room;
+  readonly room: (path: string) => DiskRoom;
   /** Also removes folders that are read-only or belong to a user of an image. */
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
@@ -34,7 +34,7 @@ export interface CacheIdentity extends Pick<ContentName, 'project' | 'name' | 'c
 }
 
 /** What is known about the files of a folder that is to be kept. */
-export interface FolderContents {
+export interface CacheFolderContents {
   /** The sum of the sizes of the folder's files. */
   readonly bytes: number;
   /** The space that the folder occupies on the disk. If absent, it is measured later. */
@@ -125,7 +125,7 @@ export class CacheFolders {
    * Moves a folder here from a job that has ended. Only the latest version of a cache stays.
    * @throws a system error
    */
-  async keep(identity: CacheIdentity, contents: FolderContents, path: string): Promise<void> {
+  async keep(identity: CacheIdentity, contents: CacheFolderContents, path: string): Promise<void> {
     const { bytes, diskBytes = null, fingerprint = randomUUID() } = contents;
     const wanted = hashOf(identity);
     const parts = [hash('sha256', identity.project), wanted, identity.changedAt, bytes, Date.now()];

@@ -7,7 +7,7 @@ import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { findOutputs } from '../../../blobs/job-files.ts';
 import type { CacheOfJob } from './stored-caches.ts';
 
-export function folderOf({ work, cache }: CacheOfJob): string {
+export function cacheFolderOf({ work, cache }: CacheOfJob): string {
   return join(work, ...namesOfPath(cache.path));
 }
 

@@ -42,6 +42,6 @@ export interface CachePolicy {
   store(ended: EndedCache): Promise<KeepFolder | null>;
 }
 
-export function identityOf({ job, cache }: CacheOfJob, { project, name, changedAt }: ContentName): CacheIdentity {
+export function cacheIdentityOf({ job, cache }: CacheOfJob, { project, name, changedAt }: ContentName): CacheIdentity {
   return { project, name, changedAt, spec: job.spec, cache };
 }

@@ -5,15 +5,15 @@ import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import { UserOutputs } from '../../../blobs/job-files.ts';
-import { folderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
+import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
 import {
   type CachePolicy,
   type CachePolicyDependencies,
   type EndedCache,
-  identityOf,
+  cacheIdentityOf,
   type KeepFolder,
 } from './cache-policy.ts';
-import { findTouched, fingerprintOf, type Listing, listFolder, untilChangesShow } from './folder-listing.ts';
+import { findTouched, fingerprintOf, type CacheListing, listFolder, untilChangesShow } from './folder-listing.ts';
 import {
   applyAttributeList,
   copyHardLinks,
@@ -29,7 +29,7 @@ import type { CacheOfJob } from './stored-caches.ts';
 /** A folder that has the contents of a stored cache. */
 interface Copy {
   readonly of: ContentName;
-  readonly listing: Listing;
+  readonly listing: CacheListing;
 }
 
 const BLOCK_BYTES = 512;
@@ -84,8 +84,8 @@ export class ExactCaches implements CachePolicy {
   /**
    * Moves a kept folder of the cache to `folder`, and returns its listing, or null if the machine has no intact one.
    */
-  async #reuseKept(used: CacheOfJob, found: ContentName, folder: string): Promise<Listing | null> {
-    const fingerprint = await this.#dependencies.folders.take(identityOf(used, found), folder);
+  async #reuseKept(used: CacheOfJob, found: ContentName, folder: string): Promise<CacheListing | null> {
+    const fingerprint = await this.#dependencies.folders.take(cacheIdentityOf(used, found), folder);
     if (fingerprint === null) return null;
     // A plain process may have left a daemon that still writes to the folder.
     const listing = await listFolder(folder).catch(() => null);
@@ -94,26 +94,28 @@ export class ExactCaches implements CachePolicy {
     return null;
   }
 
-  async #fetch({ cache }: CacheOfJob, found: ContentName, folder: string, signal: AbortSignal): Promise<Listing> {
+  async #fetch({ cache }: CacheOfJob, found: ContentName, folder: string, signal: AbortSignal): Promise<CacheListing> {
     await this.#dependencies.stored.fetch(found, folder, signal);
     const listing = await listFolder(folder);
     return cache.keepTimes === true ? await applyAttributeList(folder, listing) : listing;
   }
 
-  async #isUnchanged(used: CacheOfJob, lent: Copy, listing: Listing): Promise<boolean> {
+  async #isUnchanged(used: CacheOfJob, lent: Copy, listing: CacheListing): Promise<boolean> {
     const touched = findTouched(lent.listing, listing);
     if (touched === null) return false;
     // A folder that cannot be compared counts as changed.
-    return await this.#dependencies.stored.hasSameContents(lent.of.digest, folderOf(used), touched).catch(() => false);
+    return await this.#dependencies.stored
+      .hasSameContents(lent.of.digest, cacheFolderOf(used), touched)
+      .catch(() => false);
   }
 
   /**
    * Keeps a folder that was just stored, if it still equals the stored tree.
    * @param earlier the listing from before the folder was stored
    */
-  async #keepStored(used: CacheOfJob, digest: string, earlier: Listing): Promise<void> {
+  async #keepStored(used: CacheOfJob, digest: string, earlier: CacheListing): Promise<void> {
     const { stored } = this.#dependencies;
-    const folder = folderOf(used);
+    const folder = cacheFolderOf(used);
     const current = await stored.current(used);
     if (current?.digest !== digest) return;
     const listing = await listFolder(folder);
@@ -128,7 +130,7 @@ export class ExactCaches implements CachePolicy {
   async #keep(used: CacheOfJob, copy: Copy, wanted: WantedAttributes): Promise<void> {
     // A node that restarts before the end of the attempt is committed collects the outputs again.
     if (await hasOutputs(used)) return;
-    const folder = folderOf(used);
+    const folder = cacheFolderOf(used);
     const listing = await setAttributes(folder, await copyHardLinks(folder, copy.listing), wanted);
     const contents = {
       bytes: copy.of.bytes,
@@ -136,7 +138,7 @@ export class ExactCaches implements CachePolicy {
       fingerprint: fingerprintOf(listing, copy.of.digest),
     };
     chmodSync(folder, FOLDER_MODE);
-    await this.#dependencies.folders.keep(identityOf(used, copy.of), contents, folder);
+    await this.#dependencies.folders.keep(cacheIdentityOf(used, copy.of), contents, folder);
   }
 }
 
@@ -145,7 +147,9 @@ function lentKey({ job, cache }: CacheOfJob): string {
 }
 
 /** Lists the folder that a job has left. The listing is null if it is not needed, or if it cannot be made. */
-async function inspect(ended: EndedCache): Promise<{ readonly listing: Listing | null; readonly mayStay: boolean }> {
+async function inspect(
+  ended: EndedCache,
+): Promise<{ readonly listing: CacheListing | null; readonly mayStay: boolean }> {
   const { work, cache, isPrivate, isToStore } = ended;
   const top = await statFolder(ended);
   if (top === null) return { listing: null, mayStay: false };
@@ -155,7 +159,7 @@ async function inspect(ended: EndedCache): Promise<{ readonly listing: Listing |
   if (!isMovable && !(isToStore && cache.keepTimes === true)) return { listing: null, mayStay: false };
   const guard = isPrivate(owner) ? undefined : new UserOutputs({ work, outputs: null });
   // A folder that cannot be listed does not stay, but can still be stored without its times.
-  const listing = await listFolder(folderOf(ended), guard).catch(() => null);
+  const listing = await listFolder(cacheFolderOf(ended), guard).catch(() => null);
   return { listing, mayStay: listing !== null && isMovable && isWorthKeeping(listing, owner) };
 }
 
@@ -163,7 +167,7 @@ async function inspect(ended: EndedCache): Promise<{ readonly listing: Listing |
  * Whether a folder is within the limits, and has only owners that a fresh copy could have.
  * @param owner the status of the work folder, which belongs to the user of the job
  */
-function isWorthKeeping(listing: Listing, owner: Stats): boolean {
+function isWorthKeeping(listing: CacheListing, owner: Stats): boolean {
   const users = [owner.uid, process.getuid?.()];
   const groups = [owner.gid, process.getgid?.()];
   let bytes = 0;
@@ -177,7 +181,7 @@ function isWorthKeeping(listing: Listing, owner: Stats): boolean {
   return bytes <= LIMITS.residentCacheBytes && links <= LIMITS.cacheHardLinks;
 }
 
-async function findAbsoluteLinks(folder: string, listing: Listing): Promise<readonly string[]> {
+async function findAbsoluteLinks(folder: string, listing: CacheListing): Promise<readonly string[]> {
   const paths: string[] = [];
   for (const [path, stats] of listing)
     if (stats.isSymbolicLink() && (await readlink(join(folder, path))).startsWith('/')) paths.push(path);

@@ -4,10 +4,10 @@ import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } fr
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { expectWithin } from '../../../../src/content/cas/tree.ts';
-import { pathOf, type UserOutputs } from '../../../blobs/job-files.ts';
+import { descriptorPath, type UserOutputs } from '../../../blobs/job-files.ts';
 
 /** The entries below a folder by their relative paths, each folder before its contents. */
-export type Listing = ReadonlyMap<string, Stats>;
+export type CacheListing = ReadonlyMap<string, Stats>;
 
 /**
  * The number of entries after which a loop yields to the event loop. The loops use synchronous calls, which are many
@@ -24,7 +24,7 @@ const CLOCK_TICK_MAX_MS = 2_000;
  * @param guard is needed if processes of another user can still replace folders by links
  * @throws Rejection `tooLarge`, `invalidTree`; a system error
  */
-export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expectAt'>): Promise<Listing> {
+export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expectAt'>): Promise<CacheListing> {
   const listing = new Map<string, Stats>();
   const prefixes = [''];
   // The loop also visits the folders that it adds.
@@ -33,7 +33,7 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
     const handle = guard === undefined ? null : openSync(path, OPEN_FOLDER);
     try {
       if (handle !== null) guard?.expectAt(handle, path);
-      const folder = handle === null ? path : pathOf(handle);
+      const folder = handle === null ? path : descriptorPath(handle);
       for (const name of readdirSync(folder).sort()) {
         const stats = lstatSync(`${folder}/${name}`);
         listing.set(prefix + name, stats);
@@ -54,7 +54,7 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
  * link. The times of folders do not count, because they change whenever a tool writes a temporary file.
  * @returns the paths of the files and links that may have changed, or null if the folder has certainly changed
  */
-export function findTouched(before: Listing, after: Listing): readonly string[] | null {
+export function findTouched(before: CacheListing, after: CacheListing): readonly string[] | null {
   if (before.size !== after.size) return null;
   const touched: string[] = [];
   for (const [path, now] of after) {
@@ -68,7 +68,7 @@ export function findTouched(before: Listing, after: Listing): readonly string[] 
 }
 
 /** Returns a hash that records that the folder with this listing had the contents of the tree with this digest. */
-export function fingerprintOf(listing: Listing, digest: string): string {
+export function fingerprintOf(listing: CacheListing, digest: string): string {
   const hash = createHash('sha256').update(digest);
   const numbers = new Float64Array(4 * listing.size);
   let at = 0;
@@ -89,7 +89,7 @@ export function fingerprintOf(listing: Listing, digest: string): string {
  * @param readClock returns the time that a change would get now
  * @throws Error if the clock stands still
  */
-export async function untilChangesShow(listing: Listing, readClock: () => number): Promise<void> {
+export async function untilChangesShow(listing: CacheListing, readClock: () => number): Promise<void> {
   const times = new Set<number>();
   for (const stats of listing.values()) if (!stats.isDirectory()) times.add(stats.ctimeMs);
   for (let waitedMs = 0; times.has(readClock()); waitedMs += CLOCK_POLL_MS) {

@@ -5,8 +5,8 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import { diskUsage } from '../../../platform/fs/disk-room.ts';
-import { type CachePolicy, type CachePolicyDependencies, type EndedCache, identityOf } from './cache-policy.ts';
-import { folderOf, moveInto, statFolder } from './cache-place.ts';
+import { type CachePolicy, type CachePolicyDependencies, type EndedCache, cacheIdentityOf } from './cache-policy.ts';
+import { cacheFolderOf, moveInto, statFolder } from './cache-place.ts';
 import { listFolder } from './folder-listing.ts';
 import { copyHardLinks } from './set-attributes.ts';
 import type { CacheOfJob } from './stored-caches.ts';
@@ -41,7 +41,7 @@ export class ResidentCaches implements CachePolicy {
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const { stored, folders } = this.#dependencies;
     const hasOwnKey = found.name === used.cache.key;
-    const isHere = hasOwnKey && (await folders.take(identityOf(used, found), staging)) !== null;
+    const isHere = hasOwnKey && (await folders.take(cacheIdentityOf(used, found), staging)) !== null;
     if (!isHere) await stored.fetch(found, staging, signal);
     await moveInto(used, staging);
     if (hasOwnKey) this.#origins.set(originKey(used), found.digest);
@@ -54,7 +54,7 @@ export class ResidentCaches implements CachePolicy {
 
   async #storeAndKeep(ended: EndedCache): Promise<void> {
     const { stored, folders } = this.#dependencies;
-    const folder = folderOf(ended);
+    const folder = cacheFolderOf(ended);
     const origin = this.#origins.get(originKey(ended));
     this.#origins.delete(originKey(ended));
     const stats = await statFolder(ended);
@@ -78,7 +78,7 @@ export class ResidentCaches implements CachePolicy {
       current = await stored.current(ended);
     } finally {
       if (isToStore && mayStay) mayStay = await detachFromBlobs(folder);
-      if (current !== null && mayStay) await folders.keep(identityOf(ended, current), { bytes }, folder);
+      if (current !== null && mayStay) await folders.keep(cacheIdentityOf(ended, current), { bytes }, folder);
     }
   }
 

@@ -12,7 +12,7 @@ import {
   parseAttributes,
 } from '../../../../src/content/file-attributes.ts';
 import { type FileKind, fileMode, modificationTime } from '../../../blobs/job-files.ts';
-import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
+import { ENTRIES_PER_TURN, type CacheListing } from './folder-listing.ts';
 
 /** Returns the attributes that a file or folder is to have, or undefined if it stays as it is. */
 export type WantedAttributes = (stats: Stats, path: string) => FileAttributes | undefined;
@@ -45,7 +45,11 @@ function kindOf({ mode }: Stats): FileKind {
  * @returns the listing afterwards
  * @throws a system error
  */
-export async function setAttributes(folder: string, listing: Listing, wanted: WantedAttributes): Promise<Listing> {
+export async function setAttributes(
+  folder: string,
+  listing: CacheListing,
+  wanted: WantedAttributes,
+): Promise<CacheListing> {
   const result = new Map(listing);
   let changed = 0;
   // Contents come first, because their folder may lose the permission to reach them.
@@ -76,7 +80,7 @@ export function isHardLinked(stats: Stats): boolean {
  * @returns the listing afterwards
  * @throws a system error
  */
-export async function copyHardLinks(folder: string, listing: Listing): Promise<Listing> {
+export async function copyHardLinks(folder: string, listing: CacheListing): Promise<CacheListing> {
   const result = new Map(listing);
   for (const [path, stats] of listing) {
     if (!isHardLinked(stats)) continue;
@@ -100,7 +104,7 @@ export async function copyHardLinks(folder: string, listing: Listing): Promise<L
  * Writes the list of a cache's modes and times into a new folder.
  * @throws a system error
  */
-export async function writeAttributeList(folder: string, listing: Listing): Promise<void> {
+export async function writeAttributeList(folder: string, listing: CacheListing): Promise<void> {
   const entries = listing.entries().filter(([, stats]) => !stats.isSymbolicLink());
   const list = formatAttributes(new Map(entries.map(([path, stats]) => [path, ownAttributes(stats)])));
   await mkdir(folder, { recursive: true });
@@ -112,7 +116,7 @@ export async function writeAttributeList(folder: string, listing: Listing): Prom
  * @returns the listing afterwards
  * @throws a system error
  */
-export async function applyAttributeList(folder: string, listing: Listing): Promise<Listing> {
+export async function applyAttributeList(folder: string, listing: CacheListing): Promise<CacheListing> {
   if (listing.get(CACHE_ATTRIBUTES)?.isFile() !== true) return listing;
   const list = join(folder, CACHE_ATTRIBUTES);
   const listed = await parseAttributes(createReadStream(list), listing);

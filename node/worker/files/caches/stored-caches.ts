@@ -11,14 +11,14 @@ import { TreeFolders } from '../../../../src/content/cas/tree.ts';
 import { CACHE_TTL, type ContentName } from '../../../../src/content/content-name.ts';
 import { type JobCache, namesOfPath, UNNAMED_MS } from '../../../../src/jobs/caches.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
-import type { BlobStore, JobTrees } from '../../../blobs/index.ts';
+import type { BlobStore, JobTreeStore } from '../../../blobs/index.ts';
 import { describeAt, readDirectory, type ScannedEntry, treeOf } from '../../../blobs/trees/index.ts';
 import type { CacheNames } from '../../control/control.ts';
-import { ENTRIES_PER_TURN, type Listing } from './folder-listing.ts';
+import { ENTRIES_PER_TURN, type CacheListing } from './folder-listing.ts';
 import { writeAttributeList } from './set-attributes.ts';
 
 export interface StoredCachesDependencies {
-  readonly trees: Pick<JobTrees, 'materialise' | 'keep'>;
+  readonly trees: Pick<JobTreeStore, 'materialise' | 'keep'>;
   readonly blobs: Pick<BlobStore, 'open'>;
   readonly names: CacheNames;
 }
@@ -76,7 +76,7 @@ export class StoredCaches {
 
   /**
    * Copies a cache to a new folder.
-   * @throws as `JobTrees.materialise`
+   * @throws as `JobTreeStore.materialise`
    */
   async fetch({ digest }: ContentName, folder: string, signal: AbortSignal): Promise<void> {
     try {
@@ -97,9 +97,9 @@ export class StoredCaches {
    * Stores the folder of a job under the key of the cache.
    * @param attributes the entries whose modes and times are stored too
    * @returns the digest of its tree
-   * @throws Rejection `notFound` if it has no files; as `JobTrees.keep`
+   * @throws Rejection `notFound` if it has no files; as `JobTreeStore.keep`
    */
-  async store(used: CacheOfJob, attributes: Listing | null): Promise<string> {
+  async store(used: CacheOfJob, attributes: CacheListing | null): Promise<string> {
     const { job, cache } = used;
     const before = await this.current(used);
     const isWhole = before !== null && !this.isSuspect(before) && !this.#isCompleteStoreDue(used);
@@ -157,7 +157,7 @@ export class StoredCaches {
    * Stores the folder of a cache as a tree.
    * @param stored a tree whose blobs need not be stored again
    */
-  async #putTree({ job, cache, work }: CacheOfJob, attributes: Listing | null, stored: BlobName | null) {
+  async #putTree({ job, cache, work }: CacheOfJob, attributes: CacheListing | null, stored: BlobName | null) {
     const segments = namesOfPath(cache.path);
     // The list joins the tree from a folder of its own, because processes of the job may still control the work folder.
     const outputs = attributes === null || attributes.size === 0 ? null : `${work}.attributes`;

@@ -2,7 +2,7 @@ import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName } from '../../../../src/content/cas/digest.ts';
-import { invalid } from '../../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../../src/content/cas/directory.ts';
 import {
   type AddressedBlob,
   BATCH,
@@ -12,7 +12,7 @@ import {
   READ_AHEAD,
   readDigestHeader,
   SIZE_BYTES,
-  type Step,
+  type ProofStep,
 } from '../../../blobs/index.ts';
 import { digester, verified } from '../../../blobs/bytes/index.ts';
 import type { BlobAhead } from '../../../blobs/job-files.ts';
@@ -22,14 +22,14 @@ import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { REQUESTS_MAX, STEPS_MAX } from '../../protocol/files.ts';
 import type { MemberAddress } from '../link/member-addresses.ts';
 import type { BucketDownloads, SignedBlob } from './bucket-downloads.ts';
-import type { FileCalls } from './file-calls.ts';
+import type { FileCallClient } from './file-calls.ts';
 import { jsonOf, type MemberRequests } from './member-requests.ts';
 import type { TreeLocation } from './tree-in-bucket.ts';
 
 /** A blob, with the folders through which it is reached from a root that this worker may read. */
-export interface Route<Name extends BlobName = BlobName> {
+export interface BlobRoute<Name extends BlobName = BlobName> {
   readonly name: Name;
-  readonly parent: Route | null;
+  readonly parent: BlobRoute | null;
 }
 
 /** The fewest bytes that are requested from their holder. Fewer cost less to relay than a request of their own. */
@@ -45,11 +45,11 @@ type ReadOptions = Pick<ProvenRead, 'offset' | 'ahead' | 'direct'>;
 /** Reads blobs from the bucket or their holders, or else through the current member, and checks their hashes. */
 export class Downloads {
   readonly #requests: MemberRequests;
-  readonly #calls: Pick<FileCalls, 'held'>;
+  readonly #calls: Pick<FileCallClient, 'held'>;
   readonly #bucket: BucketDownloads;
   readonly #slots = { small: new Semaphore(REQUESTS_MAX / 4), large: new Semaphore(REQUESTS_MAX / 4) };
 
-  constructor(requests: MemberRequests, calls: Pick<FileCalls, 'held'>, bucket: BucketDownloads) {
+  constructor(requests: MemberRequests, calls: Pick<FileCallClient, 'held'>, bucket: BucketDownloads) {
     this.#requests = requests;
     this.#calls = calls;
     this.#bucket = bucket;
@@ -59,7 +59,7 @@ export class Downloads {
    * Reads a blob that fits into memory.
    * @throws Rejection `invalidTree` if it has more than `maxBytes`; as `stream`
    */
-  async whole(route: Route, maxBytes: number): Promise<Uint8Array> {
+  async whole(route: BlobRoute, maxBytes: number): Promise<Uint8Array> {
     // The blob is usually a manifest, so the holders will soon be needed for its layers.
     this.#requests.holders.refresh();
     const [bytes = []] = await this.#readAll([route], maxBytes, null);
@@ -68,7 +68,7 @@ export class Downloads {
   }
 
   /** Reads the root of a tree as `whole` does, with the blobs below it that the member expects this worker to lack. */
-  async root(route: Route, maxBytes: number): Promise<{ readonly bytes: Uint8Array; readonly ahead: BlobAhead[] }> {
+  async root(route: BlobRoute, maxBytes: number): Promise<{ readonly bytes: Uint8Array; readonly ahead: BlobAhead[] }> {
     this.#requests.holders.refresh();
     const read = async () => {
       const reader = await this.#request([route], { offset: 0, ahead: true }, null);
@@ -103,8 +103,8 @@ export class Downloads {
    * Reads small blobs with as few requests as the limits allow, and returns them in order. They may share buffers.
    * @throws as `whole`
    */
-  async many(routes: readonly Route<Digest>[]): Promise<readonly Uint8Array[]> {
-    const contents = new Map<Route, Uint8Array | undefined>();
+  async many(routes: readonly BlobRoute<Digest>[]): Promise<readonly Uint8Array[]> {
+    const contents = new Map<BlobRoute, Uint8Array | undefined>();
     const reads = [...(await this.#groupByHolder(routes))].flatMap(([holder, held]) =>
       requestsFor(held).map(async (some) => {
         const read = await this.#readAll(some, LIMITS.batchedBlobBytes, holder);
@@ -115,7 +115,9 @@ export class Downloads {
     return routes.map((route) => contents.get(route) ?? cutShort());
   }
 
-  async #groupByHolder(routes: readonly Route<Digest>[]): Promise<Map<MemberAddress | null, readonly Route<Digest>[]>> {
+  async #groupByHolder(
+    routes: readonly BlobRoute<Digest>[],
+  ): Promise<Map<MemberAddress | null, readonly BlobRoute<Digest>[]>> {
     const isSmall = (some: typeof routes) => some.reduce((sum, { name }) => sum + name.size, 0) < DIRECT_BYTES_MIN;
     if (isSmall(routes)) return new Map([[null, routes]]);
     const findHolder = await this.#requests.holders.finder();
@@ -133,7 +135,7 @@ export class Downloads {
    * @param knownAddress saves the request for an address; it is called late, because addresses expire
    * @throws Rejection `notFound`, `invalidTree`; `WrongCopy` if the bucket may have sent wrong bytes; Fault
    */
-  stream(route: Route<Digest>, knownAddress: () => SignedBlob | null = () => null): AsyncIterable<Uint8Array> {
+  stream(route: BlobRoute<Digest>, knownAddress: () => SignedBlob | null = () => null): AsyncIterable<Uint8Array> {
     let usedBucket = false;
     const bytes = this.#streamWithResume(route, knownAddress, () => (usedBucket = true));
     return verified(bytes, route.name, async () => {
@@ -145,7 +147,7 @@ export class Downloads {
   }
 
   async *#streamWithResume(
-    route: Route<Digest>,
+    route: BlobRoute<Digest>,
     knownAddress: () => SignedBlob | null,
     onBucket: () => void,
   ): AsyncGenerator<Uint8Array, void> {
@@ -200,7 +202,11 @@ export class Downloads {
     }
   }
 
-  #readAll(routes: readonly Route[], maxBytes: number, holder: MemberAddress | null): Promise<readonly Uint8Array[]> {
+  #readAll(
+    routes: readonly BlobRoute[],
+    maxBytes: number,
+    holder: MemberAddress | null,
+  ): Promise<readonly Uint8Array[]> {
     const read = async (): Promise<readonly Uint8Array[]> => {
       const reader = await this.#request(routes, { offset: 0 }, holder);
       try {
@@ -220,16 +226,20 @@ export class Downloads {
     });
   }
 
-  async #request(routes: readonly Route[], options: ReadOptions, holder: MemberAddress | null): Promise<ByteReader> {
+  async #request(
+    routes: readonly BlobRoute[],
+    options: ReadOptions,
+    holder: MemberAddress | null,
+  ): Promise<ByteReader> {
     return this.#readerOf(await this.#post(routes, options, holder), holder);
   }
 
   /** Sends a read request for routes that all have the same root. */
-  async #post(routes: readonly Route[], options: ReadOptions, holder: MemberAddress | null): Promise<HttpAnswer> {
-    const positions = new Map<Route, number>();
-    const steps: Step[] = [];
+  async #post(routes: readonly BlobRoute[], options: ReadOptions, holder: MemberAddress | null): Promise<HttpAnswer> {
+    const positions = new Map<BlobRoute, number>();
+    const steps: ProofStep[] = [];
     let root = '';
-    const positionOf = (route: Route): number => {
+    const positionOf = (route: BlobRoute): number => {
       const { parent, name } = route;
       if (parent === null) {
         root = formatName(name);
@@ -255,7 +265,7 @@ function hasAddress({ headers }: HttpAnswer): boolean {
 
 function expectDeclaredSize(declared: Digest, size: number): void {
   if (size === declared.size) return;
-  throw invalid(`${formatName(declared)} has ${size} bytes, not ${declared.size} as declared`);
+  throw invalidTreeError(`${formatName(declared)} has ${size} bytes, not ${declared.size} as declared`);
 }
 
 /**
@@ -268,10 +278,15 @@ function rethrowRefusal(error: unknown): never {
 }
 
 /** Cuts the routes where the root changes or a request is full. */
-function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route[])[] {
-  const requests: { readonly root: Route; readonly routes: Route[]; readonly steps: Set<Route>; bytes: number }[] = [];
+function requestsFor(routes: readonly BlobRoute<Digest>[]): readonly (readonly BlobRoute[])[] {
+  const requests: {
+    readonly root: BlobRoute;
+    readonly routes: BlobRoute[];
+    readonly steps: Set<BlobRoute>;
+    bytes: number;
+  }[] = [];
   for (const route of routes) {
-    let root: Route = route;
+    let root: BlobRoute = route;
     while (root.parent !== null) root = root.parent;
     let last = requests.at(-1);
     if (
@@ -286,7 +301,7 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
     }
     last.routes.push(route);
     last.bytes += route.name.size;
-    for (let step: Route | null = route; step !== null && !last.steps.has(step); step = step.parent)
+    for (let step: BlobRoute | null = route; step !== null && !last.steps.has(step); step = step.parent)
       last.steps.add(step);
   }
   return requests.map((request) => request.routes);
@@ -295,7 +310,7 @@ function requestsFor(routes: readonly Route<Digest>[]): readonly (readonly Route
 /** Reads a blob that is preceded by its size. */
 async function readBlob(reader: ByteReader, name: BlobName, maxBytes: number): Promise<Uint8Array> {
   const size = await readSize(reader);
-  if (size > maxBytes) throw invalid(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
+  if (size > maxBytes) throw invalidTreeError(`${formatName(name)} has ${size} bytes, and may have ${maxBytes}`);
   return await readVerified(reader, { ...name, size });
 }
 

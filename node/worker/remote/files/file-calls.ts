@@ -3,9 +3,9 @@ import { createLru } from '../../../platform/lru.ts';
 import {
   type FileAnswer,
   type FileCall,
-  type FileRequest,
+  type FileCallRequest,
   type FileValues,
-  type Held,
+  type TicketedBlob,
   REQUESTS_MAX,
   TICKETS_MAX,
 } from '../../protocol/files.ts';
@@ -16,7 +16,7 @@ const TICKETED_MAX = 20_000;
 const ANSWER_BYTES = 64 * 1024 * 1024;
 
 /** The calls whose answers are JSON, and the tickets that come with them. */
-export class FileCalls {
+export class FileCallClient {
   readonly #requests: MemberRequests;
   readonly #tickets = createLru<string, readonly string[]>(TICKETED_MAX);
   readonly #slots = new Semaphore(REQUESTS_MAX / 4);
@@ -31,7 +31,7 @@ export class FileCalls {
    */
   async call<Name extends FileCall>(
     name: Name,
-    request: FileRequest<Name>,
+    request: FileCallRequest<Name>,
     patienceMs?: number,
   ): Promise<FileValues[Name]> {
     const send = async () => await jsonOf<FileAnswer<Name>>(await this.#requests.post(name, request), ANSWER_BYTES);
@@ -44,7 +44,7 @@ export class FileCalls {
   }
 
   /** Returns the name of a blob together with the tickets that this worker has for it. */
-  held(name: string): Held {
+  held(name: string): TicketedBlob {
     return { name, tickets: this.#tickets.get(name) ?? [] };
   }
 }

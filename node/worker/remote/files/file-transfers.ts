@@ -5,25 +5,25 @@ import { assert, Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, formatName } from '../../../../src/content/cas/digest.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
-import type { Outputs } from '../../../../src/jobs/job.ts';
-import type { InputSharing, JobTrees, OutputPlaces, TreePart } from '../../../blobs/index.ts';
+import type { AttemptOutputTree } from '../../../../src/jobs/job.ts';
+import type { InputSharing, JobTreeStore, OutputLocations, TreePart } from '../../../blobs/index.ts';
 import { DiskJobTrees } from '../../../blobs/trees/job-trees.ts';
 import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
 import {
   type FileCall,
-  type FileRequest,
+  type FileCallRequest,
   type FileValues,
-  type Held,
+  type TicketedBlob,
   isTicketFor,
   REQUESTS_MAX,
   type Sealed,
 } from '../../protocol/files.ts';
 import { BucketDownloads } from './bucket-downloads.ts';
 import { Downloads } from './downloads.ts';
-import { FileCalls } from './file-calls.ts';
+import { FileCallClient } from './file-calls.ts';
 import { isUnreachable, MemberRequests, type MemberRequestsOptions } from './member-requests.ts';
 import { RemoteTreeBlobs } from './remote-tree-blobs.ts';
-import { Upload } from './upload.ts';
+import { TreeUploader } from './upload.ts';
 
 export interface FileTransfersOptions extends MemberRequestsOptions {
   readonly dataDir: string;
@@ -34,13 +34,19 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
 }
 
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
-export interface FileTransfers extends Pick<JobTrees, 'lendInputs' | 'takeBackInputs' | 'detachFolders'> {
+export interface FileTransfers extends Pick<JobTreeStore, 'lendInputs' | 'takeBackInputs' | 'detachFolders'> {
   materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
   /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
-  keep(places: OutputPlaces): Promise<{ readonly outputs: Outputs; readonly sealed: Sealed | null } | null>;
+  keep(
+    places: OutputLocations,
+  ): Promise<{ readonly outputs: AttemptOutputTree; readonly sealed: Sealed | null } | null>;
   checkDisk(removable: readonly string[]): Promise<number>;
-  call(name: FileCall, request: FileRequest<FileCall>, patienceMs: number | undefined): Promise<FileValues[FileCall]>;
-  held(name: string): Promise<Held>;
+  call(
+    name: FileCall,
+    request: FileCallRequest<FileCall>,
+    patienceMs: number | undefined,
+  ): Promise<FileValues[FileCall]>;
+  held(name: string): Promise<TicketedBlob>;
   /** Reads a manifest, a config, or a folder that was just stored. */
   read(name: BlobName): Promise<Uint8Array>;
   /** Keeps a blob in memory for `materialise`. */
@@ -60,7 +66,7 @@ export interface TransferEvents {
 export async function openFileTransfers(events: TransferEvents, options: FileTransfersOptions): Promise<FileTransfers> {
   const { dataDir, spaceBytes, cacheBytes: filesBytes = LIMITS.inputFilesBytes } = options;
   const requests = new MemberRequests(options);
-  const calls = new FileCalls(requests);
+  const calls = new FileCallClient(requests);
   const clock = (): number => performance.now();
   const bucket = new BucketDownloads(
     { onPause: (reason) => events.bucketPaused(reason), clock },
@@ -80,10 +86,10 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
     DiskJobTrees.open(blobs, { filesFolder: join(dataDir, 'inputs'), filesBytes, spaceBytes, outputBytes: Infinity }),
   );
 
-  async function keep({ stored, ...rest }: OutputPlaces): ReturnType<FileTransfers['keep']> {
+  async function keep({ stored, ...rest }: OutputLocations): ReturnType<FileTransfers['keep']> {
     const { owner, patterns } = rest;
     assert(owner !== undefined, 'a worker stores blobs only for a job');
-    const upload = new Upload({ requests, places }, owner);
+    const upload = new TreeUploader({ requests, places }, owner);
     blobs.uploads.set(owner, upload);
     // Everything is sent if the earlier tree cannot be read.
     using entered = stored === undefined ? null : await blobs.enter(stored).catch(() => null);
@@ -131,7 +137,7 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
 }
 
 /** Throws unless this worker can write to its disk and reach a member, which it needs to run jobs with files. */
-async function checkMachine(dataDir: string, calls: FileCalls): Promise<void> {
+async function checkMachine(dataDir: string, calls: FileCallClient): Promise<void> {
   const probe = join(dataDir, 'disk-check');
   await withStorageErrors('writing a file', async () => {
     await writeFile(probe, 'written', { flush: true });

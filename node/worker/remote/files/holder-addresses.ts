@@ -2,12 +2,12 @@ import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { holderRanking } from '../../../../src/content/cas/placement.ts';
-import type { Placement } from '../../../blobs/index.ts';
+import type { BlobPlacement } from '../../../blobs/index.ts';
 import type { MemberAddress, MemberAddresses } from '../link/member-addresses.ts';
 
 export interface HolderAddressesDependencies {
   readonly addresses: Pick<MemberAddresses, 'inOrder'>;
-  readonly askPlacement: (address: MemberAddress) => Promise<Placement>;
+  readonly askPlacement: (address: MemberAddress) => Promise<BlobPlacement>;
 }
 
 /** Returns the address of a member that should have the blob, or null if the current address is as good as any. */
@@ -23,7 +23,7 @@ const FIRST_ANSWERS_MS = 250;
  */
 export class HolderAddresses {
   readonly #dependencies: HolderAddressesDependencies;
-  readonly #placements = new Map<MemberAddress, Placement>();
+  readonly #placements = new Map<MemberAddress, BlobPlacement>();
   #askedAt = Number.NEGATIVE_INFINITY;
   #firstAnswers: Promise<unknown> | null = null;
 

@@ -2,7 +2,7 @@ import { patience } from '../../../../src/async/retry.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection, type RejectionCode, type RejectionDetails } from '../../../../src/base/errors.ts';
-import type { Placement } from '../../../blobs/index.ts';
+import type { BlobPlacement } from '../../../blobs/index.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { type FileAnswer, FILES_PATH } from '../../protocol/files.ts';
 import { ProxyRefusal } from '../link/answer-error.ts';
@@ -93,7 +93,7 @@ export class MemberRequests {
     }
   }
 
-  async #askPlacement(address: MemberAddress): Promise<Placement> {
+  async #askPlacement(address: MemberAddress): Promise<BlobPlacement> {
     const answer = await this.#send(address, 'placement', {}, AbortSignal.timeout(PATIENCE_MS));
     return (await jsonOf<FileAnswer<'placement'>>(answer, PLACEMENT_BYTES)).value;
   }

@@ -10,7 +10,7 @@ import { Thread } from '../../../platform/threads/thread.ts';
 import { forwardCalls } from '../../../platform/threads/thread-calls.ts';
 import type { CacheNames, Control, ImageMirror, EndedEvent } from '../../control/control.ts';
 import type { WorkerDependencies } from '../../open-worker.ts';
-import type { FileCall, FileRequest, FileValues, Held, UploadOwner } from '../../protocol/files.ts';
+import type { FileCall, FileCallRequest, FileValues, TicketedBlob, UploadOwner } from '../../protocol/files.ts';
 import type { FileTransfers, FileTransfersOptions, TransferEvents } from './file-transfers.ts';
 
 /** What `openWorker` and its `Control` need for files and images. */
@@ -109,13 +109,13 @@ class Remote {
 
   async call<Name extends FileCall>(
     name: Name,
-    request: FileRequest<Name>,
+    request: FileCallRequest<Name>,
     patienceMs?: number,
   ): Promise<FileValues[Name]> {
     return (await this.transfers.call(name, request, patienceMs)) as FileValues[Name];
   }
 
-  held(name: BlobName): Promise<Held> {
+  held(name: BlobName): Promise<TicketedBlob> {
     return this.transfers.held(formatName(name));
   }
 }

@@ -8,10 +8,10 @@ import type { KeepOptions, TreeBlob, TreeBlobs } from '../../../blobs/index.ts';
 import { inBatches } from '../../../blobs/bytes/index.ts';
 import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/index.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
-import type { Downloads, Route } from './downloads.ts';
+import type { Downloads, BlobRoute } from './downloads.ts';
 import { TreeInBucket, type TreeInBucketDependencies, type TreeLocation } from './tree-in-bucket.ts';
-import { sizeIn, TreeRoutes } from './tree-routes.ts';
-import type { Upload } from './upload.ts';
+import { declaredSizeOf, TreeRoutes } from './tree-routes.ts';
+import type { TreeUploader } from './upload.ts';
 
 export interface RemoteTreeBlobsDependencies extends Pick<TreeInBucketDependencies, 'bucket' | 'isCached' | 'clock'> {
   readonly downloads: Downloads;
@@ -20,7 +20,7 @@ export interface RemoteTreeBlobsDependencies extends Pick<TreeInBucketDependenci
 }
 
 interface FoundFile {
-  readonly route: Route<Digest>;
+  readonly route: BlobRoute<Digest>;
   readonly inBucket: TreeInBucket;
 }
 
@@ -33,7 +33,7 @@ const RUN_BYTES = 128 * 1024 * 1024;
 /** The blobs of the cluster for the trees that a worker is writing or storing. */
 export class RemoteTreeBlobs implements TreeBlobs {
   /** The uploads in progress, by the `owner` in the options of their puts. */
-  readonly uploads = new WeakMap<object, Upload>();
+  readonly uploads = new WeakMap<object, TreeUploader>();
   /** Blobs that this worker has made for itself, by hash: the folders and manifests of image layouts. */
   readonly own = bytesCache(OWN_BYTES);
   readonly #dependencies: RemoteTreeBlobsDependencies;
@@ -71,7 +71,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
 
   /**
    * Admits a tree as `admit` does, and reads all its folders, level by level.
-   * @throws as `JobTrees.materialise`
+   * @throws as `JobTreeStore.materialise`
    */
   async enter(root: BlobName): Promise<Disposable> {
     using admitted = new DisposableStack();
@@ -200,9 +200,9 @@ export class RemoteTreeBlobs implements TreeBlobs {
    * Returns the route to a folder. One with the caller's size is preferred, so that a wrong size in the tree of one job
    * does not affect another job.
    */
-  #routeToFolder(name: BlobName): Route {
+  #routeToFolder(name: BlobName): BlobRoute {
     const routes = Array.from(this.#trees.keys()).flatMap((tree) => tree.toFolder(name) ?? []);
-    return routes.find((route) => sizeIn(route.name) === sizeIn(name)) ?? routes[0] ?? stopped(name);
+    return routes.find((route) => declaredSizeOf(route.name) === declaredSizeOf(name)) ?? routes[0] ?? stopped(name);
   }
 
   #findFile(name: Digest): FoundFile {
@@ -213,7 +213,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     return stopped(name);
   }
 
-  #uploadOf({ owner }: KeepOptions): Upload {
+  #uploadOf({ owner }: KeepOptions): TreeUploader {
     const upload = owner && this.uploads.get(owner);
     assert(upload !== undefined, 'a worker stores blobs only for a job');
     return upload;

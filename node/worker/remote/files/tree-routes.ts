@@ -1,6 +1,6 @@
 import type { BlobName, Digest, WantedBlob } from '../../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../../src/content/cas/directory.ts';
-import type { Route } from './downloads.ts';
+import type { BlobRoute } from './downloads.ts';
 
 /**
  * The routes from the root of a tree to the entries of those folders that have been read. A job that reads only what
@@ -8,22 +8,22 @@ import type { Route } from './downloads.ts';
  */
 export class TreeRoutes {
   /** The routes to folders, by hash. */
-  readonly #folders = new Map<string, Route>();
+  readonly #folders = new Map<string, BlobRoute>();
   /** The hashes of the folders whose entries have routes. */
   readonly #added = new Set<string>();
   /** The routes to files, by `fileKey`. */
-  readonly #files = new Map<string, Route<Digest>>();
+  readonly #files = new Map<string, BlobRoute<Digest>>();
   #hasOwnFolder = false;
 
   constructor(root: BlobName) {
     this.#folders.set(root.hash, { name: root, parent: null });
   }
 
-  toFolder({ hash }: BlobName): Route | undefined {
+  toFolder({ hash }: BlobName): BlobRoute | undefined {
     return this.#folders.get(hash);
   }
 
-  toFile(digest: Digest): Route<Digest> | undefined {
+  toFile(digest: Digest): BlobRoute<Digest> | undefined {
     return this.#files.get(fileKey(digest));
   }
 
@@ -36,7 +36,7 @@ export class TreeRoutes {
   /** Whether the folder has a route, and its entries have none yet. Members refuse a route with a wrong size. */
   awaits({ hash }: BlobName, size: number): boolean {
     const route = this.#folders.get(hash);
-    return route !== undefined && !this.#added.has(hash) && (sizeIn(route.name) ?? size) === size;
+    return route !== undefined && !this.#added.has(hash) && (declaredSizeOf(route.name) ?? size) === size;
   }
 
   /**
@@ -54,7 +54,7 @@ export class TreeRoutes {
 }
 
 /** Returns the declared size of a blob. A root has none, because no folder declares it. */
-export function sizeIn({ size }: WantedBlob): number | undefined {
+export function declaredSizeOf({ size }: WantedBlob): number | undefined {
   return size;
 }
 

@@ -6,7 +6,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { uploadInParts, type UploadPosition } from '../../../../src/client/http/upload-in-parts.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
-import { invalid } from '../../../../src/content/cas/directory.ts';
+import { invalidTreeError } from '../../../../src/content/cas/directory.ts';
 import { BATCH, combineReceipts, digestHeader, NO_RECEIPT, type TreeBlob } from '../../../blobs/index.ts';
 import { concat } from '../../../blobs/bytes/index.ts';
 import { READ_ONLY } from '../../../blobs/trees/index.ts';
@@ -43,7 +43,7 @@ interface Receipted {
 }
 
 /** Sends the blobs of one tree to members, which check their hashes, and collects the receipts. */
-export class Upload {
+export class TreeUploader {
   readonly #requests: MemberRequests;
   readonly #slots: Semaphore;
   readonly #owner: UploadOwner;
@@ -208,7 +208,7 @@ async function* readFileRange(path: string, start: number, end: number): AsyncGe
   for (let position = start; position < end;) {
     const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, end - position));
     const { bytesRead } = await file.read({ buffer, position });
-    if (bytesRead === 0) throw invalid('a file changed while it was read');
+    if (bytesRead === 0) throw invalidTreeError('a file changed while it was read');
     position += bytesRead;
     yield buffer.subarray(0, bytesRead);
   }

@@ -10,7 +10,7 @@ import { ANSWER_BYTES_MAX, answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 import { RECONNECT } from './dialer.ts';
 
-export interface Admission {
+export interface AdmissionRequest {
   readonly poolToken: string;
   readonly credential: WorkerCredential;
   /** The worker's name for users. */
@@ -35,7 +35,7 @@ const admitted = z.object({ pool: z.string() });
  */
 export function admit(
   { addresses, logger }: { readonly addresses: MemberAddresses; readonly logger: Logger },
-  admission: Admission,
+  admission: AdmissionRequest,
 ): Promise<string> {
   const until = performance.now() + admission.unreachableMs;
   const backoff = new Backoff(Math.random, RECONNECT);
@@ -55,7 +55,7 @@ export function admit(
   return retry(() => ask(addresses.current, admission), { delayMs, signal: admission.signal });
 }
 
-async function ask(address: MemberAddress, { poolToken, credential, name, signal }: Admission): Promise<string> {
+async function ask(address: MemberAddress, { poolToken, credential, name, signal }: AdmissionRequest): Promise<string> {
   const answer = await address.send('/v1/workers', {
     method: 'POST',
     headers: { authorization: `Bearer ${poolToken}`, 'content-type': 'application/json' },

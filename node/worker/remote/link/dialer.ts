@@ -5,7 +5,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
 import {
   type Connection,
-  type Failure,
+  type SessionFailure,
   MESSAGE_BYTES_MAX,
   SESSION_PATH,
   SESSION_PROTOCOL,
@@ -27,7 +27,7 @@ export interface DialerDependencies<Opened> {
   readonly addresses: Pick<MemberAddresses, 'current' | 'failed' | 'use'>;
   /** Opens a connection. The call must end within a limited time, and when the signal aborts. */
   readonly open: (address: MemberAddress) => Promise<Opened>;
-  readonly failed: (error: Failure) => void;
+  readonly failed: (error: SessionFailure) => void;
   readonly signal: AbortSignal;
 }
 

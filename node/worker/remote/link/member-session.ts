@@ -3,9 +3,9 @@ import { TIMED_OUT, withTimeout } from '../../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { VERSION } from '../../../platform/version.ts';
-import { Connection, type Failure } from '../../protocol/connection.ts';
-import { hello, PROTOCOL_VERSIONS, type Welcome } from '../../protocol/core.ts';
-import { Handlers } from '../../protocol/handlers.ts';
+import { Connection, type SessionFailure } from '../../protocol/connection.ts';
+import { hello, PROTOCOL_VERSIONS, type MemberWelcome } from '../../protocol/core.ts';
+import { SessionHandlers } from '../../protocol/handlers.ts';
 import { Dialer, openSocket } from './dialer.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 
@@ -26,7 +26,7 @@ const WAIT_MS = 10_000;
 /** The time between pings, for a worker that sends no renewals. Renewals find a dead connection sooner. */
 const PING_MS = 20_000;
 
-export interface SessionDependencies {
+export interface MemberSessionDependencies {
   readonly addresses: MemberAddresses;
   readonly logger: Logger;
   /** Returns the highest log index of the assignments that the worker has seen. */
@@ -48,12 +48,12 @@ export interface SessionOptions {
  */
 export class MemberSession {
   /** The handlers for the messages of every connection. */
-  readonly handlers = new Handlers<null>();
-  readonly #dependencies: SessionDependencies;
+  readonly handlers = new SessionHandlers<null>();
+  readonly #dependencies: MemberSessionDependencies;
   readonly #options: SessionOptions;
   readonly #over = new AbortController();
-  readonly #ended = Promise.withResolvers<Failure>();
-  readonly #welcome = Promise.withResolvers<Welcome>();
+  readonly #ended = Promise.withResolvers<SessionFailure>();
+  readonly #welcome = Promise.withResolvers<MemberWelcome>();
   #next = Promise.withResolvers<Connection>();
   /** The latest connection, even if `hello` has not been answered on it yet. */
   #open: Connection | null = null;
@@ -63,13 +63,13 @@ export class MemberSession {
   #connectedAt = performance.now();
   #unansweredHellos = 0;
 
-  constructor(dependencies: SessionDependencies, options: SessionOptions) {
+  constructor(dependencies: MemberSessionDependencies, options: SessionOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
   }
 
   /** Resolves with Rejection `unauthenticated` or `conflict`, Fault `peerUnreachable`, or the reason that `close` was given. */
-  get ended(): Promise<Failure> {
+  get ended(): Promise<SessionFailure> {
     return this.#ended.promise;
   }
 
@@ -90,7 +90,7 @@ export class MemberSession {
    * Starts the session, and resolves with the first member's welcome.
    * @throws what `ended` resolves with
    */
-  async start(): Promise<Welcome> {
+  async start(): Promise<MemberWelcome> {
     void this.#run();
     const first = await Promise.race([this.#welcome.promise, this.ended]);
     if (first instanceof Error) throw first;
@@ -113,7 +113,7 @@ export class MemberSession {
   }
 
   /** Ends the session permanently. */
-  close(reason: Failure = new Fault('stopping', 'the worker is stopping')): void {
+  close(reason: SessionFailure = new Fault('stopping', 'the worker is stopping')): void {
     this.#over.abort(reason);
     this.#ended.resolve(reason);
     this.#open?.close(reason);
@@ -154,7 +154,7 @@ export class MemberSession {
     }
   }
 
-  #failed(error: Failure): void {
+  #failed(error: SessionFailure): void {
     // Another attempt has succeeded meanwhile.
     if (this.#open?.signal.aborted === false) return;
     const { unreachableMs } = this.#options;
@@ -205,7 +205,7 @@ export class MemberSession {
     }
   }
 
-  async #serve(connection: Connection): Promise<Failure> {
+  async #serve(connection: Connection): Promise<SessionFailure> {
     this.#current = connection;
     this.#next.resolve(connection);
     this.#next = Promise.withResolvers();

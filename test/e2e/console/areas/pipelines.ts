@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { formatDuration } from '../../../../src/api/wording/format.ts';
+import { formatShortDuration } from '../../../../src/api/wording/format.ts';
 import { startHere } from '../../../support/command-line/command-here.ts';
 import { type Area, HOSTILE, type Site } from '../../../support/console/area.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
@@ -167,7 +167,8 @@ export const area: Area<Data> = {
 
     async 'shows the same times for a retried job on every page'({ site, data, page, open }) {
       const { submittedAt, attempts } = await site.team.jobs.get(data.retried);
-      const between = (from?: string | null, to?: string | null) => formatDuration(Date.parse(to!) - Date.parse(from!));
+      const between = (from?: string | null, to?: string | null) =>
+        formatShortDuration(Date.parse(to!) - Date.parse(from!));
       const duration = between(attempts[1]?.startedAt, attempts[1]?.endedAt);
       const waited = between(submittedAt, attempts[0]?.startedAt);
       const textOf = (selector: string, hasText = HOSTILE) => page.locator(selector, { hasText }).first().innerText();

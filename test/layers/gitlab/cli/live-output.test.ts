@@ -2,8 +2,8 @@ import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { LiveOutput } from '../../../../layers/gitlab/cli/live-output.ts';
-import { Output } from '../../../../node/cli/terminal/output.ts';
+import { LivePipelineOutput } from '../../../../layers/gitlab/cli/live-output.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
 import type { PipelineState } from '../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 
@@ -19,7 +19,10 @@ function stateWith(...names: readonly string[]): PipelineState {
 
 it('lets one job at a time wait for a slow reader', async () => {
   const stream = new PassThrough({ highWaterMark: 1 });
-  using output = new LiveOutput({} as QuorateClient, new Output(stream), { logs: 'all', before: stateWith() });
+  using output = new LivePipelineOutput({} as QuorateClient, new ProgramOutput(stream), {
+    logs: 'all',
+    before: stateWith(),
+  });
   output.show(stateWith('a', 'b', 'c'));
   await setImmediate();
   expect(stream.listenerCount('drain')).toBe(1);
@@ -29,7 +32,10 @@ it('lets one job at a time wait for a slow reader', async () => {
 
 it('shows what the machine says about a job that succeeded', async () => {
   const stream = new PassThrough();
-  using output = new LiveOutput({} as QuorateClient, new Output(stream), { logs: 'all', before: stateWith() });
+  using output = new LivePipelineOutput({} as QuorateClient, new ProgramOutput(stream), {
+    logs: 'all',
+    before: stateWith(),
+  });
   const view = { id: 'a', state: 'succeeded', reason: 'a note', spec: {}, attempts: [] };
   output.show({ jobs: [{ path: ['a'], status: 'success', child: null, view }] } as unknown as PipelineState);
   const [written] = await Promise.all([text(stream), output.flush().then(() => stream.end())]);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { flatten, type PipelineView } from '../../../../layers/gitlab/pipelines/results/pipeline-view.ts';
+import { flattenJobs, type PipelineReport } from '../../../../layers/gitlab/pipelines/results/pipeline-report.ts';
 import { startHere } from '../../../support/command-line/command-here.ts';
 import { comparable, EXAMPLES } from '../../../support/workloads/example-pipelines.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
@@ -8,15 +8,16 @@ import { projectFolder } from '../../../support/workloads/project-folder.ts';
 const dryRun = (...flags: readonly string[]) =>
   startHere(['pipeline', 'run', '--dry-run', '--no-settings', ...flags]).ended;
 const planOf = async (...flags: readonly string[]) =>
-  JSON.parse((await dryRun('--json', ...flags)).stdout).pipeline as PipelineView;
-const namesOf = (pipeline: PipelineView | null) => pipeline?.jobs.map(({ name }) => name);
+  JSON.parse((await dryRun('--json', ...flags)).stdout).pipeline as PipelineReport;
+const namesOf = (pipeline: PipelineReport | null) => pipeline?.jobs.map(({ name }) => name);
 
 describe('a dry run', () => {
   it.each(EXAMPLES)('predicts $project after $event', async ({ project, flags, pipeline: expected }) => {
     const actual = await planOf(...flags);
     expect(namesOf(actual)).toEqual(namesOf(expected));
     // It knows neither which scripts fail nor what they generate.
-    if (project === 'child-pipelines' || (expected && flatten(expected).some(({ ends }) => ends === 'failed'))) return;
+    if (project === 'child-pipelines' || (expected && flattenJobs(expected).some(({ ends }) => ends === 'failed')))
+      return;
     expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
   });
 

@@ -8,7 +8,7 @@ import { fromBufferPromise } from 'yauzl';
 import { blobHash, digester } from '../../../../node/blobs/bytes/blob-hash.ts';
 import type { BlobStore } from '../../../../node/blobs/api/blob-store.ts';
 import { type ArtifactPlan, selectEntries, buildUpload } from '../../../../layers/gitlab/connector/artifacts.ts';
-import { type DownloadOptions, fetchDependencies } from '../../../../layers/gitlab/connector/dependencies.ts';
+import { type DependencyDownloadOptions, fetchDependencies } from '../../../../layers/gitlab/connector/dependencies.ts';
 import { readJob } from '../../../../layers/gitlab/connector/translation/received-job.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { buildTree, type TreeEntry, TreeFolders, walkTree } from '../../../../src/content/cas/tree.ts';
@@ -145,7 +145,7 @@ it('a dependent job receives the contents of an archive, and equal files produce
     await folder.remove();
   });
   const store = new Blobs();
-  const fetchFor = async (token: string, ids = [1], some: Partial<DownloadOptions> = {}) => {
+  const fetchFor = async (token: string, ids = [1], some: Partial<DependencyDownloadOptions> = {}) => {
     const dependencies = ids.map((id) => ({ id, name: 'first', token, artifacts_file: { filename: 'x' } }));
     return await fetchDependencies(readJob({ id: 2, token: 'x', dependencies }), {
       server: { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` },

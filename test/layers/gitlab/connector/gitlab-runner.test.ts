@@ -5,7 +5,7 @@ import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConnectorContext } from '../../../../layers/gitlab/connector/connector-context.ts';
 import { GitlabRunner } from '../../../../layers/gitlab/connector/gitlab-runner.ts';
-import { openToken, type RunnerToken } from '../../../../layers/gitlab/connector/runner-token.ts';
+import { openToken, type ConnectionToken } from '../../../../layers/gitlab/connector/runner-token.ts';
 import type { GitlabTimes } from '../../../../layers/gitlab/connector/times.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
@@ -155,7 +155,7 @@ class Cluster {
     this.replica.system({ kind: 'ended', ...attempt, end } satisfies Command);
   }
 
-  get token(): RunnerToken | null {
+  get token(): ConnectionToken | null {
     const connection = this.replica.state.of(GitlabTables).gitlab.connections.get('gitlab');
     return connection === undefined ? null : openToken(this.#sealer, connection);
   }

@@ -1,4 +1,4 @@
-import type { NodeCalls, Progress, ThreadCalls } from '../../../../layers/gitlab/controller/thread/calls.ts';
+import type { NodeCalls, DriveProgress, ThreadCalls } from '../../../../layers/gitlab/controller/thread/calls.ts';
 import { connectToParent } from '../../../../node/platform/threads/thread-calls.ts';
 
 // Stands for the pipeline thread. The id of a pipeline says what it does; others wait until they are changed.
@@ -10,7 +10,7 @@ const kept: unknown[] = [];
 parent.serve<Pick<ThreadCalls, 'ping' | 'drive' | 'changed'>>({
   ping: async () => undefined,
   changed: async (task) => waiting.get(task)?.(),
-  async drive({ pipeline }, { number }, signal): Promise<Progress> {
+  async drive({ pipeline }, { number }, signal): Promise<DriveProgress> {
     if (pipeline === 'crash') setImmediate(() => JSON.parse('{'));
     else if (pipeline === 'stall') for (;;);
     else if (pipeline === 'grow') setInterval(() => kept.push(new Uint8Array(8 * 1024 * 1024)), 20);

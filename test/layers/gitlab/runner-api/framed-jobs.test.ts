@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { FRAMED_BEGINNING, readFramedLog } from '../../../../layers/gitlab/runner-api/translation/framed-log.ts';
-import type { Variable } from '../../../../layers/gitlab/runner-api/translation/script.ts';
+import type { ProtocolVariable } from '../../../../layers/gitlab/runner-api/translation/script.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { hostingParts } from '../../../node/server/hosted/hosting-replica.ts';
@@ -62,7 +62,7 @@ async function start(shell: string, job: GivenJob, files: readonly string[] = []
   const work = join(path, 'work');
   await mkdir(work);
   for (const name of files) await writeFile(join(work, name), '');
-  const { steps, variables } = job as unknown as { steps: [{ script: string[] }]; variables: Variable[] };
+  const { steps, variables } = job as unknown as { steps: [{ script: string[] }]; variables: ProtocolVariable[] };
   const env = { PATH: process.env['PATH'], ...Object.fromEntries(variables.map(({ key, value }) => [key, value])) };
   const script = `trap 'exit 1' TERM\n${steps[0].script.join('\n')}`;
   const child = spawn(shell, ['-ec', script], { cwd: work, env, detached: true, stdio: ['ignore', 'pipe', 'ignore'] });
@@ -137,7 +137,9 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
   it('gives variables that are settings of the runner only to the command', async () => {
     const env = { GIT_STRATEGY: 'clone', CI_DEBUG_TRACE: 'a  "$b', http_proxy: 'http://proxy.invalid' };
     const { job } = await givenJob({ command: ['sh', '-c', 'echo "$GIT_STRATEGY $CI_DEBUG_TRACE $http_proxy"'], env });
-    expect((job['variables'] as Variable[]).filter(({ key }) => key in env)).toMatchObject([{ value: 'empty' }]);
+    expect((job['variables'] as ProtocolVariable[]).filter(({ key }) => key in env)).toMatchObject([
+      { value: 'empty' },
+    ]);
     const { ended, log } = await start(shell, job);
     expect(await ended).toBe(0);
     expect(read(log()).stdout).toBe(`${Object.values(env).join(' ')}\n`);

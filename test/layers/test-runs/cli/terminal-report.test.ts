@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { split } from 'shlex';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { TerminalReport } from '../../../../layers/test-runs/cli/terminal-report.ts';
-import { Output } from '../../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
 import { actionContext } from '../../../../node/cli/terminal/result.ts';
 import type { TestRunEvent } from '../../../../layers/test-runs/run/results/run-report.ts';
 import type { Batch } from '../../../../src/testing/scheduler.ts';
@@ -35,7 +35,7 @@ function openLog() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const pipe = new PassThrough();
-  const output = new Output(pipe);
+  const output = new ProgramOutput(pipe);
   const streams = { stdin: pipe, stdout: output, stderr: output };
   const context = actionContext(
     { ...streams, env: {}, onSignal: () => vi.fn(), onExit: () => vi.fn(), program: PROGRAM },
@@ -53,7 +53,7 @@ function openLog() {
   return { show: (...events: readonly TestRunEvent[]) => after(0, events), heartbeat: () => after(10_000, []) };
 }
 
-it('shows each phase, counts files as files, and prints a failure once', async () => {
+it('shows each phase, counts files, and prints a failure once', async () => {
   const { show, heartbeat } = openLog();
   const upload = { kind: 'uploading', phase: 'sent', done: 3, total: 9 } as const;
   expect(await show({ kind: 'recording', run: 'id' }, { kind: 'groupCreated', group: 'id' }, upload)).toBe('');

@@ -3,13 +3,13 @@ import { Readable } from 'node:stream';
 import type { BackupClient } from '../../../../node/backups/engine/cluster-blobs.ts';
 import { type BackupOptions, makeBackup } from '../../../../node/backups/engine/make-backup.ts';
 import { FolderTarget } from '../../../../node/backups/targets/folder-target.ts';
-import type { Target } from '../../../../node/platform/object-storage/target.ts';
+import type { StorageTarget } from '../../../../node/platform/object-storage/target.ts';
 import { exportBlobs, type ExportedStore } from '../../../../node/blobs/export-blobs.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { encodeBackup } from '../../../../node/server/storage/backup-codec.ts';
 import { encodeDump } from '../../../../node/server/storage/dump-codec.ts';
-import type { Row } from '../../../../node/server/storage/state-database.ts';
-import { placeOf } from '../../../../node/server/storage/state-keys.ts';
+import type { DatabaseRow } from '../../../../node/server/storage/state-database.ts';
+import { recordLocationOf } from '../../../../node/server/storage/state-keys.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
@@ -85,7 +85,7 @@ export class BackedUpCluster {
     );
   }
 
-  backUp(options: Partial<BackupOptions> = {}, target: Target = this.target): ReturnType<typeof makeBackup> {
+  backUp(options: Partial<BackupOptions> = {}, target: StorageTarget = this.target): ReturnType<typeof makeBackup> {
     const defaults = { passphrase: null, tempDir: this.folder, retryMs: [0] };
     return makeBackup({ client: this.client, target, layers: STATE_LAYERS }, { ...defaults, ...options });
   }
@@ -97,8 +97,8 @@ export class BackedUpCluster {
       const value = { ...named, attributes: {}, ttlMs: null, owner: 'o', createdAt: 1, changedAt: 1, usedAt: 1 };
       return { table: 'contentName', key: nameKey(value), value };
     });
-    const rows = [...records, ...this.records()].flatMap((record): Row[] =>
-      record.value === null ? [] : [[placeOf(record).key, encodeRecord(record.table, record.value)]],
+    const rows = [...records, ...this.records()].flatMap((record): DatabaseRow[] =>
+      record.value === null ? [] : [[recordLocationOf(record).key, encodeRecord(record.table, record.value)]],
     );
     const dump = encodeDump(10, Readable.from(rows.toSorted(([one], [other]) => (one < other ? -1 : 1))));
     const madeAt = new Date(this.#backups * 1000).toISOString();

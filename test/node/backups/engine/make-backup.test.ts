@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Catalog, expectFewBlobs } from '../../../../node/backups/format/catalog.ts';
+import { BackupCatalog, expectFewBlobs } from '../../../../node/backups/format/catalog.ts';
 import { MARKER_KEY } from '../../../../node/backups/format/layout.ts';
 import { type Backup, encodeManifest, neededObjects } from '../../../../node/backups/format/manifest.ts';
 import { listBackupIds, readIndex, readMissing } from '../../../../node/backups/format/repository.ts';
@@ -252,7 +252,7 @@ describe('a damaged backup', () => {
   test('is found by verify if it lacks content of its state', async () => {
     const { cluster, target, deep } = await setUp();
     const { backup } = await cluster.backUp();
-    const catalog = new Catalog();
+    const catalog = new BackupCatalog();
     for (const { id } of backup.packs) {
       const blobs = await readIndex(target, id);
       catalog.add(id, blobs);

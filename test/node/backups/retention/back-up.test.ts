@@ -8,7 +8,7 @@ import { backUp, type BackUpOptions } from '../../../../node/backups/retention/b
 import { Lock, LOCK_TIMES } from '../../../../node/backups/retention/lock.ts';
 import { prune, pruneWithoutLock } from '../../../../node/backups/retention/prune.ts';
 import { removeOld } from '../../../../node/backups/retention/remove-old.ts';
-import type { Target } from '../../../../node/platform/object-storage/target.ts';
+import type { StorageTarget } from '../../../../node/platform/object-storage/target.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { keysIn } from '../../../support/backups/target-contract.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -23,14 +23,14 @@ async function setUp() {
   const cluster = await BackedUpCluster.create();
   const { client, target, folder } = cluster;
   /** The cluster has only this content, so that earlier packs are unused. */
-  const make = (content: string, options: Partial<BackUpOptions> = {}, to: Target = target) => {
+  const make = (content: string, options: Partial<BackUpOptions> = {}, to: StorageTarget = target) => {
     cluster.names.set('name', { content: 'blob', digest: cluster.add(content) });
     return backUp(
       { client, target: to, layers: STATE_LAYERS },
       { passphrase: null, tempDir: folder, keep: null, signal, times, ...options },
     );
   };
-  const keepOnly = (newest: Backup, from: Target = target, now = Date.now) =>
+  const keepOnly = (newest: Backup, from: StorageTarget = target, now = Date.now) =>
     removeOld(from, { newest, keep: 1, times: { ...times, now }, signal });
   const intactBackups = async (): Promise<string[]> => {
     const ids = await listBackupIds(target);
@@ -40,13 +40,13 @@ async function setUp() {
   return { cluster, target, make, keepOnly, intactBackups };
 }
 
-async function moveTime(target: Target, key: string, byMs: number): Promise<void> {
+async function moveTime(target: StorageTarget, key: string, byMs: number): Promise<void> {
   const at = new Date(Date.now() + byMs);
   await utimes(join(target.name, key), at, at);
 }
 
 /** Calls `hook` before each write or deletion, and after each write. */
-function hooked(target: Target, hook: (change: string) => unknown): Target {
+function hooked(target: StorageTarget, hook: (change: string) => unknown): StorageTarget {
   return {
     name: target.name,
     get: (...given) => target.get(...given),
@@ -387,7 +387,7 @@ describe.each([
   ['with a lock', prune, 0],
   ['without a lock', pruneWithoutLock, -1],
 ])('pruning %s', (_, run, freeBytes) => {
-  const full = (target: Target): Target => ({
+  const full = (target: StorageTarget): StorageTarget => ({
     ...hooked(target, () => {}),
     until: (until) => full(target.until(until)),
     put: (key, content) =>

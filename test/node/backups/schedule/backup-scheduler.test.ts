@@ -4,7 +4,7 @@ import type { BackupContext } from '../../../../node/backups/schedule/backup-con
 import { type BackupResult, BackupScheduler } from '../../../../node/backups/schedule/backup-scheduler.ts';
 import { environmentFor } from '../../../../node/platform/object-storage/s3-settings.ts';
 import { toBackupsView } from '../../../../src/api/views/backup-view.ts';
-import { COMPLETE_BACKUP_MS, ONLY } from '../../../../src/backups/backups.ts';
+import { COMPLETE_BACKUP_MS, ONLY_RECORD_KEY } from '../../../../src/backups/backups.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { R1, TestReplica } from '../../../src/builders.ts';
@@ -175,7 +175,7 @@ describe('the schedule for backups', () => {
     const cluster = new Cluster();
     cluster.set();
     await cluster.backup(1);
-    const run = cluster.replica.state.backupSchedules.get(ONLY)?.run?.id ?? '';
+    const run = cluster.replica.state.backupSchedules.get(ONLY_RECORD_KEY)?.run?.id ?? '';
     cluster.replica.system({ kind: 'endBackup', run, id: 'first', error: null, dueAt: Date.UTC(2999, 0) });
     cluster.elect('b');
     expect(await cluster.backup(2)).toMatchObject({ node: 'b' });

@@ -5,13 +5,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { BucketObjects } from '../../../../node/blobs/bucket/bucket-objects.ts';
 import { connectBucket } from '../../../../node/blobs/bucket/connect-bucket.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import type { Target } from '../../../../node/platform/object-storage/target.ts';
+import type { StorageTarget } from '../../../../node/platform/object-storage/target.ts';
 import type { BucketFailure } from '../../../../node/blobs/api/bucket.ts';
 import { MemoryBucket, serviceFailure } from '../../../support/bucket/memory-target.ts';
 
 const { bucketAnswerMs, bucketRangeTestMs } = BLOB_LIMITS;
 
-function objectsAt(target: Target, onReadFailure: (failure: BucketFailure) => void = () => {}): BucketObjects {
+function objectsAt(target: StorageTarget, onReadFailure: (failure: BucketFailure) => void = () => {}): BucketObjects {
   const dependencies = {
     target: async () => target,
     owner: () => ({ origin: 'cluster', clusterId: 'cluster' }),

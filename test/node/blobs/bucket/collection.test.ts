@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import type { Need } from '../../../../node/blobs/needed/needs.ts';
+import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -22,7 +22,7 @@ const GRACE_MS = BLOB_LIMITS.bucketGraceMs + 60_000;
 const BLOB = blobOf(1, KIB);
 
 function need({ a }: BucketCluster, blobs: readonly TestBlob[]): void {
-  const needed = blobs.map(({ name }): Need => ({
+  const needed = blobs.map(({ name }): ContentNeed => ({
     project: 'team',
     use: 'names',
     content: 'blob',
@@ -38,7 +38,7 @@ function folderOf(files: readonly TestBlob[]): TestBlob {
 }
 
 function needInputs({ a }: BucketCluster, folders: readonly TestBlob[]): void {
-  const needed = folders.map(({ name }): Need => ({
+  const needed = folders.map(({ name }): ContentNeed => ({
     project: 'team/app',
     use: 'inputs',
     content: 'tree',
@@ -159,7 +159,7 @@ describe('retention in the bucket', () => {
     const folder = blobOf(2, KIB);
     await cluster.store([BLOB, folder]);
     await cluster.loseDisks();
-    const tree: Need = { project: 'team', use: 'names', content: 'tree', digest: formatName(folder.name) };
+    const tree: ContentNeed = { project: 'team', use: 'names', content: 'tree', digest: formatName(folder.name) };
     cluster.a.need({ kind: 'all', needed: [tree] });
     cluster.bucket.beforeRequest = ({ method, key }) => {
       cluster.bucket.isDown = method === 'get' && key.includes('/content/');
@@ -230,7 +230,7 @@ describe('retention in the bucket', () => {
 
   it('lets names with too many folders give way although it has room', async () => {
     const cluster = await BucketCluster.start({ limits: { neededFolders: 2 } });
-    const caches = blobsOf(3, KIB, 2).map(({ name }): Need => ({
+    const caches = blobsOf(3, KIB, 2).map(({ name }): ContentNeed => ({
       project: 'team',
       use: 'caches',
       content: 'tree',

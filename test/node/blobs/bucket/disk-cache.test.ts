@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { BucketObjects, type BucketObjectsDependencies } from '../../../../node/blobs/bucket/bucket-objects.ts';
 import { DiskCache, type DiskCacheDependencies } from '../../../../node/blobs/bucket/disk-cache.ts';
-import { claimPrefix } from '../../../../node/blobs/bucket/owner.ts';
+import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
 

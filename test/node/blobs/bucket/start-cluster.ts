@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
-import type { HeldBlob, PutOptions } from '../../../../node/blobs/api/blob-store.ts';
+import type { HeldBlob, BlobPutOptions } from '../../../../node/blobs/api/blob-store.ts';
 import type { BucketSettings, BucketStatus } from '../../../../node/blobs/api/bucket.ts';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
-import { claimPrefix } from '../../../../node/blobs/bucket/owner.ts';
-import type { ByteRange } from '../../../../node/blobs/bytes/blob-bytes.ts';
+import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
+import type { BlobRange } from '../../../../node/blobs/bytes/blob-bytes.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -55,11 +55,15 @@ export function blobsOf(count: number, size: number, first = 0): TestBlob[] {
   return Array.from({ length: count }, (_, at) => blobOf(first + at, size));
 }
 
-export async function put(host: BlobHost, { name, bytes }: TestBlob, options: Partial<PutOptions> = {}): Promise<void> {
+export async function put(
+  host: BlobHost,
+  { name, bytes }: TestBlob,
+  options: Partial<BlobPutOptions> = {},
+): Promise<void> {
   await host.put(name, singleChunk(bytes), { size: bytes.length, ...options });
 }
 
-export async function read(host: BlobHost, { name }: TestBlob, range?: ByteRange): Promise<Buffer> {
+export async function read(host: BlobHost, { name }: TestBlob, range?: BlobRange): Promise<Buffer> {
   return await bytesOf((await host.open(name, range)).stream);
 }
 

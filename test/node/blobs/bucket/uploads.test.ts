@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { claimPrefix } from '../../../../node/blobs/bucket/owner.ts';
+import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { rankHolders } from '../../../../src/content/cas/placement.ts';

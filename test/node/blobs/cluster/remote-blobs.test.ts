@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { RemoteBlobs } from '../../../../node/blobs/cluster/remote-blobs.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
-import type { Holdings, RemoteBlob } from '../../../../node/blobs/peers/peers.ts';
+import type { HoldingsAnswer, RemoteBlob } from '../../../../node/blobs/peers/peers.ts';
 import { encodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -61,7 +61,7 @@ describe('a blob that the first search misses', () => {
   interface Case {
     /** The answers of the voters to reads, in order; null and further ones are `notFound`. */
     readonly reads?: readonly (RemoteBlob | null)[];
-    readonly report?: Partial<Holdings>;
+    readonly report?: Partial<HoldingsAnswer>;
     readonly here?: RemoteBlob;
   }
 

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type OpenFile, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { pathOf } from '../../../../node/blobs/trees/user-outputs.ts';
+import { descriptorPath } from '../../../../node/blobs/trees/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { bytesOf, chunksOf, filesIn, nameOf, openStore, put, read, sample } from '../support.ts';
@@ -451,7 +451,7 @@ describe('a file of this machine', () => {
     await writeFile(path, HELLO);
     await using file = await open(path);
     await rm(path);
-    expect(await store.adopt(NAME, pathOf(file.fd), { keepUntil: null })).toMatchObject({ existed: false });
+    expect(await store.adopt(NAME, descriptorPath(file.fd), { keepUntil: null })).toMatchObject({ existed: false });
     expect((await stat(store.layout.pathOf(NAME))).ino).not.toBe((await file.stat()).ino);
     expect((await read(store, NAME)).equals(HELLO)).toBe(true);
   });

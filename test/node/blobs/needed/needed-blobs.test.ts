@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { describe, expect, it } from 'vitest';
-import type { Need } from '../../../../node/blobs/needed/needs.ts';
+import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/needed/needed-blobs.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -8,9 +8,9 @@ import { type BlobName, type Digest, formatName } from '../../../../src/content/
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
-const treesOf = (trees: readonly string[], some: Partial<Need> = {}): Need[] =>
+const treesOf = (trees: readonly string[], some: Partial<ContentNeed> = {}): ContentNeed[] =>
   trees.map((digest) => ({ project: 'a', use: 'inputs', content: 'tree', digest, ...some }));
-const blobsOf = (...blobs: readonly Digest[]): Need[] =>
+const blobsOf = (...blobs: readonly Digest[]): ContentNeed[] =>
   treesOf(blobs.map(formatName), { use: 'names', content: 'blob' });
 const textOf = (text: string): Digest => digestOf(Buffer.from(text));
 
@@ -178,7 +178,7 @@ describe('what jobs need', () => {
 describe('what a project keeps', () => {
   const MB = 1_000_000;
   const file = (text: string, size = MB): Digest => ({ ...textOf(text), size });
-  const all = (...needed: readonly Need[]) => ({ kind: 'all', needed }) as const;
+  const all = (...needed: readonly ContentNeed[]) => ({ kind: 'all', needed }) as const;
   const inputs = (tree: Digest, project = 'a') => treesOf([formatName(tree)], { project });
 
   it('counts a file once, whatever the number of its trees, and is exact after a drop', async () => {

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, mkdtempSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { FileWriter, type NewFile } from '../../../../node/blobs/trees/file-writer.ts';
+import { FileWriter, type FileToCreate } from '../../../../node/blobs/trees/file-writer.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
 const never = new AbortController().signal;
@@ -11,7 +11,7 @@ let temp: TempFolder;
 beforeAll(async () => void (temp = await makeTempFolder('file-writer')));
 afterAll(() => temp.remove());
 
-function newFiles(count = 64): readonly NewFile[] {
+function newFiles(count = 64): readonly FileToCreate[] {
   const folder = mkdtempSync(join(temp.path, 'job'));
   return Array.from({ length: count }, (_, at) => ({
     path: join(folder, String(at)),

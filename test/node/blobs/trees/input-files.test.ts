@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
-import type { Room } from '../../../../node/platform/fs/disk-room.ts';
+import type { DiskRoom } from '../../../../node/platform/fs/disk-room.ts';
 import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
 import { type InputBlobs, InputFiles, type PlacedFile } from '../../../../node/blobs/trees/input-files.ts';
 import { digestOf } from '../../../support/digest-of.ts';
@@ -41,7 +41,7 @@ const source: InputBlobs = {
   write: (digest, path) => writeFile(path, read(digest), { flag: 'wx' }),
 };
 
-function open(maxBytes = 1000, room?: () => Room, from: Partial<InputBlobs> = {}): Promise<InputFiles> {
+function open(maxBytes = 1000, room?: () => DiskRoom, from: Partial<InputBlobs> = {}): Promise<InputFiles> {
   return InputFiles.open(join(temp.path, 'files'), { ...source, ...from }, { maxBytes, ...(room && { room }) });
 }
 

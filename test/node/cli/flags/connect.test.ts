@@ -2,18 +2,18 @@ import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { connect } from '../../../../node/cli/flags/connect.ts';
-import type { ConnectionOptions } from '../../../../node/cli/flags/options.ts';
-import { Output } from '../../../../node/cli/terminal/output.ts';
+import type { ConnectionFlagValues } from '../../../../node/cli/flags/options.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
 import { PROGRAM } from '../../../../node/program.ts';
 
 /** What is written to standard error before anything is sent. */
-async function errorsOf(options: ConnectionOptions): Promise<string> {
+async function errorsOf(options: ConnectionFlagValues): Promise<string> {
   const stderr = new PassThrough();
   const context = {
     env: { QUORATE_TOKEN: 'qt_test' },
     stdin: Readable.from([]),
-    stdout: new Output(new PassThrough()),
-    stderr: new Output(stderr),
+    stdout: new ProgramOutput(new PassThrough()),
+    stderr: new ProgramOutput(stderr),
     onSignal: () => () => undefined,
     onExit: () => () => undefined,
     program: PROGRAM,

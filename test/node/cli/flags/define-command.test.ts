@@ -12,7 +12,7 @@ import {
 } from '../../../../node/cli/flags/define-command.ts';
 import { flagGroup } from '../../../../node/cli/flags/define-flags.ts';
 import { atLeastOne } from '../../../../node/cli/flags/options.ts';
-import { Output } from '../../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { PROGRAM } from '../../../../node/program.ts';
 
@@ -45,7 +45,7 @@ async function run(copyFiles: CopyFiles, args: readonly string[]) {
   const stdout = new PassThrough();
   const stderr = new PassThrough();
   const ignore = () => () => undefined;
-  const streams = { stdin: new PassThrough(), stdout: new Output(stdout), stderr: new Output(stderr) };
+  const streams = { stdin: new PassThrough(), stdout: new ProgramOutput(stdout), stderr: new ProgramOutput(stderr) };
   const program = new Command();
   let code: number | null = null;
   addCommand(

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { plain } from '../../../../node/cli/terminal/plain-text.ts';
-import { fields, table } from '../../../../node/cli/terminal/table.ts';
-import { cut, padEnd, widthOf } from '../../../../node/cli/terminal/text-width.ts';
+import { formatFields, table } from '../../../../node/cli/terminal/table.ts';
+import { truncateToWidth, padEnd, widthOf } from '../../../../node/cli/terminal/text-width.ts';
 
 describe('text on a terminal', () => {
   it.each([
@@ -24,7 +24,7 @@ describe('text on a terminal', () => {
     ['abc', 1, '…'],
     ['abc', 0, ''],
   ])('%j cut to %i columns is %j', (text, columns, wanted) => {
-    expect(cut(text, columns)).toBe(wanted);
+    expect(truncateToWidth(text, columns)).toBe(wanted);
   });
 
   it.each([
@@ -130,7 +130,7 @@ describe('a table', () => {
 
   it('of names and values removes line breaks from values', () => {
     expect(
-      fields([
+      formatFields([
         ['a', 'x\ny'],
         ['long', 'z'],
         ['none', null],

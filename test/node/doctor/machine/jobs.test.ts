@@ -7,7 +7,7 @@ import {
   type JobFacts,
   limitsFinding,
 } from '../../../../node/doctor/machine/jobs.ts';
-import { runnerOf } from '../../../../node/server/config/runner-settings.ts';
+import { runnerConfigOf } from '../../../../node/server/config/runner-settings.ts';
 import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
 import { lineOf } from '../../../support/doctor.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
@@ -19,7 +19,7 @@ const FAILS = { isolations: ['process'], missing: { sandbox: 'install bubblewrap
 function facts(changes: Partial<JobFacts>): JobFacts {
   return {
     start: 'quorate up',
-    runner: runnerOf({}),
+    runner: runnerConfigOf({}),
     tried: WORKS,
     running: null,
     failedAtStart: [],
@@ -33,8 +33,8 @@ const failing = (reason: string, file = ''): string =>
 
 it('a missing isolation is a problem only if --isolation names it', () => {
   expect(sandbox({ tried: FAILS })).toMatch(/^warning/);
-  expect(sandbox({ tried: FAILS, runner: runnerOf({ isolation: ['sandbox'] }) })).toMatch(/^problem/);
-  expect(sandbox({ runner: runnerOf({ isolation: ['process'] }) })).toMatch(/^skipped/);
+  expect(sandbox({ tried: FAILS, runner: runnerConfigOf({ isolation: ['sandbox'] }) })).toMatch(/^problem/);
+  expect(sandbox({ runner: runnerConfigOf({ isolation: ['process'] }) })).toMatch(/^skipped/);
 });
 
 it('an isolation that cannot mount inputs is a warning with the cause', () => {
@@ -73,7 +73,7 @@ it('one repair lets the user of jobs reach a data folder in a private home', nee
   const machine = { start: 'quorate up', dataDir: join(home.path, 'state/quorate'), keyFiles: [] } as const;
   const trial = mkdtempSync(join(home.path, 'trial-'));
   const lines = async (settings: { jobUser?: string }): Promise<string[]> =>
-    (await checkJobSettings(runnerOf(settings), machine, trial)).map(lineOf);
+    (await checkJobSettings(runnerConfigOf(settings), machine, trial)).map(lineOf);
   const opening = `${home.path} $ install -d -m 755 ${home.path}/state`;
   expect(await lines({})).toEqual([expect.stringContaining(`${opening} $ quorate up … --job-user nobody`)]);
   expect(await lines({ jobUser: 'nobody' })).toEqual([expect.stringContaining(opening)]);
@@ -84,6 +84,6 @@ it('one repair lets the user of jobs reach a data folder in a private home', nee
 it('no repair turns off an isolation that works, or makes the default weaker', () => {
   const tried = { isolations: ['process', 'sandbox'], missing: { image: 'an unknown cause' } } as const;
   expect(lineOf(isolationFinding('image', facts({ tried })))).toMatch(/--isolation process --isolation sandbox$/);
-  const runner = runnerOf({ isolation: ['sandbox', 'process'] });
+  const runner = runnerConfigOf({ isolation: ['sandbox', 'process'] });
   expect(sandbox({ runner, tried: { ...FAILS, missing: { sandbox: 'an unknown cause' } } })).toMatch(/--bundle/);
 });

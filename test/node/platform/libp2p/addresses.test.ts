@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { isLoopback, parseAddress, peerOf, withPeer } from '../../../../node/platform/libp2p/addresses.ts';
+import { isLoopbackMultiaddr, parseAsMultiaddr, peerOf, withPeer } from '../../../../node/platform/libp2p/addresses.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
 const PEER = '12D3KooWNREGUSyHFmPKuPTwYRBzpx6MBoF1sRksS3DEm1Vcg1Ui';
@@ -12,7 +12,7 @@ describe('an address', () => {
     ['localhost:1', '/dns/localhost/tcp/1'],
     [`/ip4/10.0.0.1/tcp/7001/p2p/${PEER}`, `/ip4/10.0.0.1/tcp/7001/p2p/${PEER}`],
   ])('%s is parsed as %s', (text, expected) => {
-    expect(parseAddress(text).toString()).toBe(expected);
+    expect(parseAsMultiaddr(text).toString()).toBe(expected);
   });
 
   test.each([
@@ -29,19 +29,23 @@ describe('an address', () => {
     '/x',
     'http://node1:80',
   ])('%j is refused', (text) => {
-    expect(() => parseAddress(text)).toThrow(Rejection);
+    expect(() => parseAsMultiaddr(text)).toThrow(Rejection);
   });
 
   test('contains its peer id only once', () => {
-    const address = withPeer(parseAddress('10.0.0.1:1'), PEER);
+    const address = withPeer(parseAsMultiaddr('10.0.0.1:1'), PEER);
     expect(peerOf(address)).toBe(PEER);
     expect(withPeer(address, PEER).toString()).toBe(address.toString());
   });
 
   test('is recognised as loopback or not', () => {
     expect(
-      ['127.0.0.1:1', '127.9.9.9:1', '[::1]:1', 'localhost:1'].every((text) => isLoopback(parseAddress(text))),
+      ['127.0.0.1:1', '127.9.9.9:1', '[::1]:1', 'localhost:1'].every((text) =>
+        isLoopbackMultiaddr(parseAsMultiaddr(text)),
+      ),
     ).toBe(true);
-    expect(['10.0.0.1:1', '[fe80::1]:1', 'node1:1'].some((text) => isLoopback(parseAddress(text)))).toBe(false);
+    expect(['10.0.0.1:1', '[fe80::1]:1', 'node1:1'].some((text) => isLoopbackMultiaddr(parseAsMultiaddr(text)))).toBe(
+      false,
+    );
   });
 });

@@ -1,12 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BadFrame, FRAME_HEADER_BYTES, FrameDecoder, prefixLength } from '../../../../node/platform/libp2p/framing.ts';
+import {
+  BadFrame,
+  FRAME_HEADER_BYTES,
+  PeerFrameDecoder,
+  prefixLength,
+} from '../../../../node/platform/libp2p/framing.ts';
 
 const MAX = 40_000;
 
 function decode(chunks: readonly Uint8Array[], maxFrameBytes = MAX): Uint8Array[] {
   const frames: Uint8Array[] = [];
-  const decoder = new FrameDecoder((frame) => frames.push(frame), { maxFrameBytes });
+  const decoder = new PeerFrameDecoder((frame) => frames.push(frame), { maxFrameBytes });
   for (const chunk of chunks) decoder.push(chunk);
   return frames;
 }
@@ -49,7 +54,7 @@ describe('frames on a stream', () => {
   });
 
   test('are refused by their header when they are too large, before any byte is stored', () => {
-    const decoder = new FrameDecoder(() => {}, { maxFrameBytes: 100 });
+    const decoder = new PeerFrameDecoder(() => {}, { maxFrameBytes: 100 });
     const header = Buffer.alloc(FRAME_HEADER_BYTES);
     header.writeUInt32BE(101);
     expect(() => decoder.push(header)).toThrow(BadFrame);
@@ -65,7 +70,7 @@ describe('frames on a stream', () => {
   });
 
   test('report the bytes of an incomplete frame', () => {
-    const decoder = new FrameDecoder(() => {}, { maxFrameBytes: 100 });
+    const decoder = new PeerFrameDecoder(() => {}, { maxFrameBytes: 100 });
     const whole = prefixLength(new Uint8Array(10));
     decoder.push(whole.subarray(0, 7));
     expect(decoder.partialBytes).toBe(7);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { judgeExit } from '../../../../node/runner/attempts/attempt-end.ts';
 import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
-import { ControlGroup, type GroupPlace, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
+import { ControlGroup, type GroupHierarchies, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
 import { findGroups, GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
 import { VERSION_2 } from '../../../../node/runner/cgroups/group-version.ts';
 import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
@@ -396,7 +396,7 @@ test('all processes of a group are killed at once, also those that fork', needs(
 });
 
 /** In the service of `/q.service/node`. */
-function placeIn(files: UnifiedModel): GroupPlace {
+function placeIn(files: UnifiedModel): GroupHierarchies {
   const { parent, own, controllers } = prepareUnified(files, '/q.service/node', NODE);
   const main = { prefix: `${parent}/job-`, own };
   return { version: VERSION_2, main, controllers: new Map(controllers.map((name) => [name, main])) };

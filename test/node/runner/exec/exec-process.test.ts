@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { EndCause } from '../../../../node/runner/attempts/job-process.ts';
 import { startExec } from '../../../../node/runner/exec/exec-process.ts';
-import type { Launcher, LaunchListener } from '../../../../node/runner/launch/launcher.ts';
+import type { ProcessLauncher, LaunchListener } from '../../../../node/runner/launch/launcher.ts';
 import { createFrameDecoder } from '../../../../node/runner/protocol/frames.ts';
 
 const CANCELLED: EndCause = { outcome: 'cancelled', reason: null };
@@ -14,7 +14,7 @@ async function runningCommand() {
   let ending: EndCause | null = null;
   const client = new PassThrough();
   const started = Promise.withResolvers<LaunchListener>();
-  const launcher: Launcher = {
+  const launcher: ProcessLauncher = {
     name: 'node',
     launch(_, listener) {
       started.resolve(listener);

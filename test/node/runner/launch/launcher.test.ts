@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, symlinkSync,
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { chooseLauncher } from '../../../../node/runner/launch/choose-launcher.ts';
-import type { Launcher, LaunchRequest, ProcessExit } from '../../../../node/runner/launch/launcher.ts';
+import type { ProcessLauncher, LaunchRequest, ProcessExit } from '../../../../node/runner/launch/launcher.ts';
 import { readProcessStat } from '../../../../node/runner/processes/process-identity.ts';
 import { silent, tempDataDir, until } from '../support.ts';
 
@@ -12,7 +12,7 @@ type Result = { readonly pid: number; readonly exit: ProcessExit } | { readonly 
 describe.each(['posixSpawn', 'node'] as const)('the launcher %s', (prefer) => {
   async function setUp() {
     const folder = tempDataDir();
-    const launcher: Launcher = await chooseLauncher({ logger: silent }, { prefer });
+    const launcher: ProcessLauncher = await chooseLauncher({ logger: silent }, { prefer });
     onTestFinished(() => launcher.close());
     function launch(command: readonly string[], more: Partial<LaunchRequest> = {}): Promise<Result> {
       return new Promise((resolve) => {

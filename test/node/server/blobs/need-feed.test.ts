@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Need, NeededChange } from '../../../../node/blobs/needed/needs.ts';
+import type { ContentNeed, NeededChange } from '../../../../node/blobs/needed/needs.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
@@ -76,7 +76,7 @@ class FollowedFeed {
       this.trees = new Set();
       this.blobs = new Set();
     }
-    const setOf = ({ content }: Need) => (content === 'tree' ? this.trees : this.blobs);
+    const setOf = ({ content }: ContentNeed) => (content === 'tree' ? this.trees : this.blobs);
     for (const need of change.kind === 'all' ? [] : change.dropped) expect(setOf(need)?.delete(need.digest)).toBe(true);
     for (const need of change.kind === 'all' ? change.needed : change.added) setOf(need)?.add(need.digest);
   }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { Need, NeededChange } from '../../../../node/blobs/needed/needs.ts';
+import type { ContentNeed, NeededChange } from '../../../../node/blobs/needed/needs.ts';
 import { StagedNeeds } from '../../../../node/blobs/needed/staged-needs.ts';
 import { NEEDS_PER_MESSAGE, NeedSender } from '../../../../node/server/blobs/need-sender.ts';
 
-function needsOf(project: string, length: number): Need[] {
+function needsOf(project: string, length: number): ContentNeed[] {
   return Array.from({ length }, (_, n) => ({ project, use: 'names', content: 'blob', digest: `sha256:${n}` }));
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { handOver, type LeadingReplica } from '../../../../node/server/cluster/hand-over.ts';
+import { handOverLeadership, type LeadingReplica } from '../../../../node/server/cluster/hand-over.ts';
 import type { PeerProgress } from '../../../../raft/raft.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 
@@ -45,31 +45,31 @@ describe('a stopping leader', () => {
   it('transfers leadership to the voter with the most complete log and waits for it', async () => {
     const peers = [progress(FAR, 5), progress(NEAR, 9), progress(LEARNER, 10), progress(AWAY, 10, false)];
     const replica = new FakeReplica(peers, obey);
-    await handOver(replica, 60_000);
+    await handOverLeadership(replica, 60_000);
     expect(replica.askedFor).toEqual([NEAR]);
     expect(replica.leader).toBe(NEAR);
   });
 
   it('requests no transfer without another live voter', async () => {
     const replica = new FakeReplica([progress(LEARNER, 10), progress(AWAY, 10, false)], obey);
-    await handOver(replica, 60_000);
+    await handOverLeadership(replica, 60_000);
     expect(replica.askedFor).toEqual([]);
   });
 
   it('requests no transfer when it is not the leader', async () => {
     const replica = new FakeReplica([progress(NEAR, 9)], obey);
     replica.isLeader = false;
-    await handOver(replica, 60_000);
+    await handOverLeadership(replica, 60_000);
     expect(replica.askedFor).toEqual([]);
   });
 
   it('stops even if the transfer fails or takes too long', async () => {
     const silent = new FakeReplica([progress(NEAR, 9)], () => undefined);
-    await handOver(silent, 20);
+    await handOverLeadership(silent, 20);
     expect(silent.isLeader).toBe(true);
     const deaf = new FakeReplica([progress(NEAR, 9)], () => {
       throw new Error('no leader');
     });
-    await handOver(deaf, 60_000);
+    await handOverLeadership(deaf, 60_000);
   });
 });

@@ -3,8 +3,8 @@ import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { NodeConfig } from '../../../../node/server/config/config.ts';
 import { droppedProtections } from '../../../../node/server/config/dropped-protections.ts';
-import { type ConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
-import type { RawSettings, Settings } from '../../../../node/server/config/settings.ts';
+import { type NodeConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
+import type { RawSettings, NodeSettings } from '../../../../node/server/config/settings.ts';
 import { makeCertificate } from '../../../support/certificate.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => temp.remove());
 
 /** Loads the configuration and stores the settings, as a node does. */
-async function start(flags: RawSettings = {}, more: Partial<ConfigRequest> = {}): Promise<NodeConfig> {
+async function start(flags: RawSettings = {}, more: Partial<NodeConfigRequest> = {}): Promise<NodeConfig> {
   const defaults = { mode: 'up', file: undefined, env: {}, defaultDataDir: data, defaultLogLevel: 'info' } as const;
   const config = await loadNodeConfig({ ...defaults, flags, ...more });
   await writeFile(join(data, 'settings.json'), JSON.stringify(config.history.next));
@@ -87,7 +87,7 @@ it('restarts on the folder of an earlier version with its addresses', async () =
   expect(await start()).toMatchObject({ http: { port: 1 }, history: { last: 'unknown' } });
 });
 
-it.each<[Settings, Settings, string[]]>([
+it.each<[NodeSettings, NodeSettings, string[]]>([
   [{ httpTlsCert: 'a', grpcTlsCert: 'a' }, {}, ['--http-tls-cert', '--grpc-tls-cert']],
   [{ httpTlsCert: 'a', cpu: 1 }, { httpTlsCert: 'b', cpu: 2 }, []],
   [{ isolation: ['sandbox', 'process'] }, { isolation: ['process', 'sandbox'] }, ['--isolation']],

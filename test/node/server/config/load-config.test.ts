@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING, type NodeConfig } from '../../../../node/server/config/config.ts';
 import { defaultDataDir } from '../../../../node/server/config/default-data-dir.ts';
-import { type ConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
+import { type NodeConfigRequest, loadNodeConfig } from '../../../../node/server/config/load-config.ts';
 import { FLAG_OF, SETTING_NAMES, variableOf } from '../../../../node/server/config/settings.ts';
 import { makeTempFolder, type TempFolder } from '../../../support/temp-folder.ts';
 
@@ -19,7 +19,7 @@ beforeEach(async () => {
 
 afterEach(() => temp.remove());
 
-function load(request: Partial<ConfigRequest> = {}): Promise<NodeConfig> {
+function load(request: Partial<NodeConfigRequest> = {}): Promise<NodeConfig> {
   return loadNodeConfig({
     mode: 'up',
     flags: {},

@@ -14,11 +14,11 @@ import { GRPC_LIMITS } from '../../../../node/server/grpc/limits.ts';
 import { messageWriter } from '../../../../node/server/grpc/message-frames.ts';
 import { startGrpcServer } from '../../../../node/server/grpc/server.ts';
 import { registration } from '../../../../node/server/grpc/service-registration.ts';
-import type { Handlers } from '../../../../node/server/grpc/service.ts';
+import type { GrpcHandlers } from '../../../../node/server/grpc/service.ts';
 import { status } from '../../../../node/server/grpc/status.ts';
 import { tokenIdentity } from '../../../support/roles.ts';
 
-type Service = Handlers<typeof ByteStream.method>;
+type Service = GrpcHandlers<typeof ByteStream.method>;
 
 const { messageBytes, windowBytes } = GRPC_LIMITS;
 const FOREVER = new Promise<never>(() => {});

@@ -1,7 +1,7 @@
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf';
 import { Metadata } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import type { Call } from '../../../../node/server/grpc/call.ts';
+import type { AuthenticatedCall } from '../../../../node/server/grpc/call.ts';
 import { createCallGuard } from '../../../../node/server/grpc/guard.ts';
 import { answerCoreCalls } from '../../../../node/server/grpc/open-edge.ts';
 import { limitToProjects } from '../../../../node/server/grpc/projects.ts';
@@ -70,8 +70,11 @@ async function call(registration: ServiceRegistration, method: DescMethod, role:
   const identity = await guard(method, metadata, null);
   const request = requestFor(method, project);
   const isStream = method.methodKind === 'client_streaming' || method.methodKind === 'bidi_streaming';
-  const handler = registration.handlers[method.localName] as unknown as (request: unknown, call: Call) => unknown;
-  const answer = handler(isStream ? ReadableStream.from([request]) : request, { identity } as Call);
+  const handler = registration.handlers[method.localName] as unknown as (
+    request: unknown,
+    call: AuthenticatedCall,
+  ) => unknown;
+  const answer = handler(isStream ? ReadableStream.from([request]) : request, { identity } as AuthenticatedCall);
   if (method.methodKind.endsWith('streaming') && method.methodKind !== 'client_streaming') {
     await Array.fromAsync(answer as AsyncIterable<unknown>);
   }

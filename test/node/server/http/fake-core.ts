@@ -2,15 +2,15 @@ import { HostedRunners } from '../../../../node/server/hosted/hosted-runners.ts'
 import type { RefusedRequest } from '../../../../node/server/identity/access-notes.ts';
 import { JobIdentities } from '../../../../node/server/identity/job-identities.ts';
 import type { StateView } from '../../../../node/server/replica/state-access.ts';
-import type { AuditQuery } from '../../../../node/server/service/access/audit-log.ts';
-import type { Named } from '../../../../node/server/service/access/job-token-access.ts';
-import type { InProject } from '../../../../node/server/service/access/project-access.ts';
-import type { Core } from '../../../../node/server/service/core.ts';
+import type { AuditLogQuery } from '../../../../node/server/service/access/audit-log.ts';
+import type { RequestObject } from '../../../../node/server/service/access/job-token-access.ts';
+import type { ProjectObject } from '../../../../node/server/service/access/project-access.ts';
+import type { CoreServices } from '../../../../node/server/service/core.ts';
 import type { ListQuery } from '../../../../node/server/service/jobs/job-store.ts';
 import type { ScheduleQuery } from '../../../../node/server/service/jobs/schedule-service.ts';
 import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
 import { toLoadSeries } from '../../../../node/server/service/load/load-series.ts';
-import type { LogQuery } from '../../../../node/server/service/logs/log-service.ts';
+import type { JobLogQuery } from '../../../../node/server/service/logs/log-service.ts';
 import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { allowsIn, type Grant, isAmong, type Scope } from '../../../../src/access/grants.ts';
@@ -48,7 +48,9 @@ export const BASE = '018f0000-0000-7000-8000-0123456789ab' as JobId;
 export const GROUP = '00000000-0000-7000-9000-000000000001' as GroupId;
 
 type Mutable<Service> = { -readonly [Method in keyof Service]: Service[Method] };
-type ServiceMethod = { [Service in keyof Core]: `${Service}.${keyof Core[Service] & string}` }[keyof Core];
+type ServiceMethod = {
+  [Service in keyof CoreServices]: `${Service}.${keyof CoreServices[Service] & string}`;
+}[keyof CoreServices];
 
 export interface Call {
   readonly method: ServiceMethod;
@@ -58,15 +60,15 @@ export interface Call {
 const NOW = '2026-01-02T03:04:05.678Z';
 
 /** A core that keeps jobs in a map and answers as the port says; tests replace the methods they want to fail. */
-export class FakeCore implements Core {
+export class FakeCore implements CoreServices {
   readonly calls: Call[] = [];
   readonly refusals: RefusedRequest[] = [];
   readonly stored = new Map<JobId, JobView>();
   readonly tokensByText = new Map<string, Identity>([['admin', identity('admin', ['admin'])]]);
   anonymous: Identity | null = identity('local', ['admin']);
   ready: Readiness = { ready: true, missing: [] };
-  logEvents: (query: LogQuery, signal: AbortSignal) => AsyncIterable<LogEvent> = async function* () {};
-  feed: Core['events']['follow'] = async function* () {};
+  logEvents: (query: JobLogQuery, signal: AbortSignal) => AsyncIterable<LogEvent> = async function* () {};
+  feed: CoreServices['events']['follow'] = async function* () {};
   readonly #keys = new Map<string, { readonly id: JobId; readonly bodyHash: string }>();
   /** What is answered from the replicated state comes from here. */
   replica = TestReplica.founded();
@@ -82,7 +84,7 @@ export class FakeCore implements Core {
     return job;
   }
 
-  readonly tokens: Mutable<Core['tokens']> = {
+  readonly tokens: Mutable<CoreServices['tokens']> = {
     authenticate: async (bearer: string | null): Promise<Identity> => {
       const found = bearer === null ? this.anonymous : this.tokensByText.get(bearer);
       if (found === null || found === undefined) throw new Rejection('unauthenticated', 'the token is not known');
@@ -102,31 +104,31 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly jobTokenAccess: Mutable<Core['jobTokenAccess']> = {
+  readonly jobTokenAccess: Mutable<CoreServices['jobTokenAccess']> = {
     identityFor: async (identity) => identity,
     /** The fake knows of no job's children: such a token is valid only for its own job. */
-    check: async ({ principal }: Identity, named: Named | null): Promise<void> => {
+    check: async ({ principal }: Identity, named: RequestObject | null): Promise<void> => {
       this.calls.push({ method: 'jobTokenAccess.check', arguments: [principal, named] });
       if (principal.job === undefined || named?.kind === 'new') return;
       if (named?.kind !== 'job' || named.id !== principal.job.id) throw new Rejection('forbidden', 'not its own');
     },
   };
 
-  readonly projectAccess: Mutable<Core['projectAccess']> = {
-    check: async (who: Identity, scope: Scope, thing: InProject): Promise<void> => {
+  readonly projectAccess: Mutable<CoreServices['projectAccess']> = {
+    check: async (who: Identity, scope: Scope, thing: ProjectObject): Promise<void> => {
       this.calls.push({ method: 'projectAccess.check', arguments: [who.principal, thing] });
       if (!allowsIn(who, scope, 'default')) throw new Rejection('forbidden', 'not in this project');
     },
   };
 
-  readonly storage: Mutable<Core['storage']> = { inputsOf: async (projects) => projects.map(() => 0) };
+  readonly storage: Mutable<CoreServices['storage']> = { inputsOf: async (projects) => projects.map(() => 0) };
 
-  readonly storageUse: Mutable<Core['storageUse']> = {
+  readonly storageUse: Mutable<CoreServices['storageUse']> = {
     view: async () => ({ bytes: 0, keptBytes: 0, projects: [], uncountedMembers: 0, members: [], limits: [] }),
     warnings: () => ({ limits: [] }),
   };
 
-  readonly bucket: Mutable<Core['bucket']> = {
+  readonly bucket: Mutable<CoreServices['bucket']> = {
     set: async (_, { address, credentials, spaceBytes }) => ({
       address,
       spaceBytes: spaceBytes ?? 1,
@@ -136,12 +138,12 @@ export class FakeCore implements Core {
     }),
   };
 
-  readonly rates: Mutable<Core['rates']> = {
+  readonly rates: Mutable<CoreServices['rates']> = {
     /** The fake has jobs of the project `default` only. */
     count: (): void => {},
   };
 
-  readonly state: Mutable<Core['state']> = {
+  readonly state: Mutable<CoreServices['state']> = {
     read: async <Value>(consistency: string, view: StateView<Value>): Promise<Value> => {
       this.calls.push({ method: 'state.read', arguments: [consistency] });
       return view(this.replica.state, { index: 42, loadOf: () => null, result: { ok: true }, sees: () => true });
@@ -157,7 +159,7 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly submitter: Mutable<Core['submitter']> = {
+  readonly submitter: Mutable<CoreServices['submitter']> = {
     batchBase: async (who: Identity, key: string): Promise<JobId> => {
       this.calls.push({ method: 'submitter.batchBase', arguments: [who, key] });
       return BASE;
@@ -168,7 +170,7 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly jobs: Mutable<Core['jobs']> = {
+  readonly jobs: Mutable<CoreServices['jobs']> = {
     get: async (id: JobId, consistency: string): Promise<JobView> => {
       this.calls.push({ method: 'jobs.get', arguments: [id, consistency] });
       const found = this.stored.get(id);
@@ -221,7 +223,7 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly groups: Mutable<Core['groups']> = {
+  readonly groups: Mutable<CoreServices['groups']> = {
     renew: async (id: GroupId): Promise<GroupView> => toGroupView(findGroup(this.replica.state, id)),
     wait: async (id: GroupId, timeoutMs: number, signal: AbortSignal): Promise<GroupView> => {
       this.calls.push({ method: 'groups.wait', arguments: [id, timeoutMs, signal] });
@@ -229,15 +231,15 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly pools: Mutable<Core['pools']> = {
+  readonly pools: Mutable<CoreServices['pools']> = {
     check: async () => ({ member: 'node-1', message: 'The engine accepts the machine.' }),
   };
 
-  readonly load: Core['load'] = {
+  readonly load: CoreServices['load'] = {
     read: async (rights, query) => toLoadSeries([], { ...query, rights, pools: new Set(), now: 0 }),
   };
 
-  readonly schedules: Mutable<Core['schedules']> = {
+  readonly schedules: Mutable<CoreServices['schedules']> = {
     create: async (who: Identity, name: string, settings: ScheduleSettings) => {
       this.calls.push({ method: 'schedules.create', arguments: [who, name, settings] });
       const { existed = false } = this.#change(who, { kind: 'createSchedule', name, settings });
@@ -267,8 +269,8 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly logs: Mutable<Core['logs']> = {
-    read: async (id: JobId, query: LogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> => {
+  readonly logs: Mutable<CoreServices['logs']> = {
+    read: async (id: JobId, query: JobLogQuery, signal: AbortSignal): Promise<AsyncIterable<LogEvent>> => {
       this.calls.push({ method: 'logs.read', arguments: [id, query, signal] });
       await this.jobs.get(id, 'stale');
       return this.logEvents(query, signal);
@@ -287,15 +289,15 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly events: Mutable<Core['events']> = {
+  readonly events: Mutable<CoreServices['events']> = {
     follow: (after, filter, signal, layers) => {
       this.calls.push({ method: 'events.follow', arguments: [{ after, filter }, signal] });
       return this.feed(after, filter, signal, layers);
     },
   };
 
-  readonly audit: Mutable<Core['audit']> = {
-    list: async (query: AuditQuery, consistency: string): Promise<AuditPageView> => {
+  readonly audit: Mutable<CoreServices['audit']> = {
+    list: async (query: AuditLogQuery, consistency: string): Promise<AuditPageView> => {
       this.calls.push({ method: 'audit.list', arguments: [query, consistency] });
       return { items: [], nextCursor: null, ends: NO_AUDIT };
     },
@@ -307,13 +309,13 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly accessNotes: Mutable<Core['accessNotes']> = {
+  readonly accessNotes: Mutable<CoreServices['accessNotes']> = {
     refused: (request: RefusedRequest): void => {
       this.refusals.push(request);
     },
   };
 
-  readonly cluster: Mutable<Core['cluster']> = {
+  readonly cluster: Mutable<CoreServices['cluster']> = {
     view: async (): Promise<ClusterView> => {
       return clusterView();
     },
@@ -343,13 +345,13 @@ export class FakeCore implements Core {
     },
   };
 
-  readonly tokenRecovery: Mutable<Core['tokenRecovery']> = {
+  readonly tokenRecovery: Mutable<CoreServices['tokenRecovery']> = {
     recover: async (_who: Identity, request: object): Promise<void> => {
       this.calls.push({ method: 'tokenRecovery.recover', arguments: [request] });
     },
   };
 
-  readonly workerCredentials: Mutable<Core['workerCredentials']> = {
+  readonly workerCredentials: Mutable<CoreServices['workerCredentials']> = {
     admit: async (bearer, request) => {
       this.calls.push({ method: 'workerCredentials.admit', arguments: [bearer, request] });
       return { id: 'w-1', clusterId: 'cluster-1', pool: 'ci' };
@@ -358,20 +360,20 @@ export class FakeCore implements Core {
     catchUp: async () => undefined,
   };
 
-  readonly tokenExchanges: Mutable<Core['tokenExchanges']> = {
+  readonly tokenExchanges: Mutable<CoreServices['tokenExchanges']> = {
     exchange: async (_who: Identity, identityToken: string) => {
       this.calls.push({ method: 'tokenExchanges.exchange', arguments: [identityToken] });
       return { id: 'token-3', name: 'gitlab:me', scopes: [], expiresAt: NOW, token: 'secret-text' };
     },
   };
 
-  readonly sealer: Mutable<Core['sealer']> = {
+  readonly sealer: Mutable<CoreServices['sealer']> = {
     seal: ({ project, name }: Pick<Secret, 'project' | 'name'>, value: string): string => {
       return `sealed ${project} ${name} ${value.length}`;
     },
   };
 
-  readonly exec: Mutable<Core['exec']> = {
+  readonly exec: Mutable<CoreServices['exec']> = {
     open: async () => {
       throw new Rejection('wrongState', 'the job has not started yet: it is queued');
     },
@@ -421,7 +423,7 @@ export class FakeCore implements Core {
     },
   );
 
-  readonly quorum: Mutable<Core['quorum']> = { loss: () => null };
+  readonly quorum: Mutable<CoreServices['quorum']> = { loss: () => null };
 
   readiness(): Readiness {
     return this.ready;

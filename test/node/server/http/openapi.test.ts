@@ -4,7 +4,7 @@ import formats from 'ajv-formats';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, it } from 'vitest';
 import { describeEndpoints, type OpenApi } from '../../../../node/server/http/openapi/describe-endpoints.ts';
-import type { JsonSchema } from '../../../../node/server/http/openapi/portable-schema.ts';
+import type { PortableSchema } from '../../../../node/server/http/openapi/portable-schema.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import RELEASES from '../../../releases/releases.json' with { type: 'json' };
 import { createGroup, createToken, submit } from '../../../src/builders.ts';
@@ -19,13 +19,13 @@ async function validate(document: object) {
 }
 
 /** All objects in a value, at any depth. */
-function partsOf(value: unknown): JsonSchema[] {
+function partsOf(value: unknown): PortableSchema[] {
   if (typeof value !== 'object' || value === null) return [];
-  return [value as JsonSchema, ...Object.values(value).flatMap(partsOf)];
+  return [value as PortableSchema, ...Object.values(value).flatMap(partsOf)];
 }
 
 /** The schemas in a part of the document, with those that they refer to. */
-function reachableFrom(value: unknown): JsonSchema[] {
+function reachableFrom(value: unknown): PortableSchema[] {
   const found = new Set(partsOf(value));
   for (const { $ref } of found) {
     for (const part of partsOf(schemas[$ref?.split('/').at(-1) ?? ''])) found.add(part);
@@ -56,7 +56,7 @@ describe('the OpenAPI document', () => {
   });
 
   it('writes each object and union once, under a name', () => {
-    const isClass = ({ properties, anyOf = [] }: JsonSchema) =>
+    const isClass = ({ properties, anyOf = [] }: PortableSchema) =>
       properties !== undefined || anyOf.filter(({ type }) => type !== 'null').length > 1;
     const contents = operationsOf(described).map(({ requestBody, responses }) => ({ requestBody, responses }));
     expect(partsOf([contents, schemas]).filter(isClass)).toEqual(Object.values(schemas));
@@ -94,7 +94,7 @@ describe('the OpenAPI document', () => {
     const parts = partsOf(described);
     expect(parts.filter(({ type, format }) => type === 'integer' && format !== 'int64')).toEqual([]);
     expect(parts.filter((part) => part.type === 'boolean' && ('const' in part || 'enum' in part))).toEqual([]);
-    const parameters = parts.filter((part) => part['in'] === 'query').map((part) => part['schema'] as JsonSchema);
+    const parameters = parts.filter((part) => part['in'] === 'query').map((part) => part['schema'] as PortableSchema);
     expect(parameters.filter(({ type }) => type === undefined || type === 'number')).toEqual([]);
   });
 
@@ -114,7 +114,7 @@ describe('the OpenAPI document', () => {
 
   it.each([[null], [[]]])('allows %j for each optional list of a job, and so does the server', async (list) => {
     const { ask } = await serve();
-    const fields = Object.entries(schemas['JobSpec']?.properties ?? {}) as [string, JsonSchema][];
+    const fields = Object.entries(schemas['JobSpec']?.properties ?? {}) as [string, PortableSchema][];
     const lists = fields.filter(([name, { items }]) => name !== 'command' && items !== undefined);
     for (const [name, { type }] of lists) expect(type, name).toEqual(['array', 'null']);
     const json = { command: ['true'], ...Object.fromEntries(lists.map(([name]) => [name, list])) };

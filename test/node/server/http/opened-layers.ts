@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { LAYERS } from '../../../../layers/index.ts';
-import type { Route } from '../../../../node/server/http/requests/route.ts';
+import type { HttpRoute } from '../../../../node/server/http/requests/route.ts';
 import type { LayerContext, OpenedLayer } from '../../../../node/server/layer.ts';
 
 const PARTS = await Promise.all(LAYERS.flatMap((layer) => layer.member?.() ?? []));
@@ -12,6 +12,6 @@ export function openedLayers(fakes: { readonly [Name in keyof LayerContext]?: un
   return PARTS.map((part) => part.openLayer(context as LayerContext));
 }
 
-export function layerHandlers(fakes: Parameters<typeof openedLayers>[0]): readonly Route[] {
+export function layerHandlers(fakes: Parameters<typeof openedLayers>[0]): readonly HttpRoute[] {
   return openedLayers(fakes).flatMap(({ handlers = [] }) => handlers);
 }

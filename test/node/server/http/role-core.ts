@@ -1,6 +1,6 @@
 import { jobIdentity } from '../../../../node/server/identity/token-service.ts';
-import { JobTokenAccess, type Named } from '../../../../node/server/service/access/job-token-access.ts';
-import { type InProject, ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
+import { JobTokenAccess, type RequestObject } from '../../../../node/server/service/access/job-token-access.ts';
+import { type ProjectObject, ProjectAccess } from '../../../../node/server/service/access/project-access.ts';
 import type { SubmitItem, SubmitResult } from '../../../../node/server/service/jobs/submitter.ts';
 import { type Identity, jobPrincipal } from '../../../../src/access/auth.ts';
 import type { Scope } from '../../../../src/access/grants.ts';
@@ -67,12 +67,12 @@ export class RoleCore extends FakeCore {
     }
   }
 
-  async #checkOwn(who: Identity, named: Named | null): Promise<void> {
+  async #checkOwn(who: Identity, named: RequestObject | null): Promise<void> {
     const find = async (id: JobId) => this.replica.state.jobs.get(id) ?? null;
     await new JobTokenAccess({ replica: this.replica, jobs: { find } }).check(who, named);
   }
 
-  async #checkProject(who: Identity, scope: Scope, thing: InProject): Promise<void> {
+  async #checkProject(who: Identity, scope: Scope, thing: ProjectObject): Promise<void> {
     const get = async (id: JobId) => {
       const job = this.replica.state.jobs.get(id);
       if (job === undefined) throw new Rejection('notFound', `no job has the id ${id}`);

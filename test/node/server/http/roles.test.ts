@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { httpRoutes } from '../../../../layers/registry/member/http-routes.ts';
-import type { Route } from '../../../../node/server/http/requests/route.ts';
+import type { HttpRoute } from '../../../../node/server/http/requests/route.ts';
 import { R1 } from '../../../src/builders.ts';
 import { POOL_FILE } from '../../../src/machine-builders.ts';
 import { GitlabServer } from '../../../support/gitlab-server.ts';
@@ -122,7 +122,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
 /** Those that take a project, and have nothing for callers who may not see it. */
 const LISTS = ['GET /v1/jobs', 'GET /v1/job-times', 'GET /v1/events', 'GET /v1/names', 'GET /v1/test-runs/history'];
 
-async function ask(served: Served, route: Route, project: Project, role: string): Promise<Reply> {
+async function ask(served: Served, route: HttpRoute, project: Project, role: string): Promise<Reply> {
   core.prepareFor(role);
   if (core.replica.index > core.filledAt) core.reset();
   const { query, ...given } = INPUTS[nameOf(route)]?.(project) ?? {};
@@ -131,7 +131,7 @@ async function ask(served: Served, route: Route, project: Project, role: string)
   return await served.ask(route.method, query === undefined ? path : `${path}?${query}`, { ...given, headers });
 }
 
-function pathOf({ path }: Route, project: Project): string {
+function pathOf({ path }: HttpRoute, project: Project): string {
   return path.replace(/[^/]+\/(:\w+|\*)/g, (text) => {
     const value = PARAMETERS[text]?.(project);
     if (value === undefined) throw new Error(`add ${text} to PARAMETERS`);
@@ -139,12 +139,12 @@ function pathOf({ path }: Route, project: Project): string {
   });
 }
 
-function nameOf({ method, path }: Pick<Route, 'method' | 'path'>): string {
+function nameOf({ method, path }: Pick<HttpRoute, 'method' | 'path'>): string {
   return `${method} ${path}`;
 }
 
 /** Lists leave out what the caller may not see, and blobs have no project. */
-function isForAnyProject(route: Route): boolean {
+function isForAnyProject(route: HttpRoute): boolean {
   if ((route.project ?? (route.own === 'project' ? 'each' : null)) !== 'each') return false;
   const [own, another] = PROJECTS.map((project) =>
     JSON.stringify([INPUTS[nameOf(route)]?.(project), pathOf(route, project)]),
@@ -153,7 +153,7 @@ function isForAnyProject(route: Route): boolean {
 }
 
 /** What the definition of the route promises to a role. */
-function isAllowed(route: Route, role: string, project: Project): boolean {
+function isAllowed(route: HttpRoute, role: string, project: Project): boolean {
   const { scope, own, project: rule } = route;
   if (scope === 'public' || scope === 'anyToken') return true;
   // The request names no project, and reaches only the children of the job.

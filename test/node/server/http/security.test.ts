@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import type { Route } from '../../../../node/server/http/requests/route.ts';
+import type { HttpRoute } from '../../../../node/server/http/requests/route.ts';
 import { JOB_SCOPES, jobPrincipal } from '../../../../src/access/auth.ts';
 import { SCOPES } from '../../../../src/access/grants.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
@@ -9,7 +9,7 @@ import { FakeCore, GROUP } from './fake-core.ts';
 import { routesOfApp } from './routes-of-app.ts';
 import { serve } from './serving.ts';
 
-function pathOf(route: Route): string {
+function pathOf(route: HttpRoute): string {
   return route.path.replace(':id', 'some').replace(':hash', 'a'.repeat(64));
 }
 
@@ -39,7 +39,7 @@ const PUBLIC: Readonly<Record<string, number>> = {
 };
 
 /** The method is named only where a path has several. */
-function keyOf({ method, path }: Route): string {
+function keyOf({ method, path }: HttpRoute): string {
   return path === '/v1/session' ? `${method} ${path}` : path;
 }
 

@@ -7,7 +7,7 @@ import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { onTestFinished } from 'vitest';
 import type { ServedBlobs } from '../../../../node/server/http/routes/blobs.ts';
-import type { Route } from '../../../../node/server/http/requests/route.ts';
+import type { HttpRoute } from '../../../../node/server/http/requests/route.ts';
 import { createHttpServer } from '../../../../node/server/http/server.ts';
 import type { HttpOptions, HttpServer } from '../../../../node/server/http/server.ts';
 import type { Problem } from '../../../../src/api/views/views.ts';
@@ -47,7 +47,7 @@ export interface Reply {
 /** A server on a port of its own over fakes, closed when the test ends. */
 export async function serve(
   core: FakeCore = new FakeCore(),
-  options: Partial<HttpOptions> & { readonly blobs?: ServedBlobs; readonly layerRoutes?: readonly Route[] } = {},
+  options: Partial<HttpOptions> & { readonly blobs?: ServedBlobs; readonly layerRoutes?: readonly HttpRoute[] } = {},
 ): Promise<Served> {
   const lines: string[] = [];
   const logger = pino({ level: 'trace' }, { write: (line: string) => lines.push(line) });

@@ -11,7 +11,7 @@ import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import { LogMirror, readGrowth } from '../../../../node/server/logs/log-mirror.ts';
 import { createLogReader } from '../../../../node/worker/logs/log-reader.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import type { LogRecord } from '../../../../src/state/tables/records.ts';
+import type { LogLocationRecord } from '../../../../src/state/tables/records.ts';
 import { assign, I1, jobId, R1, started, submit, TestReplica } from '../../../src/builders.ts';
 import { tempDataDir } from '../../runner/support.ts';
 import { OPEN } from '../../../../node/server/p2p/open-messages.ts';
@@ -40,7 +40,7 @@ function setUp() {
   const here = attemptLayout(folder, KEY);
   const reader = createLogReader(dataDir);
   const archived: string[] = [];
-  const known = { log: null as LogRecord | null, free: 1e12, asked: 0, requestBytes: 0 };
+  const known = { log: null as LogLocationRecord | null, free: 1e12, asked: 0, requestBytes: 0 };
   const create = (): LogMirror => {
     const mirror = new LogMirror(
       testMember({

@@ -4,7 +4,7 @@ import { CapacityGossip } from '../../../../node/server/p2p/capacity-gossip.ts';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { Gate } from '../../../../node/platform/libp2p/gate.ts';
 import { createNodeKey, nodeIdOf } from '../../../../node/platform/libp2p/identity.ts';
-import { type Host, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
+import { type ClusterHost, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
 import { withLimits } from '../../../../node/platform/libp2p/limits.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
 import { bytes, CLUSTER_ID, eventually, pause, QUIET } from './support.ts';
@@ -31,7 +31,7 @@ async function startMember(key: Awaited<ReturnType<typeof createNodeKey>>, clust
   return { host, gossip, connections };
 }
 
-function gossipStreams(host: Host) {
+function gossipStreams(host: ClusterHost) {
   return host
     .getConnections()
     .flatMap(({ streams }) => streams)

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { createClusterKey } from '../../../../node/platform/libp2p/cluster-key.ts';
 import { Gate } from '../../../../node/platform/libp2p/gate.ts';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
-import { type Host, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
+import { type ClusterHost, startHost } from '../../../../node/platform/libp2p/libp2p-host.ts';
 import { NETWORK_LIMITS } from '../../../../node/platform/libp2p/limits.ts';
 import { clusterProtocols } from '../../../../node/platform/libp2p/protocols.ts';
 import { RPC_TYPES } from '../../../../node/platform/libp2p/rpc-channel.ts';
@@ -26,7 +26,7 @@ import {
 } from './support.ts';
 
 const cluster = new TestCluster();
-const intruders = new Set<Host>();
+const intruders = new Set<ClusterHost>();
 const protocols = clusterProtocols(CLUSTER_ID);
 
 afterEach(async () => {
@@ -36,7 +36,7 @@ afterEach(async () => {
 });
 
 /** libp2p with the cluster's key and no membership, which asks for whatever it likes. */
-async function startIntruder(clusterKey = cluster.key): Promise<Host> {
+async function startIntruder(clusterKey = cluster.key): Promise<ClusterHost> {
   const gate = new Gate({ logger: QUIET, registry: undefined }, NETWORK_LIMITS);
   gate.connectionGater = () => ({});
   const host = await startHost(
@@ -53,7 +53,7 @@ function addressOf(network: PeerNetwork): string {
   return address;
 }
 
-async function dial(host: Host, network: PeerNetwork): Promise<Connection> {
+async function dial(host: ClusterHost, network: PeerNetwork): Promise<Connection> {
   return await host.dial(multiaddr(addressOf(network)));
 }
 

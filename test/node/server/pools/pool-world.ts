@@ -10,7 +10,7 @@ import { workerIdOf } from '../../../../src/access/worker-credential.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { takesJobs } from '../../../../src/matching/feasibility.ts';
-import type { Machine } from '../../../../src/pools/machine.ts';
+import type { PoolMachine } from '../../../../src/pools/machine.ts';
 import type { Pool } from '../../../../src/pools/pool.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import type { ClusterState } from '../../../../src/state/tables/state.ts';
@@ -60,7 +60,7 @@ export class PoolWorld {
     return this.replica.state;
   }
 
-  get machines(): Machine[] {
+  get machines(): PoolMachine[] {
     return [...this.state.machines.values()];
   }
 

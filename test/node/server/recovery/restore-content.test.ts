@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { BucketImport } from '../../../../node/blobs/bucket/bucket-import.ts';
 import { type CatalogedBlob, decodeChanges } from '../../../../node/blobs/bucket/catalog-format.ts';
-import { claimPrefix, readOwner } from '../../../../node/blobs/bucket/owner.ts';
+import { claimPrefix, readOwner } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { openLocalStore } from '../../../../node/blobs/local/open-local-store.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import {

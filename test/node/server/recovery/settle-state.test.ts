@@ -13,7 +13,7 @@ import type { Job } from '../../../../src/jobs/job.ts';
 import { storageOf } from '../../../../src/state/admission/quotas.ts';
 import { activeBackupSchedule } from '../../../../src/state/cluster/backups.ts';
 import { purgedJob } from '../../../../src/state/commands/purge.ts';
-import type { Succession } from '../../../../src/state/content/detach-original.ts';
+import type { RestoreTerms } from '../../../../src/state/content/detach-original.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL, levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import { memoryRuleOf } from '../../../../src/state/tables/queries.ts';
@@ -73,7 +73,7 @@ class Cluster extends TestReplica {
   }
 
   /** Continues as the restored cluster. */
-  async restore(missing: 'all' | 'some' | 'none', some: Partial<Succession & { level: number }> = {}) {
+  async restore(missing: 'all' | 'some' | 'none', some: Partial<RestoreTerms & { level: number }> = {}) {
     const store = await openStateStore(await tempFolder());
     onTestFinished(() => store.close());
     await store.write([...this.disk.values()], this.index);

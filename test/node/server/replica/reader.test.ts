@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { REPLICA_LIMITS, REPLICA_TIMES } from '../../../../node/server/replica/limits.ts';
-import { Reader, type ReadPort } from '../../../../node/server/replica/reader.ts';
+import { LinearizableReader, type ReadPort } from '../../../../node/server/replica/reader.ts';
 import { SYSTEM_RUNTIME } from '../../../../node/server/replica/runtime.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 
@@ -12,7 +12,10 @@ function setUp(waitForApplied: ReadPort['waitForApplied'] = async () => {}) {
     request: (id) => void asked.push(id),
     waitForApplied,
   };
-  return { reader: new Reader(port, SYSTEM_RUNTIME, { limits: REPLICA_LIMITS, times: REPLICA_TIMES }), asked };
+  return {
+    reader: new LinearizableReader(port, SYSTEM_RUNTIME, { limits: REPLICA_LIMITS, times: REPLICA_TIMES }),
+    asked,
+  };
 }
 
 describe('Reader', () => {

@@ -15,8 +15,8 @@ import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { runnerTokenName } from '../../../../layers/gitlab/rules/connection.ts';
 import type { LiveJob } from '../../../../src/jobs/job.ts';
-import type { Machine } from '../../../../src/pools/machine.ts';
-import { keysOf, sealedTexts, tagOf } from '../../../../src/state/cluster/keys.ts';
+import type { PoolMachine } from '../../../../src/pools/machine.ts';
+import { keysOf, sealedTexts, sealedTagOf } from '../../../../src/state/cluster/keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { assign, ended, jobId, LOCAL, R1, START, started, submit, TestReplica } from '../../../src/builders.ts';
 import { testMember } from '../../../support/test-member.ts';
@@ -235,7 +235,7 @@ describe('a rotation of the cluster key', () => {
     const { key, sealed } = sealedTexts(log.state).next().value ?? { key: '', sealed: '' };
     const newer = new SecretSealer(OLD).seal(SECRET, 'a newer value');
     log.local({ kind: 'setSecret', ...SECRET, sealed: newer });
-    log.system({ kind: 'reseal', table: 'secrets', key, tag: tagOf(sealed), sealed });
+    log.system({ kind: 'reseal', table: 'secrets', key, tag: sealedTagOf(sealed), sealed });
     expect(log.state.secrets.get(key)?.sealed).toBe(newer);
   });
 });
@@ -262,8 +262,8 @@ describe('the old key', () => {
     const held = { name: 'blob', tickets: [oldMacs.ticket(R1, 'blob', { kind: 'blob', reason: 'inputs x' })] };
     expect([before, after].map((job) => macs.rightsIn(R1, held, [job]).length)).toEqual([1, 0]);
 
-    members.log.state.machines.set('old', { requestedAt: before.current.assignedAt } as Machine);
-    members.log.state.machines.set('new', { requestedAt: after.current.assignedAt } as Machine);
+    members.log.state.machines.set('old', { requestedAt: before.current.assignedAt } as PoolMachine);
+    members.log.state.machines.set('new', { requestedAt: after.current.assignedAt } as PoolMachine);
     const machines = new MachineTokens(keys);
     const oldMachines = new MachineTokens(OLD);
     expect(['old', 'new'].map((name) => machines.parse(oldMachines.format(name)))).toEqual(['old', null]);

@@ -1,5 +1,5 @@
 import type { StateStore } from '../../../../node/server/storage/ports.ts';
-import type { JobFilter } from '../../../../src/api/endpoints/jobs.ts';
+import type { JobListFilter } from '../../../../src/api/endpoints/jobs.ts';
 import type { GroupId, Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
 import { type FinalState, isFinal, type Job } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
@@ -71,7 +71,7 @@ export function liveAmong(jobs: readonly Job[]): ReadonlyMap<JobId, Job> {
 }
 
 /** The jobs that a store offers for a filter. */
-export async function candidatesFor(store: StateStore, filter: JobFilter): Promise<Job[]> {
+export async function candidatesFor(store: StateStore, filter: JobListFilter): Promise<Job[]> {
   const live = liveAmong(await collect(store.jobs(null)));
   const candidates = await collect(store.candidates({ filter, live }, null));
   return candidates.flatMap(({ job: found }) => found ?? []);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { digestRows } from '../../../../node/server/storage/state-digest.ts';
-import type { Row } from '../../../../node/server/storage/state-database.ts';
+import type { DatabaseRow } from '../../../../node/server/storage/state-database.ts';
 import { encodeRecord } from '../../../../src/state/codec.ts';
 import type { QueueRecord } from '../../../../src/state/tables/records.ts';
 import { DEFAULT_QUEUE } from '../../../../src/jobs/queue-settings.ts';
@@ -9,14 +9,14 @@ import { job, jobId } from './state-builders.ts';
 
 const QUEUE: QueueRecord = { ...DEFAULT_QUEUE, index: 7 };
 
-async function digestOf(rows: readonly Row[], limit?: number) {
+async function digestOf(rows: readonly DatabaseRow[], limit?: number) {
   async function* read() {
     yield* rows;
   }
   return digestRows(read(), async () => undefined, limit);
 }
 
-function jobRow(n: number): Row {
+function jobRow(n: number): DatabaseRow {
   return [`f${jobId(n)}`, encodeRecord('job', job(jobId(n), 'failed'))];
 }
 
@@ -31,7 +31,7 @@ describe('the digest of records', () => {
 
   it('names the table that differs', async () => {
     const node = { id: 'a' as NodeId, addresses: ['x'], http: null, version: '1' };
-    const nodeRow: Row = ['na', encodeRecord('node', node)];
+    const nodeRow: DatabaseRow = ['na', encodeRecord('node', node)];
     const one = await digestOf([jobRow(1), nodeRow]);
     const other = await digestOf([jobRow(2), nodeRow]);
     expect(other.tables['node']).toBe(one.tables['node']);

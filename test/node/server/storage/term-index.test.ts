@@ -6,7 +6,7 @@ import {
   addOperations,
   encodeApplied,
   openStateDatabase,
-  type Operation,
+  type StateOperation,
   readFormer,
 } from '../../../../node/server/storage/state-database.ts';
 import { APPLIED_KEY } from '../../../../node/server/storage/state-keys.ts';
@@ -33,7 +33,7 @@ async function write(folder: string, records: readonly StateRecord[], applied: n
 async function writeWithoutTerms(folder: string, records: readonly StateRecord[], applied: number): Promise<void> {
   const database = await openStateDatabase(join(folder, 'state-1'));
   const former = await readFormer(database, records);
-  const operations: Operation[] = [{ type: 'put', key: APPLIED_KEY, value: encodeApplied(applied) }];
+  const operations: StateOperation[] = [{ type: 'put', key: APPLIED_KEY, value: encodeApplied(applied) }];
   for (const record of records) addOperations(operations, record, former, 'plain');
   await database.batch(operations);
   await database.close();

@@ -5,13 +5,13 @@ import { gunzipSync } from 'node:zlib';
 import { type handleUnaryCall, Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openCollectorLink } from '../../../../node/server/traces/collector-link.ts';
-import type { Span } from '../../../../node/server/traces/span.ts';
+import type { TraceSpan } from '../../../../node/server/traces/span.ts';
 import { readTraceSettings } from '../../../../node/server/traces/trace-settings.ts';
 import { makeCertificate } from '../../../support/certificate.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { listen } from '../../worker/remote/listen.ts';
 
-const SPAN: Span = {
+const SPAN: TraceSpan = {
   traceId: '1'.repeat(32),
   spanId: '2'.repeat(16),
   parentSpanId: '3'.repeat(16),

@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Delivery } from '../../../../node/server/traces/collector-link.ts';
-import type { Span } from '../../../../node/server/traces/span.ts';
+import type { TraceSpan } from '../../../../node/server/traces/span.ts';
 import { CHARACTERS_MAX, SpanQueue } from '../../../../node/server/traces/span-queue.ts';
 import { testMember } from '../../../support/test-member.ts';
 
@@ -15,7 +15,7 @@ function setUp(answers: (Delivery | Promise<Delivery>)[], batching = { batchSpan
   const batches: string[] = [];
   const warned: (string | null)[] = [];
   const link = {
-    async send(spans: readonly Span[]): Promise<Delivery> {
+    async send(spans: readonly TraceSpan[]): Promise<Delivery> {
       batches.push(spans.map(({ name }) => name).join(''));
       return await (answers.shift() ?? { kind: 'accepted', rejected: 0 });
     },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as builds from '../../../../layers/bazel/member/build-traces.ts';
 import * as pipelines from '../../../../layers/gitlab/member/pipeline-traces.ts';
-import type { Span } from '../../../../node/server/traces/span.ts';
+import type { TraceSpan } from '../../../../node/server/traces/span.ts';
 import { ownEntries } from '../../../../node/server/traces/start-traces.ts';
 import type { Sampler } from '../../../../node/server/traces/trace-settings.ts';
 import { Tracer } from '../../../../node/server/traces/tracer.ts';
@@ -33,7 +33,7 @@ const INPUTS = { inputs: { rootDigest: `sha256:${'0'.repeat(64)}` } };
 function setUp(sampler: Sampler = { ratio: 1, followsParent: true }, level = 3) {
   const replica = Object.assign(TestReplica.withRunner(), { isLeader: true });
   replica.system({ kind: 'raiseLevel', level });
-  const spans: Span[] = [];
+  const spans: TraceSpan[] = [];
   const tracer = new Tracer(
     { replica, layers: [builds, pipelines], isOwn: () => replica.isLeader, add: (span) => spans.push(span) },
     sampler,

@@ -9,7 +9,7 @@ import { QuorumLost } from '../../../../node/server/replica/quorum-contact.ts';
 import { Gateway } from '../../../../node/server/workers/gateway.ts';
 import { Connection } from '../../../../node/worker/protocol/connection.ts';
 import * as core from '../../../../node/worker/protocol/core.ts';
-import { Handlers } from '../../../../node/worker/protocol/handlers.ts';
+import { SessionHandlers } from '../../../../node/worker/protocol/handlers.ts';
 import { type Principal, SYSTEM } from '../../../../src/access/auth.ts';
 import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
@@ -90,7 +90,7 @@ function setUp(timing = { leaseMs: 10_000, lostAfterMs: 15_000 }) {
     propose(SYSTEM, [{ kind: 'admitWorker', token: POOL, hash, name: `worker ${n}` }]);
     const sockets = await socketPair();
     const updates: core.AssignmentUpdate[] = [];
-    const handlers = new Handlers<null>();
+    const handlers = new SessionHandlers<null>();
     handlers.onNotification(core.assignments, (update) => void updates.push(update));
     const connection = new Connection({ socket: sockets.worker, handlers, peer: null }, { side: 'worker' });
     await gateway.accept(token, async () => sockets.member);

@@ -9,7 +9,7 @@ import { AttemptReports, proposeDirectly } from '../../../../node/server/replica
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { JobWatch } from '../../../../node/server/service/jobs/job-watch.ts';
 import {
-  type LogQuery,
+  type JobLogQuery,
   LogService,
   type LogServiceDependencies,
 } from '../../../../node/server/service/logs/log-service.ts';
@@ -42,7 +42,7 @@ import { testMember } from '../../../support/test-member.ts';
 
 const WORKER = 'w-1' as NodeId;
 const KEY = { job: jobId(1), attempt: 1 };
-const FOLLOW: LogQuery = { stream: 'both', follow: true, tail: null, attempt: null };
+const FOLLOW: JobLogQuery = { stream: 'both', follow: true, tail: null, attempt: null };
 const NOTHING = { stdout: 0, stderr: 0 };
 const logger = pino({ level: 'silent' });
 
@@ -140,7 +140,7 @@ async function setUp({ logBytes = 2 ** 30 } = {}) {
       watch,
     } as unknown as LogServiceDependencies,
   );
-  const read = async (query: Partial<LogQuery> = {}) => {
+  const read = async (query: Partial<JobLogQuery> = {}) => {
     const got = { stdout: '', stderr: '' };
     const events = await service.read(KEY.job, { ...FOLLOW, ...query }, stopped.signal);
     const done = (async () => {

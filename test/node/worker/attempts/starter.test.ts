@@ -4,7 +4,7 @@ import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/p
 import { assignmentsOf } from '../../../../node/server/replica-control.ts';
 import { revealSecret } from '../../../../node/server/secrets/sealer.ts';
 import { chooseInputSharing, Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
-import type { Prepared } from '../../../../node/worker/files/job-files.ts';
+import type { PreparedInputs } from '../../../../node/worker/files/job-files.ts';
 import type { PreparedImages } from '../../../../node/worker/images/images.ts';
 import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
 import type { Incarnation } from '../../../../src/base/ids.ts';
@@ -12,7 +12,7 @@ import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
 import { amounts, assign, FAILED, I1, R1, register, submit, TestReplica } from '../../../src/builders.ts';
 
 const inputs = { rootDigest: `sha256:${'ab'.repeat(32)}` };
-const READY: Prepared = { kind: 'ready', folder: '/staging/x' };
+const READY: PreparedInputs = { kind: 'ready', folder: '/staging/x' };
 const IMAGES = {
   job: { id: 'i', layers: [], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] },
   services: [],
@@ -31,7 +31,7 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
   const started: Assignment[] = [];
   const discarded: string[] = [];
   const failed: RunnerEvent[] = [];
-  const prepared = Promise.withResolvers<Prepared>();
+  const prepared = Promise.withResolvers<PreparedInputs>();
   const pulled = Promise.withResolvers<PreparedImages>();
   const installed = Promise.withResolvers<string | null>();
   const stopped: string[] = [];
@@ -74,7 +74,7 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
       ...options,
     },
   );
-  const settle = async (result: Prepared): Promise<void> => {
+  const settle = async (result: PreparedInputs): Promise<void> => {
     prepared.resolve(result);
     await new Promise((resolve) => setImmediate(resolve));
   };

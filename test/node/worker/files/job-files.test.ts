@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { JobFiles, type JobFilesDependencies } from '../../../../node/worker/files/job-files.ts';
 import { removeFolder } from '../../../../node/worker/images/own-user-namespace.ts';
 import { InputWaits } from '../../../../node/worker/files/input-waits.ts';
-import type { JobTrees, OutputPlaces } from '../../../../node/blobs/api/job-trees.ts';
+import type { JobTreeStore, OutputLocations } from '../../../../node/blobs/api/job-trees.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -28,7 +28,7 @@ afterEach(async () => {
   await temp.remove();
 });
 
-const trees: JobTrees = {
+const trees: JobTreeStore = {
   materialise: (_parts, folder) => mkdir(folder),
   lendInputs: () => expect.unreachable(),
   takeBackInputs: () => expect.unreachable(),
@@ -39,7 +39,7 @@ const trees: JobTrees = {
 const DISK_FULL = new Fault('diskFull', 'no room', { causedBy: 'machine' });
 const isFull = () => Promise.reject(DISK_FULL);
 
-function open(some: Partial<Omit<JobFilesDependencies, 'trees'>> & { readonly trees?: Partial<JobTrees> } = {}) {
+function open(some: Partial<Omit<JobFilesDependencies, 'trees'>> & { readonly trees?: Partial<JobTreeStore> } = {}) {
   const logger = pino({ level: 'silent' });
   const waits = { set() {}, clear() {} };
   const caches = { restore: async () => undefined, store: async () => null };
@@ -244,7 +244,7 @@ describe('the outputs of an attempt', () => {
         acknowledge: 'durable',
       },
     ]);
-    expect((asked[0] as OutputPlaces).keepUntil).toBeGreaterThanOrEqual(before + 60 * 60 * 1000);
+    expect((asked[0] as OutputLocations).keepUntil).toBeGreaterThanOrEqual(before + 60 * 60 * 1000);
   });
 
   it('of a shared job belong to the build cache and need not be durable immediately, because it can run again', async () => {
@@ -374,7 +374,7 @@ describe('while the bucket fails', () => {
   ])('%s waits for its inputs, and says why', async (_what, more) => {
     vi.useFakeTimers();
     const waits = new InputWaits();
-    const materialise = vi.fn<JobTrees['materialise']>().mockRejectedValue(fault);
+    const materialise = vi.fn<JobTreeStore['materialise']>().mockRejectedValue(fault);
     const files = await open({ waits, trees: { materialise } });
     const prepared = files.prepare({ ...live({ rootDigest: ROOT }), ...more });
     await vi.advanceTimersByTimeAsync(LIMITS.bucketWaitMs / 2);
@@ -395,7 +395,7 @@ describe('while the bucket fails', () => {
   it('outputs wait for room, and the job says why', async () => {
     vi.useFakeTimers();
     const waits = new InputWaits();
-    const keep = vi.fn<JobTrees['keep']>().mockRejectedValue(fault);
+    const keep = vi.fn<JobTreeStore['keep']>().mockRejectedValue(fault);
     const files = await open({ waits, trees: { keep } });
     const end = files.withOutputs(key, jobWith({ outputs: ['a'] }), ending());
     await vi.advanceTimersByTimeAsync(LIMITS.bucketWaitMs / 2);

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from '
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Call, bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
+import { type ImageEngineCall, bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
 import { UnpackedImages } from '../../../../node/worker/images/image-docker.ts';
-import { fullName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
+import { fullImageName, type ImageEngine } from '../../../../node/worker/images/image-engine.ts';
 import { openImageEngine, tryImageEngine } from '../../../../node/worker/images/open-image-engine.ts';
 import { imageOf, startImageRegistry } from '../../../support/images/image-registry.ts';
 import { needs } from '../../../support/needs/needs.ts';
@@ -64,7 +64,7 @@ async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'imag
 }
 
 /** Podman with the storage of the engine. */
-function callOf(images: string): Call {
+function callOf(images: string): ImageEngineCall {
   const storage = ['--root', join(images, 'storage'), '--runroot', join(images, 'run'), '--storage-driver', 'overlay'];
   const options = ['--storage-opt', 'overlay.skip_mount_home=true'];
   return bindEngineCall({ executable: 'podman', env: process.env }, [...storage, ...options]);
@@ -76,7 +76,7 @@ it.each([
   ['example.com/app', 'example.com/app'],
   ['localhost:5000/app', 'localhost:5000/app'],
 ])('completes the name %s as docker does', (name, full) => {
-  expect(fullName(name)).toBe(full);
+  expect(fullImageName(name)).toBe(full);
 });
 
 describe('podman', needs('containers'), () => {

@@ -91,7 +91,7 @@ function setUp() {
     new JobImages(
       {
         openEngine: async () => engine,
-        engineCheck: { doubt() {} },
+        engineCheck: { recheck() {} },
         registry: {
           async find(name) {
             if (name === 'team/gone') throw new Rejection('notFound', 'the registry of this cluster has no team/gone');

@@ -40,7 +40,7 @@ it('offers images only while their engine works, and tries it again', async () =
   expect(offered).toEqual([false, true]);
   expect(warnings.list()).toEqual([]);
   tryEngine.mockRejectedValue(new Error('no daemon'));
-  engine.doubt();
+  engine.recheck();
   await vi.advanceTimersByTimeAsync(0);
   expect(offered).toEqual([false, true, false]);
 });

@@ -9,7 +9,7 @@ import { defineCall, defineNotification, defineStream } from '../../../../node/p
 import { WINDOW_BYTES } from '../../../../node/worker/protocol/byte-stream.ts';
 import { Connection } from '../../../../node/worker/protocol/connection.ts';
 import { decodeFrame, encodeFrame } from '../../../../node/worker/protocol/frames.ts';
-import { Handlers } from '../../../../node/worker/protocol/handlers.ts';
+import { SessionHandlers } from '../../../../node/worker/protocol/handlers.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { socketPair } from './socket-pair.ts';
 
@@ -20,7 +20,7 @@ const pipe = defineStream('pipe', z.enum(['echo', 'hold', 'refuse', 'brief']));
 
 async function setUp() {
   const sockets = await socketPair();
-  const handlers = new Handlers<null>();
+  const handlers = new SessionHandlers<null>();
   const held: Duplex[] = [];
   const throttling = Promise.withResolvers<void>();
   handlers.onCall(double, ({ n }) => 2 * n);

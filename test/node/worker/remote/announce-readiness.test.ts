@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import type { Obstacle } from '../../../../node/worker/machine/isolation-here.ts';
+import type { MachineObstacle } from '../../../../node/worker/machine/isolation-here.ts';
 import { announceReadiness } from '../../../../node/worker/remote/announce-readiness.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 
@@ -8,7 +8,7 @@ beforeEach(() => {
   onTestFinished(() => void vi.useRealTimers());
 });
 
-function setUp(namedIsolations: readonly Isolation[], obstacle: Obstacle | null) {
+function setUp(namedIsolations: readonly Isolation[], obstacle: MachineObstacle | null) {
   const host = { pid: 7, obstacle, isProbing: true, whyMissing: (): string | null => null };
   const ready = vi.fn(async () => {});
   const warn = vi.fn();

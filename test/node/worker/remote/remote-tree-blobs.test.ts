@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Downloads, Route } from '../../../../node/worker/remote/files/downloads.ts';
+import type { Downloads, BlobRoute } from '../../../../node/worker/remote/files/downloads.ts';
 import { RemoteTreeBlobs } from '../../../../node/worker/remote/files/remote-tree-blobs.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
@@ -14,10 +14,10 @@ const OTHER_PARTS = {
 };
 
 it("a worker asks for a file with its job's size, even if the tree of another job declares a wrong one", async () => {
-  const asked: Route['name'][] = [];
+  const asked: BlobRoute['name'][] = [];
   const downloads = {
-    stream: ({ name }: Route) => asked.push(name),
-    many: async (routes: readonly Route[]) => routes.map(({ name }) => asked.push(name)),
+    stream: ({ name }: BlobRoute) => asked.push(name),
+    many: async (routes: readonly BlobRoute[]) => routes.map(({ name }) => asked.push(name)),
   } as unknown as Downloads;
   const blobs = new RemoteTreeBlobs({ ...OTHER_PARTS, downloads });
   const file = digestOf(Buffer.alloc(LIMITS.batchedBlobBytes + 1));
@@ -35,13 +35,13 @@ it("a worker asks for a file with its job's size, even if the tree of another jo
 function setUpTrees() {
   const stored = new Map<string, Uint8Array>();
   const asked: string[][] = [];
-  const pathOf = ({ name, parent }: Route): string[] => [...(parent === null ? [] : pathOf(parent)), name.hash];
-  const whole = async (route: Route) => {
+  const pathOf = ({ name, parent }: BlobRoute): string[] => [...(parent === null ? [] : pathOf(parent)), name.hash];
+  const whole = async (route: BlobRoute) => {
     asked.push(pathOf(route));
     return stored.get(route.name.hash);
   };
-  const root = async (route: Route) => ({ bytes: await whole(route), ahead: [] });
-  const downloads = { whole, root, many: (routes: readonly Route[]) => Promise.all(routes.map(whole)) };
+  const root = async (route: BlobRoute) => ({ bytes: await whole(route), ahead: [] });
+  const downloads = { whole, root, many: (routes: readonly BlobRoute[]) => Promise.all(routes.map(whole)) };
   const folderOf = (files: readonly Digest[], folders: readonly Digest[] = []): Digest => {
     const bytes = encodeDirectory({
       files: files.map((digest, at) => ({ name: `file${at}`, digest, executable: false, mode: null })),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import {
-  formatDuration,
+  formatShortDuration,
   formatNumber,
   formatRelativeTime,
   formatSize,
@@ -9,7 +9,7 @@ import {
 
 it('shows durations in at most two units', () => {
   const texts = ['0ms', '850ms', '12.5s', '3m 5s', '2h', '1d 1h'];
-  expect([-5, 850, 12_500, 185_900, 7_200_000, 90_060_000].map(formatDuration)).toEqual(texts);
+  expect([-5, 850, 12_500, 185_900, 7_200_000, 90_060_000].map(formatShortDuration)).toEqual(texts);
 });
 
 it('shows sizes in binary units', () => {

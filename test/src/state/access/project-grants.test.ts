@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { jobPrincipal } from '../../../../src/access/auth.ts';
 import { type Grant, PROJECT_SCOPES } from '../../../../src/access/grants.ts';
-import { explain } from '../../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../../src/scheduling/explain.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import {
   assign,
@@ -167,7 +167,7 @@ describe('the jobs of a limited token', () => {
     expect(job).toMatchObject({ spec: { constraints: ['pool == cpu', 'pool == gpu'] } });
     ask({});
     expect(replica.system(assign(2, 1))).toEqual([expect.objectContaining({ ok: false })]);
-    expect(explain(replica.state, jobId(2))).toMatchObject({
+    expect(explainJobState(replica.state, jobId(2))).toMatchObject({
       able: 0,
       reasons: [{ kind: 'constraint', constraint: 'pool == gpu' }],
     });

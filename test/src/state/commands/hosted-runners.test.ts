@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toRunnerView } from '../../../../src/api/views/runner-view.ts';
 import type { Incarnation, NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { explain } from '../../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../../src/scheduling/explain.ts';
 import { jobsForHosted } from '../../../../src/scheduling/jobs-for-hosted.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
 import { RESERVE_AFTER_MS } from '../../../../src/scheduling/reservation.ts';
@@ -257,7 +257,7 @@ describe('views', () => {
     const replica = founded(registerHosted(H1));
     const infeasible = submit(2, { spec: { infeasible: 'refuse' } });
     const [, refused] = replica.local(submit(1), infeasible, submit(3, { spec: ASKS }));
-    expect(explain(replica.state, jobId(1))).toMatchObject({
+    expect(explainJobState(replica.state, jobId(1))).toMatchObject({
       able: 0,
       fitting: 0,
       reasons: [{ kind: 'executor', runners: 1 }],
@@ -266,6 +266,6 @@ describe('views', () => {
       ok: false,
       message: expect.stringContaining('a constraint on "executor"') as string,
     });
-    expect(explain(replica.state, jobId(3))).toMatchObject({ able: 1, fitting: 1, reasons: [] });
+    expect(explainJobState(replica.state, jobId(3))).toMatchObject({ able: 1, fitting: 1, reasons: [] });
   });
 });

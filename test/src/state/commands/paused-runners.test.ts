@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toRunnerView } from '../../../../src/api/views/runner-view.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
-import { explain } from '../../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../../src/scheduling/explain.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
 import {
   amounts,
@@ -77,7 +77,7 @@ describe('a runner whose machine cannot start a job', () => {
       tryOnce(attempt);
       const job = replica.job(1);
       if (job.state !== 'waiting') break;
-      expect(explain(replica.state, job.id)).toMatchObject({ why: 'backoff', reason: REASON });
+      expect(explainJobState(replica.state, job.id)).toMatchObject({ why: 'backoff', reason: REASON });
       replica.pass(5 * 60_000);
     }
     expect(replica.job(1)).toMatchObject({ state: 'lost', reason: REASON });

@@ -9,7 +9,7 @@ import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { WorkerTerms } from '../../../../src/matching/worker.ts';
-import { explain } from '../../../../src/scheduling/explain.ts';
+import { explainJobState } from '../../../../src/scheduling/explain.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
 import type { RegisterWorkerCommand } from '../../../../src/state/commands/workers.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -207,7 +207,7 @@ describe('a worker', () => {
     expect(planned).toMatchObject([{ job: jobId(3) }, { job: jobId(4) }]);
     const results = replica.system(...[1, 2, 3, 4].map((n) => assign(n, 1, W1)));
     expect(codesOf(results)).toEqual(['conflict', 'conflict', 'ok', 'ok']);
-    expect([1, 2].map((n) => explain(replica.state, jobId(n)))).toMatchObject([
+    expect([1, 2].map((n) => explainJobState(replica.state, jobId(n)))).toMatchObject([
       { able: 0, fitting: 0, workers: { otherProjects: 1, endingSoon: 0 } },
       { able: 1, fitting: 0, workers: { otherProjects: 0, endingSoon: 1 } },
     ]);

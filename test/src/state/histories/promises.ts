@@ -3,7 +3,12 @@ import type { JobId } from '../../../../src/base/ids.ts';
 import { FINAL_STATES, isFinal, type Job, type JobState, type LiveJob } from '../../../../src/jobs/job.ts';
 import { isOpenTo, attemptLimit } from '../../../../src/matching/feasibility.ts';
 import { projectAbove } from '../../../../src/projects/project-settings.ts';
-import { NOTHING_STORED, plus, storedBy, type StoredBytes } from '../../../../src/projects/stored-bytes.ts';
+import {
+  NOTHING_STORED,
+  addStoredBytes,
+  storedBy,
+  type ProjectStoredBytes,
+} from '../../../../src/projects/stored-bytes.ts';
 import type { ChangeEvent } from '../../../../src/state/tables/change-event.ts';
 import { add, fits } from '../../../../src/resources/resources.ts';
 import { jobTotals } from '../../../../src/state/tables/queries.ts';
@@ -108,12 +113,12 @@ export class Promises {
 
 /** What jobs have stored is the sum over those that are kept. */
 function checkStoredBytes({ disk, state }: TestReplica): void {
-  const sums = new Map<string, StoredBytes>();
+  const sums = new Map<string, ProjectStoredBytes>();
   for (const { table, value } of disk.values()) {
     if (table !== 'job' || value === null) continue;
     const stored = storedBy(value.past);
     for (let name: string | null = value.plan.project; name !== null; name = projectAbove(name)) {
-      sums.set(name, plus(sums.get(name) ?? NOTHING_STORED, stored));
+      sums.set(name, addStoredBytes(sums.get(name) ?? NOTHING_STORED, stored));
     }
   }
   const wanted = [...sums].filter(([, { files, logs }]) => files + logs > 0);

@@ -1,7 +1,7 @@
 import { TestRunTables } from '../../../../layers/test-runs/state/tables.ts';
 import { assert } from '../../../../src/base/errors.ts';
 import { nameKey } from '../../../../src/content/content-name.ts';
-import type { Progress } from '../../../../layers/test-runs/state/commands.ts';
+import type { TestRunProgressUpdate } from '../../../../layers/test-runs/state/commands.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
 import { nameOfResults } from '../../../../layers/test-runs/rules/test-run.ts';
@@ -32,7 +32,7 @@ function change(world: World, draw: Draw): Command {
   const { n, m } = draw;
   const { replica } = world;
   const id = pick([...replica.state.of(TestRunTables).testRuns.keys()].toSorted(), n);
-  const progress: Partial<Progress> = {
+  const progress: Partial<TestRunProgressUpdate> = {
     result: pick([null, null, 'passed', 'failed'] as const, n >> 2) ?? null,
     results: n % 2 === 0 ? { digest: RECORD, bytes: n % 100, reports: [] } : null,
     group: n % 5 === 0 ? world.group(n) : null,

@@ -1,6 +1,6 @@
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { DigestFunction } from '../../../../../src/content/cas/digest.ts';
-import type { Handlers } from '../../../../../node/server/grpc/index.ts';
+import type { GrpcHandlers } from '../../../../../node/server/grpc/index.ts';
 import type { CacheSections } from './cache-sections.ts';
 import type {
   ActionCache,
@@ -19,7 +19,7 @@ export function actionCacheService(
   cache: ResultCache,
   sections: CacheSections,
   store: CasStore,
-): Handlers<typeof ActionCache.method> {
+): GrpcHandlers<typeof ActionCache.method> {
   return {
     async getActionResult({ instanceName, actionDigest, digestFunction, ...wanted }, { identity }) {
       const digest = readDigest(actionDigest, readDigestFunction(digestFunction), 'action_digest');

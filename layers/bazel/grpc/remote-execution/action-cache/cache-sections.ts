@@ -9,13 +9,13 @@ import type { CoreCalls } from '../../../../../node/server/grpc/index.ts';
  * The part of the action cache to which a caller writes. Instances share no entries. They do share blobs, which can be
  * read only by digest.
  */
-export interface CachePlace {
+export interface CachePartition {
   readonly instance: string;
   readonly section: CacheSection;
 }
 
 /** Returns the key of an entry in the table of results (docs/internals/formats.md#the-action-cache). */
-export function entryKey({ instance, section }: CachePlace, subject: string): string {
+export function entryKey({ instance, section }: CachePartition, subject: string): string {
   const prefix = section === 'protected' ? '' : 'unprotected ';
   return hash('sha256', `${instance === '' ? DEFAULT_NAME : instance}\n${prefix}${subject}`);
 }

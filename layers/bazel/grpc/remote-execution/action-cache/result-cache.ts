@@ -4,10 +4,10 @@ import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
-import type { LookUp, Results } from '../../../../../node/blobs/index.ts';
+import type { ResultLookUp, Results } from '../../../../../node/blobs/index.ts';
 import { isBucketFault } from '../../../../../node/platform/object-storage/await-bucket.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
-import { type CachePlace, entryKey } from './cache-sections.ts';
+import { type CachePartition, entryKey } from './cache-sections.ts';
 import {
   type ActionResult,
   ActionResultSchema,
@@ -45,7 +45,7 @@ export class ResultCache {
    * Returns the cached result of an action, or null if there is none or one of its blobs is missing. The blobs of a
    * returned result are kept for a while.
    */
-  async get(place: CachePlace, action: Digest, lookUp: LookUp = 'first'): Promise<ActionResult | null> {
+  async get(place: CachePartition, action: Digest, lookUp: ResultLookUp = 'first'): Promise<ActionResult | null> {
     for (const section of READ_SECTIONS[place.section]) {
       const result = await this.#getIn({ ...place, section }, action, lookUp);
       if (result !== null) return result;
@@ -53,7 +53,7 @@ export class ResultCache {
     return null;
   }
 
-  async put(place: CachePlace, action: Digest, result: ActionResult): Promise<void> {
+  async put(place: CachePartition, action: Digest, result: ActionResult): Promise<void> {
     // Inlined contents were requested by one client; others read them from their blobs.
     const outputFiles = result.outputFiles.map((file) => ({ ...file, contents: NOTHING }));
     const message = toBinary(ActionResultSchema, { ...result, outputFiles });
@@ -66,7 +66,7 @@ export class ResultCache {
     await (await this.#dependencies.results()).put(resultKey(place, action), bytes);
   }
 
-  async #getIn(place: CachePlace, action: Digest, lookUp: LookUp): Promise<ActionResult | null> {
+  async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
     const bytes = await (await this.#dependencies.results()).get(resultKey(place, action), lookUp);
     if (bytes === null) return null;
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
@@ -121,6 +121,6 @@ function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult):
 }
 
 /** Returns the key of an action's result in the table of results. */
-export function resultKey(place: CachePlace, action: Digest): string {
+export function resultKey(place: CachePartition, action: Digest): string {
   return entryKey(place, formatDigest(action));
 }

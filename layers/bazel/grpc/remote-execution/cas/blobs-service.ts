@@ -5,7 +5,7 @@ import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Digest, DigestFunction } from '../../../../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../../../../../node/blobs/bytes/index.ts';
 import { singleChunk } from '../../../../../node/platform/streams/single-chunk.ts';
-import { GRPC_LIMITS, type Handlers, status, statusOf } from '../../../../../node/server/grpc/index.ts';
+import { GRPC_LIMITS, type GrpcHandlers, status, callStatusOf } from '../../../../../node/server/grpc/index.ts';
 import {
   type BatchReadBlobsResponse_ResponseSchema,
   type BatchUpdateBlobsRequest_Request as Update,
@@ -32,7 +32,7 @@ interface SizedDirectory {
 }
 
 /** Returns the handlers of the service ContentAddressableStorage. Streamed blobs are in byte-stream-service.ts. */
-export function blobsService(store: CasStore): Handlers<Methods> {
+export function blobsService(store: CasStore): GrpcHandlers<Methods> {
   return {
     async findMissingBlobs({ blobDigests, digestFunction }, { signal }) {
       const by = readDigestFunction(digestFunction);
@@ -150,7 +150,7 @@ async function read(
 }
 
 function statusMessage(error: unknown): { readonly code: number; readonly message: string } {
-  const { code, details } = statusOf(error);
+  const { code, details } = callStatusOf(error);
   return { code, message: details };
 }
 

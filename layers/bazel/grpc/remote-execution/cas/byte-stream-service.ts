@@ -4,11 +4,11 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import { SharedLimit } from '../../../../../node/platform/shared-limit.ts';
 import { singleChunk } from '../../../../../node/platform/streams/single-chunk.ts';
 import {
-  type Call,
+  type AuthenticatedCall,
   CallStatus,
   type CoreCalls,
   GRPC_LIMITS,
-  type Handlers,
+  type GrpcHandlers,
   status,
 } from '../../../../../node/server/grpc/index.ts';
 import type { ByteStream, WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
@@ -23,7 +23,7 @@ import type { CasStore } from './cas-store.ts';
 import { compressStream, decompressStream } from './compression.ts';
 import { patientStore } from './patient-store.ts';
 import { offsetOf, receiveUpload } from './receive-upload.ts';
-import { Uploads } from './uploads.ts';
+import { ResumableUploads } from './uploads.ts';
 
 interface StreamRange {
   readonly start: number;
@@ -35,8 +35,8 @@ interface StreamRange {
  * Returns the handlers of the service ByteStream. It transfers blobs of any size, with resumable uploads, and lets
  * clients read the outputs of actions.
  */
-export function byteStreamService(store: CasStore, logs: LogStreams): Handlers<typeof ByteStream.method> {
-  const uploads = new Uploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: LIMITS.grpcUploads });
+export function byteStreamService(store: CasStore, logs: LogStreams): GrpcHandlers<typeof ByteStream.method> {
+  const uploads = new ResumableUploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: LIMITS.grpcUploads });
   return {
     async *read({ resourceName, readOffset, readLimit }, call) {
       // Offsets refer to the uncompressed bytes, even for a compressed transfer.
@@ -113,7 +113,7 @@ function isWhole({ writeOffset, finishWrite }: WriteRequest): boolean {
  * @returns the offset at which the client ends, or the result of `completeSize`
  */
 async function receive(
-  uploads: Uploads,
+  uploads: ResumableUploads,
   resource: UploadResource,
   first: WriteRequest,
   more: AsyncIterator<WriteRequest>,
@@ -160,10 +160,14 @@ export class LogStreams {
   }
 
   /** @throws Rejection `notFound`, `forbidden`, `tooManyRequests`; Fault `logUnavailable` */
-  async *read(name: LogStreamName, { start, length }: StreamRange, call: Call): AsyncGenerator<Uint8Array, void> {
+  async *read(
+    name: LogStreamName,
+    { start, length }: StreamRange,
+    call: AuthenticatedCall,
+  ): AsyncGenerator<Uint8Array, void> {
     await this.#core.checkJob(call.identity, 'jobs:read', name.job);
     const over = new AbortController();
-    this.#followers.takeUntil(shareHolder(call.identity), over.signal);
+    this.#followers.acquireUntil(shareHolder(call.identity), over.signal);
     try {
       let left = length ?? Infinity;
       for await (const bytes of await this.#core.followOutput({ ...name, from: start }, call.signal)) {

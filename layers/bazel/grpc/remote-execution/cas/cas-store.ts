@@ -10,7 +10,7 @@ import {
   isEmptyBlob,
 } from '../../../../../src/content/cas/digest.ts';
 import { type BlobHost, type HeldBlob, NO_RETENTION } from '../../../../../node/blobs/index.ts';
-import { BLOB_LIMITS, type ByteRange, digester, gather } from '../../../../../node/blobs/bytes/index.ts';
+import { BLOB_LIMITS, type BlobRange, digester, readSmallBlob } from '../../../../../node/blobs/bytes/index.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
 
 /** The blob store as the gRPC services use it. They run in the blob thread, so no bytes are copied between threads. */
@@ -31,7 +31,7 @@ export interface CasStore {
    */
   upload(digest: Digest, source: AsyncIterable<Uint8Array>, project: string): Promise<void>;
   /** @throws Rejection `notFound`, also when the size differs; `invalidRequest` for a range beyond the end */
-  read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>>;
+  read(digest: Digest, range?: BlobRange): Promise<AsyncIterable<Uint8Array>>;
   /**
    * Reads a small blob into memory.
    * @throws the errors of `read`; Rejection `tooLarge`
@@ -84,7 +84,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
     throw missing.length === 0 ? error : new Rejection('notFound', error.message);
   }
 
-  async function read(digest: Digest, range?: ByteRange): Promise<AsyncIterable<Uint8Array>> {
+  async function read(digest: Digest, range?: BlobRange): Promise<AsyncIterable<Uint8Array>> {
     const { size, stream } = await host
       .open(toBlobName(digest), range)
       .catch((error: unknown) => rethrowUnavailable(digest, error));
@@ -110,7 +110,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       } else if (digest.size > BLOB_LIMITS.shortBytes) {
         await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
       } else {
-        await smallPuts.add({ name, bytes: await gather(name, bytes, digest.size), project });
+        await smallPuts.add({ name, bytes: await readSmallBlob(name, bytes, digest.size), project });
       }
     },
     async upload(digest, source, project) {

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../../src/base/errors.ts';
 import type { WriteRequest } from '../../protocol/gen/google/bytestream/bytestream_pb.js';
 import type { Compression } from '../../translation/resource-name.ts';
 import { decompressStream } from './compression.ts';
-import type { Upload } from './uploads.ts';
+import type { ResumableUpload } from './uploads.ts';
 
 type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
 
@@ -12,7 +12,7 @@ type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
  * @throws Rejection `conflict` after an interruption, `invalidRequest`; the errors of the store
  */
 export async function receiveUpload(
-  upload: Upload,
+  upload: ResumableUpload,
   messages: AsyncIterable<Message>,
   compression: Compression,
 ): Promise<number | 'stored'> {
@@ -33,7 +33,7 @@ export async function receiveUpload(
  * requires.
  */
 async function receiveCompressed(
-  upload: Upload,
+  upload: ResumableUpload,
   messages: AsyncIterable<Message>,
   compression: Compression,
 ): Promise<number | 'stored'> {
@@ -87,6 +87,6 @@ function gap(expected: number): Rejection {
 }
 
 /** Returns the error for a call that ended before its upload. The client's next call continues the upload. */
-function interrupted({ received }: Upload): Rejection {
+function interrupted({ received }: ResumableUpload): Rejection {
   return new Rejection('conflict', `the upload stopped at ${received} bytes`);
 }

@@ -1,11 +1,11 @@
-import { Condition } from '../../../../../src/async/wait.ts';
+import { ConditionVariable } from '../../../../../src/async/wait.ts';
 import { TIMED_OUT, withTimeout } from '../../../../../src/async/with-timeout.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import { Shares } from '../../../../../src/base/shares.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import type { CasStore } from './cas-store.ts';
 
-export interface UploadsOptions {
+export interface ResumableUploadsOptions {
   /** An upload without new data for this long is aborted. */
   readonly idleMs: number;
   /** The maximum number of uploads in progress, which the projects share. */
@@ -15,19 +15,19 @@ export interface UploadsOptions {
 /**
  * Resumable uploads of blobs: an interrupted upload can continue in another call. Nothing is kept of an aborted one.
  */
-export class Uploads {
+export class ResumableUploads {
   readonly #store: Pick<CasStore, 'upload'>;
-  readonly #options: UploadsOptions;
-  readonly #uploads = new Map<string, Upload>();
+  readonly #options: ResumableUploadsOptions;
+  readonly #uploads = new Map<string, ResumableUpload>();
   readonly #shares = new Shares();
 
-  constructor(store: Pick<CasStore, 'upload'>, options: UploadsOptions) {
+  constructor(store: Pick<CasStore, 'upload'>, options: ResumableUploadsOptions) {
     this.#store = store;
     this.#options = options;
   }
 
   /** Returns the upload in progress with this name, or null if there is none. */
-  find(name: string): Upload | null {
+  find(name: string): ResumableUpload | null {
     return this.#uploads.get(name) ?? null;
   }
 
@@ -36,11 +36,11 @@ export class Uploads {
    * @param project the project whose share of the uploads it uses
    * @throws Fault `overloaded`
    */
-  begin(name: string, digest: Digest, project: string): Upload {
+  begin(name: string, digest: Digest, project: string): ResumableUpload {
     if (!this.#shares.hasRoom(this.#options.max, [[project, 1]])) {
       throw new Fault('overloaded', 'too many uploads are in progress (grpcUploads)');
     }
-    const upload = new Upload(this.#options.idleMs);
+    const upload = new ResumableUpload(this.#options.idleMs);
     const done = this.#store.upload(digest, upload.pieces(), project);
     const end = (): void => {
       this.#uploads.delete(name);
@@ -59,13 +59,13 @@ interface Piece {
 }
 
 /** A single upload: calls push pieces into it, and the store consumes them. */
-export class Upload {
+export class ResumableUpload {
   readonly #idleMs: number;
   #received = 0;
   #waiting: Piece | null = null;
   #finished = false;
   #failure: { readonly error: unknown } | null = null;
-  readonly #changed = new Condition();
+  readonly #changed = new ConditionVariable();
   #done: Promise<void> = Promise.resolve();
   /** The outcome of the upload, or null while the store is still reading. */
   #ended: Promise<'stored'> | null = null;

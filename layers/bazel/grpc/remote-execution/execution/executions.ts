@@ -10,13 +10,13 @@ import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
 import type { FollowedJob } from '../../../../../node/server/index.ts';
 import {
-  type Call,
+  type AuthenticatedCall,
   CallStatus,
   type CoreCalls,
   type SharedJob,
   status,
 } from '../../../../../node/server/grpc/index.ts';
-import type { CachePlace, CacheSections } from '../action-cache/cache-sections.ts';
+import type { CachePartition, CacheSections } from '../action-cache/cache-sections.ts';
 import {
   type ExecuteRequest,
   type ExecuteResponse,
@@ -67,7 +67,7 @@ export class Executions {
     this.#dependencies = dependencies;
   }
 
-  async *execute(request: ExecuteRequest, call: Call): Operations {
+  async *execute(request: ExecuteRequest, call: AuthenticatedCall): Operations {
     const { instanceName, skipCacheLookup } = request;
     const digest = readDigest(request.actionDigest, readDigestFunction(request.digestFunction), 'action_digest');
     const place = { instance: instanceName, section: await this.#dependencies.sections.ofCaller(call.identity) };
@@ -91,11 +91,11 @@ export class Executions {
    * Follows an existing operation, whichever node it was started on.
    * @throws Rejection `notFound`
    */
-  async *wait(id: JobId, call: Call): Operations {
+  async *wait(id: JobId, call: AuthenticatedCall): Operations {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     // The client can follow the job without a hold, which is refused if the job has just ended or is not shared.
-    if (!isFinalView(job)) await this.#dependencies.holds.take(call.identity, id).catch(() => {});
+    if (!isFinalView(job)) await this.#dependencies.holds.acquire(call.identity, id).catch(() => {});
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null }, call);
   }
 
@@ -114,8 +114,8 @@ export class Executions {
   async #submit(
     request: ExecuteRequest,
     action: KnownAction,
-    place: CachePlace,
-    { identity, metadata, signal }: Call,
+    place: CachePartition,
+    { identity, metadata, signal }: AuthenticatedCall,
   ): Promise<SharedJob> {
     const store = patientStore(this.#dependencies.store, signal);
     const actionRequest = {
@@ -133,7 +133,7 @@ export class Executions {
     return await this.#dependencies.core.share(identity, spec, key, signal);
   }
 
-  async *#follow({ id, job: first, digest, action }: Followed, { identity, signal }: Call): Operations {
+  async *#follow({ id, job: first, digest, action }: Followed, { identity, signal }: AuthenticatedCall): Operations {
     let state: JobState | null = null;
     let reported: Stage | null = null;
     try {
@@ -154,7 +154,7 @@ export class Executions {
         yield operationOfJob(job, digest, null);
       }
     } finally {
-      if (state === null || !isFinalState(state)) this.#dependencies.holds.leave(identity, id);
+      if (state === null || !isFinalState(state)) this.#dependencies.holds.releaseLater(identity, id);
     }
   }
 

@@ -27,7 +27,7 @@ export class Holds {
    * Adds a hold, or keeps that of a client that has reconnected.
    * @throws Rejection `alreadyFinal`, `wrongState` when the job is not shared
    */
-  async take(identity: Identity, id: JobId): Promise<void> {
+  async acquire(identity: Identity, id: JobId): Promise<void> {
     const timers = this.#releaseTimers.get(id);
     const timer = timers?.pop();
     if (timers?.length === 0) this.#releaseTimers.delete(id);
@@ -36,7 +36,7 @@ export class Holds {
   }
 
   /** Releases a hold after the grace period. Call this when a client disconnects before the action has ended. */
-  leave(identity: Identity, id: JobId): void {
+  releaseLater(identity: Identity, id: JobId): void {
     const timers = this.#releaseTimers.get(id) ?? [];
     const timer = setTimeout(() => {
       timers.splice(timers.indexOf(timer), 1);

@@ -7,7 +7,7 @@ import { isJobId, type JobId } from '../../../../../src/base/ids.ts';
 import { type Digest, parseDigest } from '../../../../../src/content/cas/digest.ts';
 import { ACTION_LABEL } from '../../../../../src/jobs/action-labels.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
-import { status, statusOf } from '../../../../../node/server/grpc/index.ts';
+import { status, callStatusOf } from '../../../../../node/server/grpc/index.ts';
 import {
   type ActionResult,
   type ExecuteOperationMetadata,
@@ -103,6 +103,6 @@ export function failedResponse(error: unknown): ExecuteResponse {
       status: { code: status.FAILED_PRECONDITION, message, details: missingDetails(error) },
     });
   }
-  const { code, details } = statusOf(error);
+  const { code, details } = callStatusOf(error);
   return create(ExecuteResponseSchema, { status: { code, message: details } });
 }

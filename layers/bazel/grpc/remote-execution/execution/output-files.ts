@@ -3,7 +3,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type BlobName, type Digest, parseName } from '../../../../../src/content/cas/digest.ts';
 import { decodeDirectory, type FileNode, type SymlinkNode } from '../../../../../src/content/cas/directory.ts';
-import type { Outputs } from '../../../../../src/jobs/job.ts';
+import type { AttemptOutputTree } from '../../../../../src/jobs/job.ts';
 import { singleChunk } from '../../../../../node/platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
 import type {
@@ -11,7 +11,7 @@ import type {
   OutputFileSchema,
   OutputSymlinkSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { join } from '../../translation/action-spec.ts';
+import { joinInInputRoot } from '../../translation/action-spec.ts';
 import { toDigestMessage } from '../../translation/digests.ts';
 import { type CasStore, digestOfBytes } from '../cas/cas-store.ts';
 
@@ -42,7 +42,7 @@ const TREE = { root: 1, children: 2 } as const;
  */
 export async function outputFilesOf(
   store: CasStore,
-  outputs: Outputs | null,
+  outputs: AttemptOutputTree | null,
   { paths, workingDirectory, project }: DeclaredOutputs,
 ): Promise<MessageInitShape<typeof ActionResultSchema>> {
   if (outputs === null) return {};
@@ -51,7 +51,7 @@ export async function outputFilesOf(
   const symlinks: MessageInitShape<typeof OutputSymlinkSchema>[] = [];
   const folders: OutputFolder[] = [];
   for (const path of paths) {
-    const entry = await find(join(workingDirectory, path));
+    const entry = await find(joinInInputRoot(workingDirectory, path));
     if (entry?.kind === 'file')
       outputFiles.push({ path, digest: toDigestMessage(entry.digest), isExecutable: entry.executable });
     else if (entry?.kind === 'directory') folders.push({ path, digest: entry.digest });
@@ -68,7 +68,7 @@ export async function outputFilesOf(
 }
 
 /**
- * Returns a function that finds an entry of a tree by a path in the form that `join` returns. Each folder is read only
+ * Returns a function that finds an entry of a tree by a path in the form that `joinInInputRoot` returns. Each folder is read only
  * once, because it may contain thousands of outputs.
  */
 function finderIn(store: CasStore, root: BlobName): (path: string) => Promise<Entry | undefined> {

@@ -7,17 +7,17 @@ import type { PackedObject } from './pack-index.ts';
  */
 export const REUSED_PACKS = 24;
 
-export interface Candidate {
+export interface PackCandidate {
   readonly stored: StoredPack;
   readonly objects: readonly PackedObject[];
   /** Whether all its objects are known to be in the history of the pipeline's commit. */
   readonly isInHistory: boolean;
 }
 
-export interface Choice {
-  readonly reused: readonly Candidate[];
+export interface PackChoice {
+  readonly reused: readonly PackCandidate[];
   /** The packs that could be used, but are no longer worth it. */
-  readonly obsolete: readonly Candidate[];
+  readonly obsolete: readonly PackCandidate[];
   /** The wanted objects that no reused pack has. */
   readonly remaining: ReadonlySet<string>;
 }
@@ -29,7 +29,7 @@ export interface Choice {
  * would outlast a few commits. Any other object that is not wanted rules its pack out: it may come from another
  * branch, or from a commit that was amended to remove a secret.
  */
-export function chooseStoredPacks(candidates: readonly Candidate[], wanted: ReadonlySet<string>): Choice {
+export function chooseStoredPacks(candidates: readonly PackCandidate[], wanted: ReadonlySet<string>): PackChoice {
   const allowed = candidates
     .filter(({ isInHistory, objects }) => isInHistory || objects.every(({ id }) => wanted.has(id)))
     .toSorted((a, b) => sizeOf(b) - sizeOf(a));
@@ -42,9 +42,12 @@ export function chooseStoredPacks(candidates: readonly Candidate[], wanted: Read
 }
 
 /** Keeps the packs of which at least half is needed, so that a repository has at most twice the size of a new clone. */
-function withoutWasteful(largestFirst: readonly Candidate[], wanted: ReadonlySet<string>): readonly Candidate[] {
+function withoutWasteful(
+  largestFirst: readonly PackCandidate[],
+  wanted: ReadonlySet<string>,
+): readonly PackCandidate[] {
   const needed = new Set(wanted);
-  const useful: Candidate[] = [];
+  const useful: PackCandidate[] = [];
   for (const candidate of largestFirst) {
     const { objects } = candidate;
     if (2 * bytesOf(objects.filter(({ id }) => needed.has(id))) < bytesOf(objects)) continue;
@@ -59,7 +62,7 @@ function withoutWasteful(largestFirst: readonly Candidate[], wanted: ReadonlySet
  * further pack is dropped only if merging at least doubles its size, so that each object is uploaded a logarithmic
  * number of times.
  */
-function withoutSmallest(largestFirst: readonly Candidate[]): readonly Candidate[] {
+function withoutSmallest(largestFirst: readonly PackCandidate[]): readonly PackCandidate[] {
   let mergedBytes = 0;
   let kept = largestFirst.length;
   for (const candidate of largestFirst.toReversed()) {
@@ -70,7 +73,7 @@ function withoutSmallest(largestFirst: readonly Candidate[]): readonly Candidate
   return largestFirst.slice(0, kept);
 }
 
-function sizeOf({ stored }: Candidate): number {
+function sizeOf({ stored }: PackCandidate): number {
   return stored.pack.size;
 }
 

@@ -1,6 +1,6 @@
 import { forEachAtOnce } from '../../../../../src/async/for-each-at-once.ts';
 import { git, plainGit } from '../../../../../node/client/git.ts';
-import { type Candidate, chooseStoredPacks } from './choose-packs.ts';
+import { type PackCandidate, chooseStoredPacks } from './choose-packs.ts';
 import type { PackCatalog, StoredPack } from './pack-catalog.ts';
 import { readPackIndex } from './pack-index.ts';
 
@@ -90,8 +90,8 @@ async function readCandidates(
   { catalog, commit, depth }: PackRequest,
   listed: readonly StoredPack[],
   ancestry: Ancestry,
-): Promise<readonly Candidate[]> {
-  const candidates = new Map<StoredPack, Candidate>();
+): Promise<readonly PackCandidate[]> {
+  const candidates = new Map<StoredPack, PackCandidate>();
   await forEachAtOnce(listed, INDEXES_AT_ONCE, async (stored) => {
     const isInHistory = stored.tips.some((tip) => ancestry.commits.has(tip));
     // A pack of another branch rarely has only wanted objects.

@@ -3,8 +3,8 @@ import { quote } from '../../../../../src/base/text.ts';
 import { quoted } from '../../../../../src/base/units.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import { variablesOfScript } from '../runner-variables.ts';
-import { placeOf, UNMASKED_LINE } from '../stored-values.ts';
-import type { Part, Variable, Variables } from '../variables.ts';
+import { secretLocationOf, UNMASKED_LINE } from '../stored-values.ts';
+import type { ValuePart, CiVariable, Variables } from '../variables.ts';
 
 /**
  * `_lines_of TEXT` prints each line after a dot, so that empty ones survive the splitting into arguments. `_take COUNT
@@ -65,9 +65,9 @@ export function defineVariables(variables: Variables, identities: readonly strin
  * Returns the commands that set the variables which share a secret. They read each secret once, from its first line to
  * its last.
  */
-function readPrivate(variables: readonly Variable[]): readonly string[] {
+function readPrivate(variables: readonly CiVariable[]): readonly string[] {
   const packed = variables.flatMap((variable) => {
-    const { secret, lines } = placeOf(variable);
+    const { secret, lines } = secretLocationOf(variable);
     return lines === null ? [] : { variable, secret, ...lines };
   });
   const inOrder = packed.toSorted((a, b) => a.first - b.first);
@@ -85,18 +85,18 @@ function readPrivate(variables: readonly Variable[]): readonly string[] {
  * Returns the commands that set the variables which are a whole secret. A variable with the name of its secret is
  * already set.
  */
-function renameSecrets(variables: readonly Variable[]): readonly string[] {
+function renameSecrets(variables: readonly CiVariable[]): readonly string[] {
   return variables.flatMap((variable) => {
-    const { secret, lines } = placeOf(variable);
+    const { secret, lines } = secretLocationOf(variable);
     return lines !== null || secret === variable.key ? [] : [assign(variable, `"$${secret}"`), `unset ${secret}`];
   });
 }
 
-function assign({ key, file }: Variable, word: string): string {
+function assign({ key, file }: CiVariable, word: string): string {
   return file ? `[ -e "$${key}" ] || printf %s ${word} >"$${key}"` : `export ${key}=${word}`;
 }
 
 /** Returns one shell word with the parts of a value, in which the shell expands the variables. */
-export function wordOf(parts: readonly Part[]): string {
+export function wordOf(parts: readonly ValuePart[]): string {
   return parts.map((part) => (typeof part === 'string' ? quoteWithRegistry(part) : `"$${part.key}"`)).join('') || "''";
 }

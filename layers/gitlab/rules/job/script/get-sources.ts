@@ -1,8 +1,8 @@
 import { quote } from '../../../../../src/base/text.ts';
 import { ISOLATED_PATHS } from '../../../../../src/jobs/isolation.ts';
-import { CA_FILE, type CiJob, FOLDERS, PASSWORD_FILE, type Repository } from '../ci-job.ts';
+import { CA_FILE, type CiJob, FOLDERS, PASSWORD_FILE, type FetchedRepository } from '../ci-job.ts';
 import type { ProjectFolder } from '../project-folder.ts';
-import type { Settings, SubmoduleSettings } from '../settings.ts';
+import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
@@ -84,7 +84,7 @@ done`,
  * Returns the commands that fetch the files in Git LFS with the programs of the job's image, if those of its helper
  * could not.
  */
-export function completeSources({ sources }: CiJob, settings: Settings): readonly string[] {
+export function completeSources({ sources }: CiJob, settings: CiJobSettings): readonly string[] {
   if (sources.kind !== 'repository' || !settings.needsSources || pullLfs(settings).length === 0) return [];
   const commands = [
     `if ${HAS_LFS}; then`,
@@ -96,14 +96,14 @@ export function completeSources({ sources }: CiJob, settings: Settings): readonl
   return [`if [ -e ${LACKS_LFS} ] && _continues; then _run "$_seen" ${quote(commands.join('\n'))}; _fail "$_code"; fi`];
 }
 
-function placeUploaded({ getsCheckout }: ProjectFolder, { checksOut }: Settings): readonly string[] {
+function placeUploaded({ getsCheckout }: ProjectFolder, { checksOut }: CiJobSettings): readonly string[] {
   return [
     ...(getsCheckout ? [] : [`(PATH=$_tools; rm -rf "$_project" && mv "$_root/${FOLDERS.checkout}" "$_project")`]),
     ...(checksOut ? [] : [`(PATH=$_tools; cd "$_project" && rm -f .git/index && _each . _drop_unless .git)`]),
   ];
 }
 
-function fetchRepository(repository: Repository, settings: Settings, names: Variables): readonly string[] {
+function fetchRepository(repository: FetchedRepository, settings: CiJobSettings, names: Variables): readonly string[] {
   const { url, ref, sha, refspecs, depth, objectFormat } = repository;
   const { submodules } = settings;
   const format = objectFormat === 'sha1' ? [] : [`--object-format=${objectFormat}`];
@@ -130,7 +130,11 @@ function fetchRepository(repository: Repository, settings: Settings, names: Vari
 }
 
 /** Returns the git settings for credentials, certificates and SSH URLs. They apply only to the repository's server. */
-function serverSettings({ url, user }: Repository, { forcesHttps }: Settings, names: Variables): readonly Setting[] {
+function serverSettings(
+  { url, user }: FetchedRepository,
+  { forcesHttps }: CiJobSettings,
+  names: Variables,
+): readonly Setting[] {
   const [origin, host] = /^https?:\/\/([^/:]*)[^/]*/.exec(url) ?? [];
   if (origin === undefined) return [];
   const credentials: Setting[] = [
@@ -153,7 +157,7 @@ function serverSettings({ url, user }: Repository, { forcesHttps }: Settings, na
   ];
 }
 
-function checkOut(sha: string, { cleanFlags }: Settings): readonly string[] {
+function checkOut(sha: string, { cleanFlags }: CiJobSettings): readonly string[] {
   return [
     git('-c', 'submodule.recurse=false', 'checkout', '-f', '-q', '--detach', sha),
     ...(cleanFlags.length > 0 ? [git('clean', ...cleanFlags)] : []),
@@ -190,14 +194,14 @@ function depthFlags(depth: number): readonly string[] {
   return depth > 0 ? ['--depth', String(depth)] : [];
 }
 
-function pullLfsIfPossible(settings: Settings): readonly string[] {
+function pullLfsIfPossible(settings: CiJobSettings): readonly string[] {
   const commands = pullLfs(settings);
   if (commands.length === 0) return [];
   const usesLfs = git('grep', '-q', '--recurse-submodules', 'filter=lfs', '--', '*.gitattributes');
   return [`if ${HAS_LFS}; then`, ...commands, `elif ${usesLfs}; then : >${LACKS_LFS}; fi`];
 }
 
-function pullLfs({ skipsLfs, checksOut, submodules }: Settings): readonly string[] {
+function pullLfs({ skipsLfs, checksOut, submodules }: CiJobSettings): readonly string[] {
   if (skipsLfs) return [];
   return [
     ...(checksOut ? [git(...LFS_FILTER, 'lfs', 'pull')] : []),

@@ -3,7 +3,7 @@
 import { quote } from '../../../../../src/base/text.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import type { CiJob } from '../ci-job.ts';
-import { placeOf } from '../stored-values.ts';
+import { secretLocationOf } from '../stored-values.ts';
 import { wordOf } from './define-variables.ts';
 import { variablesInPaths } from './file-stages.ts';
 import type { ScriptContents } from './script-contents.ts';
@@ -118,7 +118,7 @@ function needsGit({ sources, preGetSourcesScript, caches, artifacts }: CiJob, { 
  */
 function giveVariables(job: CiJob, { variables, containers }: ScriptContents): readonly string[] {
   const secrets = new Set(
-    [...variables].filter((variable) => variable.private).map((variable) => placeOf(variable).secret),
+    [...variables].filter((variable) => variable.private).map((variable) => secretLocationOf(variable).secret),
   );
   const ofJob = [...variables]
     .map(({ key }) => key)

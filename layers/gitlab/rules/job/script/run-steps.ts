@@ -1,7 +1,7 @@
 // This module writes the stages of a job that run the user's commands. They need nothing but a shell.
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
-import type { Settings } from '../settings.ts';
+import type { CiJobSettings } from '../settings.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
 /** The number of seconds that a step may take to end after TERM. */
@@ -52,7 +52,7 @@ _stop_timer() {
   return 1
 }`;
 
-export function runSteps({ steps }: CiJob, settings: Settings): readonly string[] {
+export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
   const commands = steps.map((step) => `if _continues; then\n${runStep(step, settings)}\n_fail "$_code"\nfi`);
   const { scriptTimeoutMs: timeoutMs } = settings;
   const timed =
@@ -79,7 +79,7 @@ fi`,
  * Returns the commands that run `after_script`. They skip it at the timeout of the job, for which the cluster also
  * sends TERM, because gitlab-runner runs nothing after a timeout.
  */
-export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: Settings): readonly string[] {
+export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJobSettings): readonly string[] {
   if (afterScript.length === 0) return [];
   const lastSecond = Math.floor(timeoutMs / 1000) - 1;
   const onFailure = settings.ignoresAfterScriptErrors
@@ -98,7 +98,7 @@ fi`,
   ];
 }
 
-function runStep(commands: readonly string[], settings: Settings): string {
+function runStep(commands: readonly string[], settings: CiJobSettings): string {
   const lines = [...(settings.traces ? ['set -x'] : []), ...shownCommands(commands, settings)];
   return `_run "$CI_PROJECT_DIR" ${quoteWithRegistry(lines.join('\n'))}`;
 }

@@ -1,7 +1,7 @@
 import type { PlannedCache } from '../caches.ts';
 import type { Containers } from '../containers.ts';
 import type { ProjectFolder } from '../project-folder.ts';
-import type { Settings } from '../settings.ts';
+import type { CiJobSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
 
 /** What the translation of a job has decided, for all parts of its script. */
@@ -9,7 +9,7 @@ export interface ScriptContents {
   /** `variables` and `names` are the two views of the job's variables that `Views` describes. */
   readonly variables: Variables;
   readonly names: Variables;
-  readonly settings: Settings;
+  readonly settings: CiJobSettings;
   readonly project: ProjectFolder;
   readonly containers: Containers;
   readonly caches: readonly PlannedCache[];

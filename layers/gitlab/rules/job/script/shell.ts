@@ -1,5 +1,5 @@
 import { quote } from '../../../../../src/base/text.ts';
-import type { Settings } from '../settings.ts';
+import type { CiJobSettings } from '../settings.ts';
 
 // This module uses a shell in the way that gitlab-runner does.
 
@@ -41,7 +41,7 @@ export function shellFunction(name: string, commands: readonly string[]): string
 /** Returns the user's commands, each preceded by a command that prints it. */
 export function shownCommands(
   commands: readonly string[],
-  { checksEachExitCode }: Pick<Settings, 'checksEachExitCode'>,
+  { checksEachExitCode }: Pick<CiJobSettings, 'checksEachExitCode'>,
 ): readonly string[] {
   return commands.flatMap((written) => {
     const command = written.trim();

@@ -1,13 +1,13 @@
 import { basename } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import { CLEAN_UP_COMMAND, CLEAN_UP_SCRIPT, CLEANED_UP } from '../../../../../node/platform/android-clean-up.ts';
-import { APP_REFUSED, DEVICE_LOST, type Pull, type Recording, type Step } from '../common/framework.ts';
+import { APP_REFUSED, DEVICE_LOST, type FolderPull, type Recording, type TestStep } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
 import { EXPECT_ANDROID } from './device-health.ts';
 import { allowWriting, pullFolders, removePulled, saveBeforeClearing, withCoverage } from './file-sync.ts';
 import { ADDED_FIELDS } from './instrumentation-output.ts';
-import type { Selection } from './selection.ts';
+import type { InstrumentationSelection } from './selection.ts';
 import { DISCARD_VIDEO, SAVE_VIDEO, startVideo } from './video.ts';
 
 /** The shell scripts with which a test worker drives its Android device through adb. */
@@ -93,7 +93,7 @@ export interface Instrumentation {
   readonly name: string;
 }
 
-export const INSPECT_STEP: Step = stepOf([
+export const INSPECT_STEP: TestStep = stepOf([
   'expect_android "$QUORATE_TEST_OUT"/inspection',
   'capture "$QUORATE_TEST_OUT"',
 ]);
@@ -108,7 +108,7 @@ export function installStep(
   packages: ReadonlyMap<string, readonly string[]>,
   pushed: ReadonlyMap<string, string>,
   settings: AndroidSettings,
-): Step {
+): TestStep {
   const options = shellWords(['-r', '-t', ...(settings.installOptions ?? [])]);
   // Before Android 6, the option does not exist and all permissions are granted.
   const grant = `[ "$(adb shell getprop ro.build.version.sdk | tr -d '\\r')" -lt 23 ] || grant=-g`;
@@ -173,7 +173,7 @@ function quietly(command: string): string {
 }
 
 /** Returns the step that lists the tests of each instrumentation without running them. */
-export function listStep(all: readonly Instrumentation[], settings: AndroidSettings): Step {
+export function listStep(all: readonly Instrumentation[], settings: AndroidSettings): TestStep {
   const args: Record<string, string> = { ...settings.instrumentationArgs, ...settings.listingArgs, log: 'true' };
   // Marathon tolerates an APK without this listener, and annotations are known without it.
   if (args['listener']?.endsWith('.TestAnnotationProducer')) delete args['listener'];
@@ -189,10 +189,10 @@ export function listStep(all: readonly Instrumentation[], settings: AndroidSetti
  * @param pushed the paths of files and folders, by their paths on the device
  */
 export function runStep(
-  selections: ReadonlyMap<Instrumentation, Selection>,
+  selections: ReadonlyMap<Instrumentation, InstrumentationSelection>,
   pushed: ReadonlyMap<string, string>,
   settings: AndroidSettings,
-): Step {
+): TestStep {
   const files: Record<string, string> = {};
   const apps = Array.from(selections.keys(), ({ target }) => target);
   const commands = Array.from(selections, ([instrumentation, selection], turn) => {
@@ -225,7 +225,7 @@ export function runStep(
  * Returns how to fetch the pulled folders after a batch, or null if there are none.
  * @param apps the packages that the batch has tested
  */
-export function pullOf(apps: readonly string[], settings: AndroidSettings): Pull | null {
+export function pullOf(apps: readonly string[], settings: AndroidSettings): FolderPull | null {
   const { commands, archives } = pullFolders(settings, apps);
   return archives.length === 0 ? null : { step: stepOf(commands), archives };
 }
@@ -237,7 +237,7 @@ export function recordingOf({ screenRecording, keepsAllVideos }: AndroidSettings
   return { keeps, save: { script: SAVE_VIDEO }, discard: { script: quietly(DISCARD_VIDEO) } };
 }
 
-function argumentsOf(selection: Selection): InstrumentationArgs {
+function argumentsOf(selection: InstrumentationSelection): InstrumentationArgs {
   switch (selection.kind) {
     case 'argument':
       return { class: selection.names.join() };
@@ -252,7 +252,7 @@ function argumentsOf(selection: Selection): InstrumentationArgs {
  * Turns off the screenshots of a step if the settings say so. Some devices cannot capture their screen, and some
  * screens must not appear in reports.
  */
-export function withScreenSettings(step: Step, { screenRecording }: AndroidSettings): Step {
+export function withScreenSettings(step: TestStep, { screenRecording }: AndroidSettings): TestStep {
   return screenRecording?.kind === 'off' ? { ...step, script: `no_screenshots=1\n${step.script}` } : step;
 }
 
@@ -266,6 +266,6 @@ function push(quotedSource: string, target: string): string {
   return `said=$(adb push ${quotedSource} ${quote(target)} 2>&1) || fail "$said"`;
 }
 
-function stepOf(commands: readonly string[]): Step {
+function stepOf(commands: readonly string[]): TestStep {
   return { script: [FUNCTIONS, ...commands].join('\n') };
 }

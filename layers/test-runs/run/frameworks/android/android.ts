@@ -13,7 +13,7 @@ import {
   withScreenSettings,
 } from './adb-scripts.ts';
 import type { AndroidSettings } from '../../settings/android-settings.ts';
-import { readDexClasses, readManifest } from './apk.ts';
+import { readDexClasses, readApkManifest } from './apk.ts';
 import { pushTarget } from './file-sync.ts';
 import { TestPackage } from './test-package.ts';
 
@@ -99,7 +99,7 @@ async function apksByPackage(
   for (const { application, splitApks = [], extraApplications = [], testApplication } of outputs) {
     for (const base of [application ?? [], extraApplications, testApplication].flat()) {
       const apks = [base, ...(base === application ? splitApks : [])].map((path) => pathOnWorker(folder, path));
-      const { package: name } = await readManifest(resolve(folder, base));
+      const { package: name } = await readApkManifest(resolve(folder, base));
       const earlier = packages.get(name) ?? apks;
       if (earlier[0] !== apks[0])
         throw new UsageError(
@@ -115,7 +115,7 @@ async function apksByPackage(
 async function* readTestPackages(settings: AndroidSettings, folder: string): AsyncGenerator<TestPackage, void> {
   for (const [index, { testApplication }] of settings.outputs.entries()) {
     const apk = resolve(folder, testApplication);
-    const { package: name, instrumentation } = await readManifest(apk);
+    const { package: name, instrumentation } = await readApkManifest(apk);
     if (instrumentation === null)
       throw new UsageError(`${testApplication} has no instrumentation`, 'name the APK that assembleAndroidTest builds');
     const classes = await readDexClasses(apk);

@@ -10,7 +10,7 @@ const ATTRIBUTE_BYTES = 20;
 const UTF8_FLAG = 0x100;
 
 /** The facts that a test run needs from the `AndroidManifest.xml` of an APK. */
-export interface Manifest {
+export interface ApkManifest {
   readonly package: string;
   /** The class of the test runner and the package that it tests, or null if the APK has no tests. */
   readonly instrumentation: { readonly runner: string; readonly target: string } | null;
@@ -20,7 +20,7 @@ export interface Manifest {
  * Reads the manifest of an APK.
  * @throws UsageError if the file cannot be read or is no APK
  */
-export async function readManifest(apk: string): Promise<Manifest> {
+export async function readApkManifest(apk: string): Promise<ApkManifest> {
   const [manifest] = await readEntries(apk, /^AndroidManifest\.xml$/, parseManifest);
   if (!manifest) throw new UsageError(`${apk} is not an APK: it has no manifest that names a package`);
   return manifest;
@@ -58,7 +58,7 @@ async function readEntries<Parsed>(apk: string, names: RegExp, parse: (bytes: Bu
  * counts, as in Marathon.
  * @throws RangeError if the manifest is damaged
  */
-export function parseManifest(xml: Buffer): Manifest | null {
+export function parseManifest(xml: Buffer): ApkManifest | null {
   const elements = new Map<string, Buffer>();
   let strings: Buffer = Buffer.alloc(0);
   for (let offset: number = CHUNK.headerBytes; offset < xml.length;) {

@@ -16,7 +16,7 @@ const PLAIN_NAME = /^[^#,()[\]]+(?:#[^#,()[\]]+(?:\[\d+\])?)?$/;
 const CUCUMBER_SEPARATOR = /[,#]/;
 
 /** How the runner learns what to run. Each name is `Class#method` or `Class`, without a line break. */
-export type Selection =
+export type InstrumentationSelection =
   | { readonly kind: 'argument' | 'file'; readonly names: readonly string[] }
   | { readonly kind: 'everything' };
 
@@ -24,7 +24,7 @@ export type Selection =
  * Selects tests with the argument `class` if their names fit into it, and otherwise with a file.
  * @param whole the classes that run with all their tests. Their tests are not named, because that would narrow them.
  */
-export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>): Selection {
+export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>): InstrumentationSelection {
   const names = namesOf(tests, whole);
   const fits = bytesOf(names) <= CLASS_ARGUMENT_BYTES && names.every((name) => PLAIN_NAME.test(name));
   return { kind: fits ? 'argument' : 'file', names };
@@ -34,7 +34,7 @@ export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>):
  * Selects scenarios of Cucumber, which reads no file of names. A scenario that its argument cannot express runs with
  * its whole feature, or else with all features.
  */
-export function selectScenarios(tests: readonly Test[], whole: ReadonlySet<string>): Selection {
+export function selectScenarios(tests: readonly Test[], whole: ReadonlySet<string>): InstrumentationSelection {
   const unnamable = tests.filter(({ name }) => CUCUMBER_SEPARATOR.test(name ?? ''));
   const names = namesOf(tests, whole.union(new Set(unnamable.map(({ suite }) => suite))));
   const fits = bytesOf(names) <= SCENARIOS_ARGUMENT_BYTES && !tests.some(({ suite }) => CUCUMBER_SEPARATOR.test(suite));

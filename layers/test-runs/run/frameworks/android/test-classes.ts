@@ -1,6 +1,6 @@
 import type { Test } from '../../../../../src/testing/test.ts';
 import { annotatedMethods, type DexClass, lineageOf } from './dex.ts';
-import { type Names, withoutParameters } from './test-names.ts';
+import { type TestName, withoutParameters } from './test-names.ts';
 
 export const JUNIT4_TEST = 'org.junit.Test';
 const JUNIT5_CLASS_SETUP = 'org.junit.jupiter.api.BeforeAll';
@@ -25,7 +25,7 @@ export class TestClasses {
   }
 
   /** Yields the test methods in the code, any of which a device might leave out of its list. */
-  *testMethods(): Generator<Names, void> {
+  *testMethods(): Generator<TestName, void> {
     for (const { name: suite, isAbstract } of this.#classes.values()) {
       if (isAbstract) continue;
       for (const [name, tags] of annotatedMethods(this.#classes, suite)) {
@@ -36,12 +36,12 @@ export class TestClasses {
     }
   }
 
-  annotationsOf({ suite, name }: Names): readonly string[] {
+  annotationsOf({ suite, name }: TestName): readonly string[] {
     const methods = annotatedMethods(this.#classes, suite);
     return methods.get(withoutParameters(name)) ?? this.#classes.get(suite)?.annotations ?? [];
   }
 
-  hasMethod({ suite, name }: Names): boolean {
+  hasMethod({ suite, name }: TestName): boolean {
     return annotatedMethods(this.#classes, suite).has(withoutParameters(name));
   }
 

@@ -2,7 +2,7 @@ import { qualifiedName } from '../../../../../src/testing/test.ts';
 import type { ReportedTest } from './instrumentation-output.ts';
 
 /** The class and the name that identify a test in the runner's output. */
-export type Names = Pick<ReportedTest, 'suite' | 'name'>;
+export type TestName = Pick<ReportedTest, 'suite' | 'name'>;
 
 /** `Object.toString` ends with a hash code, which differs between processes. */
 const HASH_CODE = /@[\da-f]{1,8}\b/g;
@@ -12,17 +12,17 @@ export function withoutParameters(name: string): string {
 }
 
 /** Returns the qualified name of a test's method, without parameters. */
-export function methodOf({ suite, name }: Names): string {
+export function methodOf({ suite, name }: TestName): string {
   return qualifiedName({ suite, name: withoutParameters(name) });
 }
 
 /** The tests that a device has listed. Their parameters may have other names in the next process. */
 export class ListedNames {
   readonly #qualified: ReadonlySet<string>;
-  readonly #bySuite: ReadonlyMap<string, readonly Names[]>;
-  readonly #withoutHashCodes: ReadonlyMap<string, readonly Names[]>;
+  readonly #bySuite: ReadonlyMap<string, readonly TestName[]>;
+  readonly #withoutHashCodes: ReadonlyMap<string, readonly TestName[]>;
 
-  constructor(tests: readonly Names[]) {
+  constructor(tests: readonly TestName[]) {
     this.#qualified = new Set(tests.map(qualifiedName));
     this.#bySuite = Map.groupBy(tests, ({ suite }) => suite);
     this.#withoutHashCodes = Map.groupBy(tests, withoutHashCodes);
@@ -36,7 +36,7 @@ export class ListedNames {
     return this.#qualified.has(qualifiedName(test));
   }
 
-  inSuite(suite: string): readonly Names[] {
+  inSuite(suite: string): readonly TestName[] {
     return this.#bySuite.get(suite) ?? [];
   }
 
@@ -50,7 +50,7 @@ export class ListedNames {
   }
 
   /** Returns the listed tests from which a reported test differs only in its parameters. */
-  originsOf(reported: Names): readonly Names[] {
+  originsOf(reported: TestName): readonly TestName[] {
     return this.inSuite(reported.suite).filter((listed) => isVariantOf(reported, listed));
   }
 
@@ -58,7 +58,7 @@ export class ListedNames {
    * Finds the tests that a whole class has reported instead of a listed one, as happens with random parameters.
    * @returns no tests if they are fewer than the listed tests that they replace, because then one of those has not run
    */
-  substitutesFor(test: Names, reported: readonly ReportedTest[]): readonly ReportedTest[] {
+  substitutesFor(test: TestName, reported: readonly ReportedTest[]): readonly ReportedTest[] {
     const related = reported.filter((one) => one.suite === test.suite && isVariantOf(one, test));
     const names = new Set(related.map(({ name }) => name));
     const replaced = this.inSuite(test.suite).filter((one) => isVariantOf(one, test) && !names.has(one.name));
@@ -71,10 +71,10 @@ export class ListedNames {
  * Returns whether a test differs from a listed one only in its parameters. JUnit 5 lists a parameterized test once, and
  * appends the parameters to that name.
  */
-function isVariantOf({ name }: Names, listed: Names): boolean {
+function isVariantOf({ name }: TestName, listed: TestName): boolean {
   return withoutParameters(name) === withoutParameters(listed.name) || name.startsWith(`${listed.name} - `);
 }
 
-function withoutHashCodes(test: Names): string {
+function withoutHashCodes(test: TestName): string {
   return qualifiedName(test).replaceAll(HASH_CODE, '@');
 }

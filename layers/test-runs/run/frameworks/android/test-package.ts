@@ -9,7 +9,7 @@ import {
   type TestResult,
 } from '../../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { StepResult } from '../common/framework.ts';
+import type { TestStepResult } from '../common/framework.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
 import { CAPTURED, type Instrumentation } from './adb-scripts.ts';
@@ -22,9 +22,9 @@ import {
   type ReportedTest,
   WHOLE_CLASS,
 } from './instrumentation-output.ts';
-import { type Selection, selectScenarios, selectTests } from './selection.ts';
+import { type InstrumentationSelection, selectScenarios, selectTests } from './selection.ts';
 import { JUNIT4_TEST, TestClasses } from './test-classes.ts';
-import { ListedNames, methodOf, type Names, withoutParameters } from './test-names.ts';
+import { ListedNames, methodOf, type TestName, withoutParameters } from './test-names.ts';
 
 /** What JUnit reports instead of the tests of a class that it cannot load. */
 const BROKEN_CLASS = 'initializationError';
@@ -70,7 +70,7 @@ export class TestPackage {
    * Returns the tests that the device has listed, together with those that only the code of the APK shows.
    * @throws Rejection if the listing has failed
    */
-  async readList(step: StepResult): Promise<readonly Test[]> {
+  async readList(step: TestStepResult): Promise<readonly Test[]> {
     const output = await this.#readOutput(step);
     const { tests, problem } = output;
     const failed = tests.find(({ status, name }) => status === 'failed' && name !== BROKEN_CLASS);
@@ -88,7 +88,7 @@ export class TestPackage {
     return [...tests.map((one) => this.#testOf(one)), ...added];
   }
 
-  select(tests: readonly Test[]): Selection {
+  select(tests: readonly Test[]): InstrumentationSelection {
     const hasScenarios = tests.some(({ suite }) => this.#classes.isFeature(suite));
     return (hasScenarios ? selectScenarios : selectTests)(tests, this.#wholeClassesOf(tests));
   }
@@ -105,7 +105,7 @@ export class TestPackage {
     return test.name === WHOLE_CLASS || isGarbled || hasUnknownParameters;
   }
 
-  async readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
+  async readResults(tests: readonly Test[], step: TestStepResult): Promise<BatchResults> {
     const hasEnded = existsSync(join(step.folder, `${this.instrumentation.name}.ended`));
     const read = await this.#readOutput(step);
     const output = { ...read, tests: read.tests.map((one) => this.#checkAssumption(this.#listed.rename(one))) };
@@ -277,12 +277,12 @@ export class TestPackage {
    * Returns the test methods that are missing from a device's list. A device lists neither the classes that it cannot
    * load nor the tests that are meant for other devices.
    */
-  #unlisted(listed: readonly Names[]): Iterable<Names> {
+  #unlisted(listed: readonly TestName[]): Iterable<TestName> {
     const known = new Set([...listed.map(qualifiedName), ...listed.map(methodOf)]);
     return this.#classes.testMethods().filter((one) => !known.has(qualifiedName(one)));
   }
 
-  #testOf({ suite, name }: Names): Test {
+  #testOf({ suite, name }: TestName): Test {
     const tags = this.#classes.annotationsOf({ suite, name });
     // Several modules may have a class of the same name.
     const prefix = this.#settings.outputs.length > 1 ? `${this.instrumentation.package}/` : '';
@@ -299,11 +299,11 @@ export class TestPackage {
     };
   }
 
-  async #readDevice(step: StepResult): Promise<string> {
+  async #readDevice(step: TestStepResult): Promise<string> {
     return (await Array.fromAsync(readStepLines(step, `${this.instrumentation.name}.device`))).join();
   }
 
-  #readOutput(step: StepResult): Promise<InstrumentationOutput> {
+  #readOutput(step: TestStepResult): Promise<InstrumentationOutput> {
     return parseInstrumentation(readStepLines(step, `${this.instrumentation.name}.log`));
   }
 }
@@ -345,7 +345,7 @@ function worseOf(earlier: Outcome | undefined, later: Outcome): Outcome {
 function resultEntry(
   { id, suite, name }: Test,
   { status, ms, stack, capture, isUnsuited, isUncompleted, needsSuite }: Outcome,
-  step: StepResult,
+  step: TestStepResult,
 ): readonly (readonly [string, TestResult])[] {
   if (status === 'running') return [];
   const reason = stack !== '' && { message: summaryOf(stack), output: clipOutput(stack) };
@@ -363,7 +363,7 @@ function resultEntry(
  * Returns the captured files that are not empty. A device without a display, or with a secure window, gives an empty
  * screenshot.
  */
-function attachmentsIn(capture: string, { folder }: StepResult): readonly Attachment[] {
+function attachmentsIn(capture: string, { folder }: TestStepResult): readonly Attachment[] {
   return Object.values(CAPTURED)
     .filter((name) => statSync(join(folder, posix.basename(capture), name), { throwIfNoEntry: false })?.size)
     .map((name) => ({ name, path: posix.join(capture, name) }));

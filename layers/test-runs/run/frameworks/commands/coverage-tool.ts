@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import type { Detect, FinalPart, Framework, FrameworkRequest, Step } from '../common/framework.ts';
-import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import type { Detect, FinalPart, Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
+import { findProgram, type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { withReasonFirst } from '../common/step-files.ts';
@@ -23,9 +23,9 @@ const SETTINGS = 'package.json .c8rc .c8rc.json .nycrc .nycrc.json .nycrc.yml .n
  */
 const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modules/i;
 
-const CHECKS: Flags = { '--100': 0, '--checkCoverage': 0 };
+const CHECKS: FlagArities = { '--100': 0, '--checkCoverage': 0 };
 const NO_CHECKS = '--100=false --check-coverage=false';
-const REPLACED: Flags = {
+const REPLACED: FlagArities = {
   ...CHECKS,
   '--cache': 0,
   '--reporter': 1,
@@ -68,7 +68,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   if (COUNTS_OTHER_FILES.test(`${flags.join(' ')}\n${textOfFiles(request.folder, files)}`))
     throw new NotDivided(`${name} may count dependencies or files outside of the project`);
   const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;
-  const measured = (step: Step, after = ''): Step => ({
+  const measured = (step: TestStep, after = ''): TestStep => ({
     script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
     // The plugin's name has no extension here, because the measured step moves all files that end with .cjs.
     files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN },
@@ -80,7 +80,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     conclude: `${tool(flags)} ${restore}`,
     report: request.isFollowed ? `${tool(withoutFlags(flags, CHECKS))} ${NO_CHECKS} ${restore}` : '',
   };
-  const merged = (task: 'conclude' | 'report', parts: readonly FinalPart[]): Step => {
+  const merged = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep => {
     const saved = parts.flatMap((part) => part[DATA] ?? []);
     const files = { ...Object.fromEntries(saved.map((text, at) => [`part-${at}`, text])), 'coverage-tool.cjs': PLUGIN };
     const script = `${mergeLcov}\n${asUser[task]}`;

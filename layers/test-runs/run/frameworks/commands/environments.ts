@@ -1,5 +1,5 @@
 import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { listedLines, readStepLines } from '../common/step-files.ts';
@@ -37,7 +37,7 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
     const step = runWhole({ id, script: shellWords(tool.run('-e', id)) }, 'python');
     return { key, step: { ...step, script: `(${step.script})\n${after}` } };
   };
-  const readOne = async (test: Test, key: number, batch: StepResult): Promise<BatchResults> => {
+  const readOne = async (test: Test, key: number, batch: TestStepResult): Promise<BatchResults> => {
     const result = await resultOfSubStep(batch, key);
     if (result === null) return { results: new Map() };
     const read = await readWhole(test, result);

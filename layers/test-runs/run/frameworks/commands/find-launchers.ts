@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
-import type { Launcher } from '../../project/launched-environment.ts';
+import type { PythonLauncher } from '../../project/launched-environment.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 
 /**
@@ -25,7 +25,7 @@ const LAUNCHER = new RegExp(`^(?:${[...Object.keys(QUESTIONS), 'hatch'].join('|'
 const ONLY_LINE = `awk '{ line = $0 } END { if (NR == 1) print line }'`;
 
 /** Returns the program that chooses the Python environment of a command, if there is one. */
-export function findLaunchers(command: readonly string[], folder: string): readonly Launcher[] {
+export function findLaunchers(command: readonly string[], folder: string): readonly PythonLauncher[] {
   const found = findProgram(command, LAUNCHER);
   if (found === null) return [];
   const name = basename(found.program.at(-1) ?? '');
@@ -45,8 +45,8 @@ export function findLaunchers(command: readonly string[], folder: string): reado
 }
 
 /** Returns the launchers that a script may use, judging by the lock files in its folder, or else in the subfolders. */
-export function findLaunchersOfProject(folder: string): readonly Launcher[] {
-  const inFolders = (pattern: string): readonly Launcher[] =>
+export function findLaunchersOfProject(folder: string): readonly PythonLauncher[] {
+  const inFolders = (pattern: string): readonly PythonLauncher[] =>
     Object.entries(LOCK_FILES).flatMap(([name, file]) =>
       globSync(join(pattern, file), { cwd: folder }).flatMap((path) =>
         findLaunchers([name, 'run'], join(folder, dirname(path))),

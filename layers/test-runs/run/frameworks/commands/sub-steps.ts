@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
-import type { Step, StepResult } from '../common/framework.ts';
+import type { TestStep, TestStepResult } from '../common/framework.ts';
 import { readExitCode } from '../common/step-files.ts';
 
 /** A step inside of another one. Its folders are the subfolders `part-KEY` of the outer step's folders. */
 export interface SubStep {
   readonly key: number;
-  readonly step: Step;
+  readonly step: TestStep;
 }
 
 /** Returns a step that runs all the steps, even after a failure, and ends with the first exit code that is not 0. */
-export function joinSteps(steps: readonly SubStep[]): Step {
+export function joinSteps(steps: readonly SubStep[]): TestStep {
   const files = steps.flatMap(({ key, step }) =>
     Object.entries(step.files ?? {}).map(([name, text]) => [`${key}-${name}`, text] as const),
   );
@@ -21,7 +21,7 @@ export function joinSteps(steps: readonly SubStep[]): Step {
 }
 
 /** Returns the result of one of the joined steps, or null if that step has not started. */
-export async function resultOfSubStep(result: StepResult, key: number): Promise<StepResult | null> {
+export async function resultOfSubStep(result: TestStepResult, key: number): Promise<TestStepResult | null> {
   if (!existsSync(join(result.folder, `part-${key}.exit`))) return null;
   const exitCode = await readExitCode(result, `part-${key}`);
   return { ...result, exitCode, folder: join(result.folder, `part-${key}`) };

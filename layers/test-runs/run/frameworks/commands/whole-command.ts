@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
-import type { Detect, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { commandText, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
@@ -133,7 +133,7 @@ export function textOfFiles(folder: string, names: readonly string[]): string {
  * Returns the step that runs a command whole, and leaves the files `command.*`. A daemon that keeps the output open
  * does not hold up the end of the step.
  */
-export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): Step {
+export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): TestStep {
   const observer = observed === 'python' ? observePython(id) : { script: '', files: {} };
   return {
     showsOutput: true,
@@ -163,7 +163,7 @@ exit $quorate_code`,
  * because the command may have stopped at a failed case: neither the quarantine of that case nor its success in another
  * attempt shows that the rest passes.
  */
-export async function readWhole(test: Test, result: StepResult, observer?: Observer): Promise<BatchResults> {
+export async function readWhole(test: Test, result: TestStepResult, observer?: Observer): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'command');
   if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
   const ms = await durationOf(result);
@@ -183,7 +183,7 @@ export async function readWhole(test: Test, result: StepResult, observer?: Obser
 }
 
 /** Returns the cases that a plugin has reported, or else those that can be recognized in the command's output. */
-async function reportedCases(test: Test, result: StepResult): Promise<readonly CaseResult[]> {
+async function reportedCases(test: Test, result: TestStepResult): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
   if (observed.length > 0) return observed;
   const lines = (): AsyncIterable<string> => readStepLines(result, 'command.log');
@@ -197,7 +197,7 @@ function skipIfFailed(one: CaseResult): CaseResult {
   return isFailed(one) ? { ...one, status: 'skipped', message: IGNORED_FAILURE } : one;
 }
 
-async function durationOf(result: StepResult): Promise<number> {
+async function durationOf(result: TestStepResult): Promise<number> {
   const [start = 0, end = 0] = (await Array.fromAsync(readStepLines(result, 'command.times'))).map(Number.parseFloat);
   return Math.max(end - start, 0) * 1000 || 0;
 }

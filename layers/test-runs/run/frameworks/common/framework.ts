@@ -1,5 +1,5 @@
 import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
-import type { Launcher } from '../../project/launched-environment.ts';
+import type { PythonLauncher } from '../../project/launched-environment.ts';
 import type { PulledFolder } from '../../settings/android-settings.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
 
@@ -19,7 +19,7 @@ import type { TestPatterns } from '../../settings/settings.ts';
  * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep only
  * the order of their times. Without a cluster, all workers share the build folder.
  */
-export interface Step {
+export interface TestStep {
   readonly script: string;
   /** The text of each file in `$QUORATE_TEST_IN`, by its name. */
   readonly files?: Readonly<Record<string, string>>;
@@ -41,7 +41,7 @@ export type FinalPart = Readonly<Record<string, string>>;
 export const FINAL_REPORT = 'final-report';
 
 /** What a step has produced so far. */
-export interface StepResult {
+export interface TestStepResult {
   /** The exit code, or null if the step was stopped or is still running. */
   readonly exitCode: number | null;
   /** The end of what the step wrote to both streams. */
@@ -99,7 +99,7 @@ export interface Framework {
    */
   readonly installed?: readonly string[];
   /** The programs that choose the command's Python environment. Workers need that environment wherever it is stored. */
-  readonly launchers?: readonly Launcher[];
+  readonly launchers?: readonly PythonLauncher[];
   /**
    * The script that is the only test of this framework. The frameworks that the script starts are divided (see
    * ../../scripts).
@@ -108,22 +108,22 @@ export interface Framework {
   /** The steps of a framework that runs its tests on the device of each worker. */
   readonly device?: {
     /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
-    readonly install: Step;
+    readonly install: TestStep;
     /** Runs after a timeout, and fails unless the device still works. Its files are attached to the unfinished test. */
-    readonly inspect: Step;
+    readonly inspect: TestStep;
     /** Returns how to fetch what a batch of these tests has written on the device, or null if nothing is wanted. */
-    pull?(tests: readonly Test[]): Pull | null;
+    pull?(tests: readonly Test[]): FolderPull | null;
     /** How the video of a batch is ended. If it is absent, batches record no video. */
     readonly recording?: Recording | undefined;
   };
   /** The step that lists the tests. */
-  readonly list: Step;
+  readonly list: TestStep;
   /**
    * Returns the tests that the step `list` has found, which are none for an empty suite.
    * @throws Rejection if the listing has failed. The caller then shows the step's output.
    * @throws NotDivided if the command must run whole
    */
-  readList(result: StepResult): Promise<readonly Test[]>;
+  readList(result: TestStepResult): Promise<readonly Test[]>;
   /**
    * Returns the text that lets the listing process go on to run these tests as a batch. If a framework has this
    * function, all workers start `list` at once, and `readList` gets the first list, with the exit code 0.
@@ -142,30 +142,30 @@ export interface Framework {
    * Returns the step that runs exactly these tests on one processor. The step prints something at least once for each
    * test.
    */
-  run(tests: readonly Test[]): Step;
+  run(tests: readonly Test[]): TestStep;
   /**
    * Returns the step for checks of the whole run, such as coverage thresholds, or null if there is nothing to check.
    * The step runs on one worker after all tests have a result. Unless it exits with 0, the run fails with its output.
    * Its files named `coverage*` replace what the batches have measured for the same sources.
    */
-  conclude?(parts: readonly FinalPart[]): Step | null;
+  conclude?(parts: readonly FinalPart[]): TestStep | null;
   /**
    * Returns the step that writes the framework's own reports, or null if there are none. It runs instead of `conclude`
    * if tests have failed.
    */
-  report?(parts: readonly FinalPart[]): Step | null;
+  report?(parts: readonly FinalPart[]): TestStep | null;
   /**
    * Returns the step that finds the ports of the servers that batches start, or null if they start none. The step runs
    * first on each worker that may share its network, and prints `quorate-port STATE NETWORK PORT` for each server.
    * STATE is `served` if batches would use a server that is running already, and otherwise `free`. Of the workers that
    * print the same NETWORK and PORT, only one gets batches.
    */
-  findPorts?(): Step | null;
+  findPorts?(): TestStep | null;
   /**
    * Returns the results that can be read, even if files are missing or damaged. It is also called while the step runs,
    * so it must have no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
    */
-  readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults>;
+  readResults(tests: readonly Test[], result: TestStepResult): Promise<BatchResults>;
 }
 
 /** Each batch starts a video of the screen, and one of these steps ends it. */
@@ -173,13 +173,13 @@ export interface Recording {
   /** Which cases get the video. */
   readonly keeps: 'failed' | 'all';
   /** The step whose files are the video. If it fails, its last line says what is missing. */
-  readonly save: Step;
-  readonly discard: Step;
+  readonly save: TestStep;
+  readonly discard: TestStep;
 }
 
 /** A step that fetches folders from a device, and the archives that it leaves. */
-export interface Pull {
-  readonly step: Step;
+export interface FolderPull {
+  readonly step: TestStep;
   readonly archives: readonly PulledArchive[];
 }
 

@@ -12,7 +12,7 @@ const LAUNCHER =
 const FRAMEWORK = /(^|\/)(pytest|vitest|jest|_?mocha|playwright)(\.[cm]?js)?$/;
 
 /** A command, divided after the name of the framework. */
-export interface Invocation {
+export interface ProgramInvocation {
   readonly program: readonly string[];
   readonly args: readonly string[];
 }
@@ -21,10 +21,10 @@ export interface Invocation {
  * The number of words that each flag consumes, unless it is written as `--flag=value`. A flag never consumes another
  * flag.
  */
-export type Flags = Readonly<Record<string, number>>;
+export type FlagArities = Readonly<Record<string, number>>;
 
 /** Divides a command after the program with a matching name, or returns null if the command starts no such program. */
-export function findProgram(command: readonly string[], name: RegExp): Invocation | null {
+export function findProgram(command: readonly string[], name: RegExp): ProgramInvocation | null {
   const index = command.findIndex((word) => !word.includes('=') && name.test(basename(word)));
   if (index < 0 || (index > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
   if (command.slice(0, index).some((word) => FRAMEWORK.test(word))) return null;
@@ -32,7 +32,7 @@ export function findProgram(command: readonly string[], name: RegExp): Invocatio
 }
 
 /** Returns the arguments without these flags and their values. */
-export function withoutFlags(args: readonly string[], flags: Flags): string[] {
+export function withoutFlags(args: readonly string[], flags: FlagArities): string[] {
   let valuesToDrop = 0;
   return args.flatMap((word, at) => {
     if (!word.startsWith('-')) {

@@ -1,5 +1,5 @@
 import type { CaseResult } from '../../../../../src/testing/test.ts';
-import type { Step, StepResult } from './framework.ts';
+import type { TestStep, TestStepResult } from './framework.ts';
 
 /** Reports the cases of a command that runs whole. It has no part in the verdict, which is the exit code. */
 export interface Observer {
@@ -8,12 +8,12 @@ export interface Observer {
    * @param command the command as the user gave it, with wrappers such as c8
    * @param test the id of the one test that stands for the command
    */
-  step(command: readonly string[], test: string): Step;
+  step(command: readonly string[], test: string): TestStep;
   /**
    * Reads the cases from the step, all of whose output is in the file `command.log`. Without this method, the cases are
    * those in the `end` events of `test` in `events.jsonl`.
    */
-  readCases?(result: StepResult): Promise<readonly CaseResult[]>;
+  readCases?(result: TestStepResult): Promise<readonly CaseResult[]>;
 }
 
 /**

@@ -6,7 +6,7 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { type FoundTest, reportedAsListed } from '../../../../../src/testing/found-tests.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { StepResult } from './framework.ts';
+import type { TestStepResult } from './framework.ts';
 import { linesIn } from './step-files.ts';
 
 /** The exit codes of the frameworks and of make if tests have failed. mocha exits with their number, up to 255. */
@@ -59,7 +59,7 @@ const DAMAGED: Event = { event: 'problem', text: 'the results file is truncated 
  * Returns the tests of all `list` events of a step.
  * @throws Rejection if the step has failed or has no such event
  */
-export async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
+export async function readList({ folder, exitCode }: TestStepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `listing the tests failed with exit code ${exitCode}`);
   const lists = (await Array.fromAsync(eventsIn(folder))).filter((one) => one.event === 'list');
   if (lists.length > 0) return lists.flatMap(({ tests }) => tests);
@@ -70,7 +70,7 @@ export async function readList({ folder, exitCode }: StepResult): Promise<readon
 }
 
 /** Returns the unit of each test, separately for each `list` event of a step. */
-export async function listedUnits({ folder }: StepResult): Promise<readonly (readonly string[])[]> {
+export async function listedUnits({ folder }: TestStepResult): Promise<readonly (readonly string[])[]> {
   const lists: string[][] = [];
   for await (const one of eventsIn(folder))
     if (one.event === 'list') lists.push(one.tests.map(({ id, unit = id }) => unit));
@@ -78,13 +78,13 @@ export async function listedUnits({ folder }: StepResult): Promise<readonly (rea
 }
 
 /** Returns the number of failed cases after which the listed command stops, or Infinity if it never does. */
-export async function listedMaxFailures({ folder }: StepResult): Promise<number> {
+export async function listedMaxFailures({ folder }: TestStepResult): Promise<number> {
   for await (const one of eventsIn(folder)) if (one.event === 'limit') return one.failures;
   return Infinity;
 }
 
 /** Returns the results of a batch from the events that its plugin has written so far. */
-export async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
+export async function readResults(tests: readonly Test[], step: TestStepResult): Promise<BatchResults> {
   const results = new Map<string, { ms: number; cases: CaseResult[] }>();
   const selections: (readonly FoundTest[])[] = [];
   const running = new Map<string, NonNullable<BatchResults['unfinished']>>();
@@ -114,7 +114,7 @@ export function isFailed({ status }: CaseResult): boolean {
 }
 
 /** Returns an error if a step has failed, for use when its tests give it no reason to fail. */
-export function unexplainedExit({ exitCode, output }: StepResult): Pick<BatchResults, 'error'> {
+export function unexplainedExit({ exitCode, output }: TestStepResult): Pick<BatchResults, 'error'> {
   if (exitCode === 0 || exitCode === null) return {};
   return { error: `the command ended with exit code ${exitCode}, which no failed test explains\n${output}` };
 }

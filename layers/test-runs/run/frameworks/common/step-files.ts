@@ -4,7 +4,7 @@ import { Rejection } from '../../../../../src/base/errors.ts';
 import { splitLines } from '../../../../../src/base/line-splitter.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { Step, StepResult } from './framework.ts';
+import type { TestStep, TestStepResult } from './framework.ts';
 
 /** The number of lines that are shown of the output of a failed final check. */
 const SHOWN_LINES = 200;
@@ -18,7 +18,7 @@ const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 export const NOT_STARTED: readonly (number | null)[] = [126, 127];
 
 /** Yields the lines of a file that a step has left, or nothing if the file is missing. */
-export function readStepLines({ folder }: StepResult, name: string): AsyncGenerator<string, void> {
+export function readStepLines({ folder }: TestStepResult, name: string): AsyncGenerator<string, void> {
   return linesIn(join(folder, name));
 }
 
@@ -26,20 +26,20 @@ export function readStepLines({ folder }: StepResult, name: string): AsyncGenera
  * Returns the lines of the step's file `list`.
  * @throws Rejection if the step has failed
  */
-export async function listedLines(result: StepResult): Promise<readonly string[]> {
+export async function listedLines(result: TestStepResult): Promise<readonly string[]> {
   if (result.exitCode !== 0)
     throw new Rejection('invalidRequest', `listing the tests failed with exit code ${result.exitCode}`);
   return await Array.fromAsync(readStepLines(result, 'list'));
 }
 
 /** Returns a script that acts like the command, and also leaves the files `NAME.log` and `NAME.exit`. */
-export function logged(command: string, name: string): string {
+export function withLogFiles(command: string, name: string): string {
   const path = `"$QUORATE_TEST_OUT"/${name}`;
   return `{ (${command}) 2>&1; echo $? >${path}.exit; } | tee ${path}.log; (exit "$(cat ${path}.exit)")`;
 }
 
-/** Returns the exit code of a `logged` command, or null if the command has not ended. */
-export async function readExitCode(result: StepResult, name: string): Promise<number | null> {
+/** Returns the exit code of a `withLogFiles` command, or null if the command has not ended. */
+export async function readExitCode(result: TestStepResult, name: string): Promise<number | null> {
   const [line] = await Array.fromAsync(readStepLines(result, `${name}.exit`));
   return line === undefined ? null : Number(line);
 }
@@ -64,7 +64,7 @@ export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): Async
  * @param reason a command that prints the first lines. It finds the output in the file `$log`, and the exit code in
  *   `$code`.
  */
-export function withReasonFirst(step: Step, reason: string, shownLines = SHOWN_LINES): Step {
+export function withReasonFirst(step: TestStep, reason: string, shownLines = SHOWN_LINES): TestStep {
   const script = `log=$QUORATE_TEST_OUT/check.log
 (eval ${quote(step.script)}) >"$log" 2>&1 && exit
 code=$?; ${reason}; tail -n ${shownLines} "$log"; exit $code`;

@@ -2,9 +2,9 @@ import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
-import { foldersFrom } from '../../project/places.ts';
+import { foldersFrom } from '../../project/copied-folders.ts';
 import { TIMES } from '../../project/relocate.ts';
-import type { FrameworkRequest, Step } from '../common/framework.ts';
+import type { FrameworkRequest, TestStep } from '../common/framework.ts';
 
 const CACHE_FILE = 'CMakeCache.txt';
 const MOVE = readFileSync(new URL('../plugins/move-cmake-build.pl', import.meta.url), 'utf8');
@@ -33,7 +33,7 @@ else rm -rf "$copy" && false; fi`;
  * @param folder the folder of the command on this machine
  * @param mayStay a shell condition under which the step also runs if the builds cannot be moved
  */
-export function withMovedBuild(folder: string, { script, files }: Step, mayStay = 'false'): Step {
+export function withMovedBuild(folder: string, { script, files }: TestStep, mayStay = 'false'): TestStep {
   const identity = quote(`${hostname()} ${statSync(folder, { bigint: true }).ino}`);
   const enter = `unverified=${quote(folder)}
 if ${IS_LOCAL} || [ "$(uname -n) $(perl -e 'print +(stat shift)[1]' "$unverified")" = ${identity} ]; then unverified=; fi

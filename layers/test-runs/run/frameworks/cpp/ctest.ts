@@ -5,7 +5,7 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
-import type { Framework, FrameworkRequest, Step } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
@@ -101,7 +101,7 @@ export function ctestObserver(request: FrameworkRequest): Observer {
  * Returns a step that runs the script in the worker's copies of the named builds. The step fails if they are missing,
  * whereas CTest would pass.
  */
-export function inOwnBuilds(request: FrameworkRequest, script: string): Step {
+export function inOwnBuilds(request: FrameworkRequest, script: string): TestStep {
   const { command, folder } = request;
   const checks = namedBuilds(request).map((path) => {
     const message = `workers lack the build folder ${path}; ${NEXT}`;
@@ -126,7 +126,7 @@ export function expectingOwnBuilds(whole: Framework, request: FrameworkRequest):
   const note = `for build in ${paths.join(' ')}; do
   case $build in /?*) printf '%s\\n' "$build" "$build"/build* ;; esac
 done >>"$QUORATE_TEST_IN/ctest.reached"`;
-  const checked = (step: Step): Step => ({
+  const checked = (step: TestStep): TestStep => ({
     ...step,
     files: { ...step.files, ctest: NOTE_BUILD, 'ctest.mk': NOTE_TARGET },
     script: `${NOTE_BUILDS}\n(${step.script}\n) || exit\n${note}\n${EXPECT_OWN_BUILDS}`,

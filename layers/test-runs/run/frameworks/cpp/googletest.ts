@@ -3,10 +3,10 @@ import { createReadStream, statSync } from 'node:fs';
 import { isAbsolute, relative, resolve } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
+import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
 import { summaryOf, Transcript, withDetails } from '../common/transcript.ts';
 import { IS_LOCAL, namedBuilds, withMovedBuild } from './cmake-build.ts';
 
@@ -39,7 +39,7 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   const builds = namedBuilds({ command: [program], folder });
   // Most programs need no paths, but none may find the libraries or data of another checkout.
   const mayStay = `${IS_LOCAL} || [ ! -e ${quote(folder)} ]`;
-  const moved = (step: Step): Step => (builds.length > 0 ? withMovedBuild(folder, step, mayStay) : step);
+  const moved = (step: TestStep): TestStep => (builds.length > 0 ? withMovedBuild(folder, step, mayStay) : step);
   return {
     name: 'gtest',
     startupMs: 50,
@@ -54,7 +54,7 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
     },
     run(tests) {
       const step = moved({
-        script: logged(`${start} ${outputFlag(request)} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
+        script: withLogFiles(`${start} ${outputFlag(request)} --gtest_flagfile="$QUORATE_TEST_IN/flags"`, 'gtest'),
         files: { flags: `--gtest_filter=${tests.map(({ id }) => id).join(':')}\n` },
       });
       return { ...step, script: `quorate_start=$PWD\n${step.script}` };
@@ -84,7 +84,7 @@ async function hasSignature(path: string): Promise<boolean> {
   return false;
 }
 
-async function readList(result: StepResult): Promise<readonly Test[]> {
+async function readList(result: TestStepResult): Promise<readonly Test[]> {
   const tests: Test[] = [];
   let suite = '';
   for await (const line of readStepLines(result, 'list')) {
@@ -96,7 +96,7 @@ async function readList(result: StepResult): Promise<readonly Test[]> {
   return tests;
 }
 
-async function readResults(tests: readonly Test[], result: StepResult): Promise<BatchResults> {
+async function readResults(tests: readonly Test[], result: TestStepResult): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'gtest');
   const read = withDetails((await readOutput(tests, readStepLines(result, 'gtest.log'))).conclude(exitCode), detailsOf);
   // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.

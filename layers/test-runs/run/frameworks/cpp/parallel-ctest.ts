@@ -2,10 +2,10 @@ import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { BatchResults, Test, TestResult } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { logged, readStepLines } from '../common/step-files.ts';
+import { withLogFiles, readStepLines } from '../common/step-files.ts';
 import { namedBuilds } from './cmake-build.ts';
 import { ctestObserver, escapedForCtest, inOwnBuilds, readCtestOutput } from './ctest.ts';
 
@@ -63,7 +63,7 @@ ${shellWords(command)} --show-only=json-v1 >"$QUORATE_TEST_OUT/list"`;
     run(tests) {
       const names = `^(${tests.map(({ id }) => escapedForCtest(id)).join('|')})$`;
       const own = ['-j1', '--output-on-failure', '--no-tests=ignore', '-R', names];
-      return inOwnBuilds(request, logged(shellWords([...program, ...kept, ...own]), 'command'));
+      return inOwnBuilds(request, withLogFiles(shellWords([...program, ...kept, ...own]), 'command'));
     },
     readResults,
   };
@@ -82,7 +82,7 @@ function keptArguments(args: readonly string[]): readonly string[] | null {
   return kept;
 }
 
-async function readTests(result: StepResult, notDivided: (reason: string) => NotDivided): Promise<readonly Test[]> {
+async function readTests(result: TestStepResult, notDivided: (reason: string) => NotDivided): Promise<readonly Test[]> {
   const text = (await Array.fromAsync(readStepLines(result, 'list'))).join('\n');
   const tests = Listing.safeParse(parseJsonOrNull(text.slice(text.indexOf('{')))).data?.tests ?? [];
   if (result.exitCode !== 0 || tests.length === 0) throw notDivided('CTest lists no tests');
@@ -107,7 +107,7 @@ async function readTests(result: StepResult, notDivided: (reason: string) => Not
   }));
 }
 
-async function readTotal(result: StepResult): Promise<number | null> {
+async function readTotal(result: TestStepResult): Promise<number | null> {
   for await (const line of readStepLines(result, 'names')) {
     const total = TOTAL.exec(line)?.[1];
     if (total !== undefined) return Number(total);
@@ -115,7 +115,7 @@ async function readTotal(result: StepResult): Promise<number | null> {
   return null;
 }
 
-async function readResults(tests: readonly Test[], step: StepResult): Promise<BatchResults> {
+async function readResults(tests: readonly Test[], step: TestStepResult): Promise<BatchResults> {
   const byName = Map.groupBy(await readCtestOutput(readStepLines(step, 'command.log')), ({ name }) => name);
   const results = new Map<string, TestResult>();
   for (const { id } of tests) {

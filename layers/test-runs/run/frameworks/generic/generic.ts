@@ -8,7 +8,7 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import { readJunit } from '../../results/read-junit.ts';
-import type { Framework, StepResult } from '../common/framework.ts';
+import type { Framework, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
 import { readTap, type ReportedCases, TAP_SEPARATOR } from './read-tap.ts';
@@ -95,7 +95,7 @@ export function genericFramework(command: readonly string[], list: string): Fram
   };
 }
 
-async function readList({ folder, exitCode }: StepResult): Promise<readonly Test[]> {
+async function readList({ folder, exitCode }: TestStepResult): Promise<readonly Test[]> {
   if (exitCode !== 0) throw new Rejection('invalidRequest', `--list failed with exit code ${exitCode}`);
   const text = decodeText(await readFile(join(folder, 'tests')), 'the output of --list');
   if (text.includes('\0')) throw new Rejection('invalidRequest', '--list printed a null byte; print one test per line');
@@ -159,7 +159,7 @@ function fillScript(script: string): string {
 }
 
 /** Reads the results of a batch that has started one process for each test. */
-async function readSeparate(tests: readonly Test[], step: StepResult, format: Format): Promise<BatchResults> {
+async function readSeparate(tests: readonly Test[], step: TestStepResult, format: Format): Promise<BatchResults> {
   const results = new Map<string, TestResult>();
   for (const [at, test] of tests.entries()) {
     const execution = await readExecution(join(step.folder, String(at)), format);
@@ -173,7 +173,7 @@ async function readSeparate(tests: readonly Test[], step: StepResult, format: Fo
  * Reads the results of a batch that has started one process for all tests. A test whose result is uncertain gets none,
  * and so runs again in a smaller batch.
  */
-async function readTogether(tests: readonly Test[], step: StepResult, format: Format): Promise<BatchResults> {
+async function readTogether(tests: readonly Test[], step: TestStepResult, format: Format): Promise<BatchResults> {
   if (tests.length === 1) return readSeparate(tests, step, format);
   const execution = await readExecution(join(step.folder, '0'), format);
   const results = new Map<string, TestResult>();

@@ -6,7 +6,7 @@ import type { Test } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
-import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
+import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
 import { joinResults, withDetails } from '../common/transcript.ts';
 import { GoCommand } from './go-command.ts';
 import { type GoPackages, GoSelection, listPackages, listTests, packagesIn } from './go-listing.ts';
@@ -166,5 +166,5 @@ function scriptOf(
   if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
   // Go omits debug information by itself only without `-o`.
   if (!go.flags.has('ldflags')) flags.push('${programs:+"-ldflags=-s -w"}');
-  return `${logged(go.test(packages, flags), `${index}`)} || failed=$?`;
+  return `${withLogFiles(go.test(packages, flags), `${index}`)} || failed=$?`;
 }

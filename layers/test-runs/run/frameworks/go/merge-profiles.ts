@@ -1,5 +1,5 @@
 import { quote } from '../../../../../src/base/text.ts';
-import type { FinalPart, Step } from '../common/framework.ts';
+import type { FinalPart, TestStep } from '../common/framework.ts';
 import type { GoCommand } from './go-command.ts';
 
 const PART = 'final-profile';
@@ -24,7 +24,7 @@ export const SAVE_PROFILE = `cat "$QUORATE_TEST_OUT"/coverage-*.out 2>/dev/null 
  * Returns the step that writes the profiles of all batches to the file that `-coverprofile` names, or null if there are
  * none.
  */
-export function mergeProfiles({ flags }: GoCommand, parts: readonly FinalPart[]): Step | null {
+export function mergeProfiles({ flags }: GoCommand, parts: readonly FinalPart[]): TestStep | null {
   const saved = parts.flatMap((part) => part[PART] ?? []);
   if (saved.length === 0) return null;
   const script = `cd -- ${quote(flags.get('C') ?? '.')} && cd -- ${quote(flags.get('outputdir') || '.')} || exit

@@ -4,12 +4,19 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import { clipOutput } from '../../results/describe-case.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
-import { type ClassRun, type JavaCase, javaSuite, type JavaTool, type Observed, observerOf } from './java-suite.ts';
+import {
+  type ClassRun,
+  type JavaCase,
+  javaSuite,
+  type JavaTool,
+  type BuildObservation,
+  observerOf,
+} from './java-suite.ts';
 
 const INIT_SCRIPT = readFileSync(new URL('../plugins/quorate.gradle', import.meta.url), 'utf8');
 
@@ -50,7 +57,7 @@ type Event = z.infer<typeof Event>;
 const GRADLE: JavaTool = {
   name: 'gradle',
   buildFiles: '-name build.gradle -o -name build.gradle.kts',
-  findObstacle(scripts) {
+  findReasonNotToDivide(scripts) {
     const setting = UNDIVIDED_SETTING.exec(scripts)?.[0];
     return setting && `the build uses ${setting}`;
   },
@@ -77,7 +84,7 @@ export async function detectGradle(request: FrameworkRequest): Promise<Framework
 }
 
 /** Returns a failing step if a task that requires tests has found none in any batch, and otherwise null. */
-function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]): Step | null {
+function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]): TestStep | null {
   const lines = new Set(parts.flatMap((part) => part['final']?.split('\n') ?? []));
   const required = [...lines].flatMap((line) => /^required (.*)/.exec(line)?.[1] ?? []);
   const empty = required.filter((task) => !lines.has(`found ${task}`));
@@ -85,7 +92,7 @@ function checkRequiredTasks(parts: readonly Readonly<Record<string, string>>[]):
 }
 
 /** Reads what the init script has recorded. */
-export async function readGradleEvents(result: StepResult): Promise<Observed> {
+export async function readGradleEvents(result: TestStepResult): Promise<BuildObservation> {
   const classes = new Map<string, ClassRun & { printed: string; isRunning: boolean }>();
   let isDamaged = false;
   for await (const line of readStepLines(result, 'events')) {

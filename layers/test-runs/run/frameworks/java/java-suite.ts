@@ -1,8 +1,8 @@
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../../src/testing/verdicts.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
-import { listedLines, logged, readStepLines } from '../common/step-files.ts';
+import { listedLines, withLogFiles, readStepLines } from '../common/step-files.ts';
 import { ExecutionFilter } from './executions.ts';
 
 /**
@@ -36,7 +36,7 @@ export interface ClassRun {
 }
 
 /** What the reports and the log of a build show about its tests. */
-export interface Observed {
+export interface BuildObservation {
   readonly classes: readonly ClassRun[];
   /** The classes with an execution that has started and not ended, in that order. */
   readonly running: readonly string[];
@@ -53,7 +53,7 @@ export interface JavaTool {
   /** An expression of `find` for the files that configure the build. */
   readonly buildFiles: string;
   /** Returns why these files rule out batches. The plugin also finds inherited settings, and then runs all classes. */
-  findObstacle(buildFiles: string): string | undefined;
+  findReasonNotToDivide(buildFiles: string): string | undefined;
   /** Whether the plugin will run all classes in any batch, so that there must be only one. */
   needsOneBatch?(buildFiles: string): boolean;
   /**
@@ -62,9 +62,9 @@ export interface JavaTool {
    */
   narrow?(classes: readonly Test[]): readonly Test[];
   /** Returns the step that runs the command with the plugin. */
-  step(command: readonly string[]): Step;
+  step(command: readonly string[]): TestStep;
   /** Reads what a step has done so far. Its output is in the file `command.log`. */
-  observe(result: StepResult): Promise<Observed>;
+  observe(result: TestStepResult): Promise<BuildObservation>;
   /** Returns the arguments that run one method, or the whole class if `method` is null. */
   selectorOf(className: string, method: string | null): readonly string[];
 }
@@ -87,7 +87,7 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     async readList(result) {
       listed = await readClasses(result);
       const build = (await Array.fromAsync(readStepLines(result, 'build'))).join('\n');
-      const reason = listed.length === 0 ? 'src/test has no classes' : tool.findObstacle(build);
+      const reason = listed.length === 0 ? 'src/test has no classes' : tool.findReasonNotToDivide(build);
       if (reason !== undefined) throw new NotDivided(reason, observerOf(tool));
       listed = tool.narrow?.(listed) ?? listed;
       const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
@@ -104,7 +104,7 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
       const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: '' }) };
       const excluded = filter.excludedIds(tests).join('\n');
       const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
-      return { script: logged(script, 'command'), files: { ...files, ...selection, excluded, omitted } };
+      return { script: withLogFiles(script, 'command'), files: { ...files, ...selection, excluded, omitted } };
     },
     readResults: (tests, result) => readBatch(tool, tests, { listed, filter, continues: needsList }, result),
   };
@@ -119,7 +119,7 @@ export function observerOf(tool: JavaTool): Observer {
 }
 
 /** Returns a test for each listed class, whose group is its module. Classes with the same name are one test. */
-export async function readClasses(result: StepResult): Promise<readonly Test[]> {
+export async function readClasses(result: TestStepResult): Promise<readonly Test[]> {
   const classes = (await listedLines(result)).flatMap((file) => {
     const moduleEnd = Math.max(file.indexOf('/src/'), 0);
     const suite = TEST_SOURCE.exec(file.slice(moduleEnd))?.groups?.['path']?.replaceAll('/', '.') ?? '';
@@ -137,7 +137,7 @@ async function readBatch(
   tool: JavaTool,
   batch: readonly Test[],
   { listed, filter, continues }: { listed: readonly Test[]; filter: ExecutionFilter; continues: boolean },
-  step: StepResult,
+  step: TestStepResult,
 ): Promise<BatchResults> {
   const { classes, running, hasCrashed, hasFailed, damage } = await tool.observe(step);
   const hasStopped = step.exitCode !== 0 || (continues && hasCrashed);

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { quote } from '../../../../../src/base/text.ts';
 import { readJunit } from '../../results/read-junit.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines, withReasonFirst } from '../common/step-files.ts';
-import { type ClassRun, javaSuite, type JavaTool, type Observed, observerOf } from './java-suite.ts';
+import { type ClassRun, javaSuite, type JavaTool, type BuildObservation, observerOf } from './java-suite.ts';
 import { hasEmptyExecution, maySelect } from './specified-tests.ts';
 
 const EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
@@ -54,7 +54,7 @@ fi`;
 const MAVEN: JavaTool = {
   name: 'maven',
   buildFiles: '-name pom.xml -o -name maven.config',
-  findObstacle: findReasonInPoms,
+  findReasonNotToDivide: findReasonInPoms,
   step: stepWithExtension,
   observe: readSurefireReports,
   selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
@@ -77,7 +77,7 @@ export async function detectMaven(request: FrameworkRequest): Promise<Framework 
       const step = stepWithExtension(words);
       return isFollowed ? { ...step, files: { ...step.files, followed: '' } } : step;
     },
-    findObstacle: (poms) => findReasonInPoms(relevant(poms)),
+    findReasonNotToDivide: (poms) => findReasonInPoms(relevant(poms)),
     needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
   };
   // The flag -q is removed, because only the log shows which class is running.
@@ -128,7 +128,7 @@ function findReasonInPoms(poms: string): string | undefined {
   return goal && `the goal \`${goal}\` runs after the tests`;
 }
 
-function stepWithExtension(command: readonly string[]): Step {
+function stepWithExtension(command: readonly string[]): TestStep {
   const program = quote(findProgram(command, PROGRAM)?.program.at(-1) ?? command[0] ?? '');
   // Local workers share the build folder, so the extension appears there at once.
   const script = `extension="\${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-${hash('sha256', EXTENSION).slice(0, 16)}"
@@ -152,7 +152,7 @@ ${shellWords(command)} -B -Dmaven.ext.class.path="$extension/classes"`;
 }
 
 /** Reads the reports that the extension has collected. */
-export async function readSurefireReports(result: StepResult): Promise<Observed> {
+export async function readSurefireReports(result: TestStepResult): Promise<BuildObservation> {
   const { times, ...log } = await readLog(result);
   const classes: ClassRun[] = [];
   const problems: string[] = [];
@@ -168,7 +168,9 @@ export async function readSurefireReports(result: StepResult): Promise<Observed>
   return { ...log, classes, ...(problems.length > 0 && { damage: problems.join('; ') }) };
 }
 
-async function readLog(result: StepResult): Promise<Omit<Observed, 'classes'> & { times: Map<string, number> }> {
+async function readLog(
+  result: TestStepResult,
+): Promise<Omit<BuildObservation, 'classes'> & { times: Map<string, number> }> {
   const times = new Map<string, number>();
   const running = new Array<string>();
   let hasCrashed = false;

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
-import type { FinalPart, Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { FinalPart, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { findProgram } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
@@ -38,7 +38,7 @@ const PRELOAD = String.raw`" --require \"$QUORATE_TEST_IN/node_modules/preload.c
 const SET_OPTIONS = `export NODE_OPTIONS="$NODE_OPTIONS"${PRELOAD}`;
 
 const PRINT_REASON = `grep -i threshold "$log" || echo 'merging the reports of the batches failed'`;
-const NO_COVERAGE: Step = {
+const NO_COVERAGE: TestStep = {
   script: "echo 'no batch has returned its coverage, so the thresholds are not met'; exit 1",
 };
 
@@ -51,7 +51,7 @@ while [ -n "$folder" ]; do programs=$programs$folder/node_modules/.bin: folder=\
 export PATH="$programs$PATH"`;
 
 /** What a plugin finds in the configuration, and adds to its list of tests. */
-const Listing = z.object({
+const PluginListing = z.object({
   notices: z.array(z.string()),
   /** Why the command must run whole. */
   undivided: z.string().exactOptional(),
@@ -77,7 +77,7 @@ const Listing = z.object({
    */
   paths: z.object({ count: z.number(), areGlobs: z.boolean() }).exactOptional(),
 });
-export type Listing = z.infer<typeof Listing>;
+export type PluginListing = z.infer<typeof PluginListing>;
 
 /** The scripts and options from which `pluginSteps` builds the steps of a JavaScript framework. */
 export interface NodePlugin {
@@ -86,11 +86,11 @@ export interface NodePlugin {
   readonly options?: Readonly<Record<string, unknown>>;
   readonly list: string;
   /** Returns the step for a batch. If this is absent, batches run the script that lists. */
-  readonly run?: (tests: readonly Test[], listing: Listing) => Step;
+  readonly run?: (tests: readonly Test[], listing: PluginListing) => TestStep;
   /** Returns a script that merges the `final*` files of the batches, which it finds as `$QUORATE_TEST_IN/part-N`. */
-  readonly merge?: (listing: Listing) => string;
+  readonly merge?: (listing: PluginListing) => string;
   /** Returns whether batches start servers. If so, the script that lists also runs as `Framework.findPorts`. */
-  readonly startsServers?: (listing: Listing) => boolean;
+  readonly startsServers?: (listing: PluginListing) => boolean;
 }
 
 export interface NodeInvocation {
@@ -110,7 +110,7 @@ export const OBSERVER: Observer = {
  * Returns a script to put before any other one, so that the cases of mocha, jest, vitest and Playwright in that are
  * reported as those of one test.
  */
-export function observeJavaScript(test: string): Required<Pick<Step, 'script' | 'files'>> {
+export function observeJavaScript(test: string): Required<Pick<TestStep, 'script' | 'files'>> {
   return withPlugins({ script: SET_OPTIONS }, { whole: test });
 }
 
@@ -118,7 +118,10 @@ export function observeJavaScript(test: string): Required<Pick<Step, 'script' | 
  * Adds the plugins to a step.
  * @param request the content of `batch.json`, which batch.cjs reads
  */
-export function withPlugins({ script, files }: Step, request: object): Required<Pick<Step, 'script' | 'files'>> {
+export function withPlugins(
+  { script, files }: TestStep,
+  request: object,
+): Required<Pick<TestStep, 'script' | 'files'>> {
   return { script: `${INSTALL}\n${script}`, files: { ...PLUGINS, ...files, 'batch.json': JSON.stringify(request) } };
 }
 
@@ -130,8 +133,8 @@ export function selectionOf(tests: readonly Test[]): string {
 /** Returns the steps of a framework whose plugin uses batch.cjs. */
 export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'startupMs'> {
   const { list, run, merge, startsServers, ...request } = plugin;
-  let listing: Listing = { notices: [] };
-  const mergeStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): Step | null => {
+  let listing: PluginListing = { notices: [] };
+  const mergeStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     if (merge === undefined || listing.undivided !== undefined || parts.length === 0) return null;
     const texts = parts.flatMap((part) => Object.values(part));
     if (texts.length === 0) return task === 'conclude' && listing.defersThresholds ? NO_COVERAGE : null;
@@ -163,9 +166,9 @@ export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'start
   };
 }
 
-async function readListing(result: StepResult): Promise<Listing> {
+async function readListing(result: TestStepResult): Promise<PluginListing> {
   const lines = await Array.fromAsync(readStepLines(result, 'events.jsonl'));
-  const [first, second] = lines.flatMap((line) => Listing.safeParse(parseJsonOrNull(line)).data ?? []);
+  const [first, second] = lines.flatMap((line) => PluginListing.safeParse(parseJsonOrNull(line)).data ?? []);
   if (second !== undefined) return { notices: [], undivided: 'it starts a framework more than once' };
   return first ?? { notices: [], undivided: 'it does not list its tests' };
 }

@@ -1,14 +1,14 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram, type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findProgram, type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
-const THRESHOLDS: Flags = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
-const REPORTERS: Flags = { '--testReporter': 1, '--testReporterDestination': 1 };
+const THRESHOLDS: FlagArities = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
+const REPORTERS: FlagArities = { '--testReporter': 1, '--testReporterDestination': 1 };
 /** The flags that make node run the user's code in its own process, even if it starts no file. */
-const OWN_PROCESS: Flags = { '--testIsolation': 1, '--experimentalTestIsolation': 1, '--testGlobalSetup': 1 };
+const OWN_PROCESS: FlagArities = { '--testIsolation': 1, '--experimentalTestIsolation': 1, '--testGlobalSetup': 1 };
 
 const TO_OUTPUT = '--test-reporter-destination=stdout';
 const REPORTER = `--test-reporter="$QUORATE_TEST_IN/node_modules/node-test-reporter.cjs" ${TO_OUTPUT}`;
@@ -44,7 +44,7 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
       },
       list: `${SET_PATH}\n${shellWords(program)} ${REPORTER} ${listed}`,
       run(tests, { paths }) {
-        const replaced: Flags = { '--testConcurrency': 1, ...(tests.some(({ omits }) => omits) && THRESHOLDS) };
+        const replaced: FlagArities = { '--testConcurrency': 1, ...(tests.some(({ omits }) => omits) && THRESHOLDS) };
         const flags = withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), replaced);
         const skips = tests.flatMap(({ omits = [] }) => omits.map((pattern) => `--test-skip-pattern=${pattern}`));
         const files = tests.map(({ id }) => (paths?.areGlobs ? id.replace(/[[*?(]/g, '[$&]') : id));

@@ -1,8 +1,8 @@
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
-import { FINAL_REPORT, type Framework, type FrameworkRequest, type Step } from '../common/framework.ts';
+import { FINAL_REPORT, type Framework, type FrameworkRequest, type TestStep } from '../common/framework.ts';
 import { shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, lastFlagValue, type Listing, pluginSteps } from './node-plugin.ts';
+import { findNodeTool, lastFlagValue, type PluginListing, pluginSteps } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 
@@ -36,7 +36,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   const command = `${found.start} ${shellWords(withoutFlags(args, { '-x': 0 }))}`;
   const updatesFiles = (lastFlagValue(found.args, /^(-u|--update-snapshots)$/) ?? 'none') !== 'none';
   const reporters = lastFlagValue(found.args, /^--reporter$/);
-  const merge = ({ playwright }: Listing): string => {
+  const merge = ({ playwright }: PluginListing): string => {
     const flags = [`--config=${playwright?.config}`, ...(reporters === undefined ? [] : [`--reporter=${reporters}`])];
     return `${UNPACK_BLOBS}
 export PLAYWRIGHT_HTML_OPEN=never
@@ -63,7 +63,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
   };
 }
 
-function batchOf(command: string, tests: readonly Test[], { playwright }: Listing): Step {
+function batchOf(command: string, tests: readonly Test[], { playwright }: PluginListing): TestStep {
   const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
   const script = `${command} ${BATCH}${omitted && OMISSION}`;
   return {

@@ -48,7 +48,7 @@ exports.whole = whole;
 /** The method of `Framework` that this step stands for, unless it lists or runs tests. */
 exports.task = task;
 exports.isListing = () => !whole && !task && !exports.tests;
-/** The `Listing` of node-plugin.ts, if another process has listed. */
+/** The `PluginListing` of node-plugin.ts, if another process has listed. */
 exports.listing = listing;
 exports.split = split;
 /** The options that were derived from the command line (`NodePlugin.options`). */
@@ -96,7 +96,7 @@ exports.showOutput = (source, text) => {
 /**
  * Reports the listed tests.
  * @param {Test[]} listed
- * @param {{ notices?: unknown[], updates?: boolean }} configured also has the other fields of `Listing` in
+ * @param {{ notices?: unknown[], updates?: boolean }} configured also has the other fields of `PluginListing` in
  *   node-plugin.ts
  */
 exports.list = (listed, { notices = [], updates, ...rest }) => {

@@ -1,10 +1,10 @@
 import { basename } from 'node:path';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, Step, StepResult } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
-import { logged, readExitCode, readStepLines } from '../common/step-files.ts';
+import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
 import { joinResults, withDetails } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { readCargoText, readLibtestOutput } from './libtest-output.ts';
@@ -30,7 +30,7 @@ if [ -f "$omits" ]; then
   while IFS= read -r name; do set -- "$@" --skip "$name"; done <"$omits"
 fi
 export QUORATE_CARGO_SELECTED=1 RUSTDOC="$QUORATE_RUSTDOC"
-${logged('"$@"', '${line%%:*}')}`;
+${withLogFiles('"$@"', '${line%%:*}')}`;
 const RUSTDOC = `#!/bin/sh
 case " $* " in *' --test '*) exec sh "$QUORATE_TEST_IN/select" "$QUORATE_RUSTDOC" "$@" ;; esac
 exec "$QUORATE_RUSTDOC" "$@"`;
@@ -69,8 +69,8 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   };
   const flag = command.find((word) => /^(?:--no-run|-h|--help|--list)$/.test(word));
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
-  const select = (tests: readonly Test[]): Step => ({
-    script: `${cargoPrelude(folder)}\n${BEFORE_CARGO}\n${logged(cargoCommand(command), 'cargo')}`,
+  const select = (tests: readonly Test[]): TestStep => ({
+    script: `${cargoPrelude(folder)}\n${BEFORE_CARGO}\n${withLogFiles(cargoCommand(command), 'cargo')}`,
     files: {
       select: SELECT,
       rustdoc: RUSTDOC,
@@ -143,7 +143,7 @@ async function programsIn(lines: AsyncIterable<string>): Promise<ReadonlyMap<str
   return sources.length === programs.size ? programs : null;
 }
 
-async function readProgram({ id, suite }: Test, name: string, result: StepResult): Promise<BatchResults> {
+async function readProgram({ id, suite }: Test, name: string, result: TestStepResult): Promise<BatchResults> {
   const exitCode = await readExitCode(result, name);
   const lines = readStepLines(result, `${name}.log`);
   // Each doctest has a process of its own.

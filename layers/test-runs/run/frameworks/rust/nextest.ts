@@ -3,10 +3,10 @@ import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { CaseResult, Test } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, StepResult } from '../common/framework.ts';
-import { type Flags, shellWords, withoutFlags } from '../common/invocation.ts';
+import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
+import { type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
-import { logged, readStepLines } from '../common/step-files.ts';
+import { withLogFiles, readStepLines } from '../common/step-files.ts';
 import { appendLine } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { panicIn } from './libtest-output.ts';
@@ -28,7 +28,7 @@ const LISTING = z.object({
 });
 
 /** The flags that a batch replaces with its own values. */
-const REPLACED: Flags = {
+const REPLACED: FlagArities = {
   '--color': 1,
   '--noTests': 1,
   '--statusLevel': 1,
@@ -37,12 +37,12 @@ const REPLACED: Flags = {
   '--failFast': 0,
 };
 /** The flags that select tests. Batches drop them, because the listing has applied them. */
-const FILTERS: Flags = { '-E': 1, '--filterset': 1, '--filterExpr': 1, '--partition': 1 };
+const FILTERS: FlagArities = { '-E': 1, '--filterset': 1, '--filterExpr': 1, '--partition': 1 };
 /**
  * The flags that `run` accepts but `list` does not. With any other such flag, the listing fails and the command runs
  * whole.
  */
-const OF_RUN: Flags = {
+const OF_RUN: FlagArities = {
   '-j': 1,
   '--testThreads': 1,
   '--retries': 1,
@@ -91,7 +91,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     run(tests) {
       const words = [...tests.flatMap((test) => ['-E', exactFilter(test)]), ...withoutFlags(args, FILTERS)];
       const run = `NEXTEST_NO_TESTS=pass ${nextest} run --no-fail-fast ${shellWords(words)}`;
-      return { script: `${keepsReport ? OWN_TARGET : ''}\n${prelude}\n${logged(run, 'command')}` };
+      return { script: `${keepsReport ? OWN_TARGET : ''}\n${prelude}\n${withLogFiles(run, 'command')}` };
     },
     async readResults(tests, result) {
       const ids = new Set(tests.map(({ id }) => id));
@@ -104,7 +104,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
 /**
  * Returns the selected tests. Ignored tests are listed too, so that they count as skipped, unless there are no others.
  */
-async function readList(result: StepResult): Promise<readonly Test[]> {
+async function readList(result: TestStepResult): Promise<readonly Test[]> {
   const { data } = LISTING.safeParse(
     parseJsonOrNull((await Array.fromAsync(readStepLines(result, 'list'))).join('\n')),
   );
@@ -125,7 +125,7 @@ function exactFilter({ suite, name }: Pick<Test, 'suite' | 'name'>): string {
  * Reads the cases from the log of nextest, because its JUnit file can be requested only in the configuration of the
  * project.
  */
-async function readCases(result: StepResult): Promise<ReadonlyMap<string, CaseResult>> {
+async function readCases(result: TestStepResult): Promise<ReadonlyMap<string, CaseResult>> {
   const cases = new Map<string, CaseResult & { output: string }>();
   let current = { output: '' };
   for await (const line of readStepLines(result, 'command.log')) {

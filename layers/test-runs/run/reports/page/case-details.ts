@@ -1,4 +1,4 @@
-import { formatDuration, formatQuantity } from '../../../../../src/api/wording/format.ts';
+import { formatShortDuration, formatQuantity } from '../../../../../src/api/wording/format.ts';
 import type { Attempt, CaseReport, Report } from '../../../../../src/testing/report.ts';
 import { PROJECT } from '../../project/project-files.ts';
 import {
@@ -164,7 +164,7 @@ export class CaseDetails {
     const machine = this.#report.batches[batch]?.machine;
     const hasFiles = this.#batchesWithFiles.slice(0, SHOWN.batches).includes(batch);
     return [
-      `Attempt ${number} · ${formatDuration(ms)}${machine === undefined ? '' : ` on ${machine}`}`,
+      `Attempt ${number} · ${formatShortDuration(ms)}${machine === undefined ? '' : ` on ${machine}`}`,
       hasFiles && [' · ', element('a', { href: `#batch-${batch + 1}` }, 'files of its batch')],
     ];
   }

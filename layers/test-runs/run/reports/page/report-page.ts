@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
-import { formatCommand, formatDuration, formatQuantity, inWords } from '../../../../../src/api/wording/format.ts';
+import { formatCommand, formatShortDuration, formatQuantity, inWords } from '../../../../../src/api/wording/format.ts';
 import { VERDICTS } from '../../../rules/test-run.ts';
 import { type CaseReport, countVerdicts } from '../../../../../src/testing/report.ts';
 import { caseDurationMs, caseTitle } from '../../results/describe-case.ts';
 import { type Content, element, type Markup, startTag } from '../../results/markup.ts';
 import type { RunReport } from '../../results/run-report.ts';
 import { CaseDetails } from './case-details.ts';
-import { type Row, searchTests } from './search-tests.ts';
+import { type SearchRow, searchTests } from './search-tests.ts';
 import { STYLE } from './style.ts';
 import { timeline } from './timeline.ts';
 
@@ -40,8 +40,8 @@ export function* reportPage(report: RunReport): Generator<string, void> {
   yield `]</script>\n<script>${SCRIPT}</script>\n</body></html>\n`;
 }
 
-function caseRow(testCase: CaseReport, details: CaseDetails): Row {
-  const time = testCase.verdict === 'notRun' ? '' : formatDuration(caseDurationMs(testCase));
+function caseRow(testCase: CaseReport, details: CaseDetails): SearchRow {
+  const time = testCase.verdict === 'notRun' ? '' : formatShortDuration(caseDurationMs(testCase));
   return [caseTitle(testCase), testCase.verdict, time, details.anchorOf(testCase), testCase.test ?? ''];
 }
 
@@ -64,7 +64,7 @@ function header(report: RunReport): Markup {
   const { suite, branch, result, command, cases, totalMs, startedAt } = report;
   const counts = countVerdicts(cases);
   const started = `${new Date(startedAt).toISOString().slice(0, 'YYYY-MM-DD hh:mm'.length).replace('T', ' ')} UTC`;
-  const facts = [`${formatQuantity(cases.length, 'test')} in ${formatDuration(totalMs)}`, branch, started];
+  const facts = [`${formatQuantity(cases.length, 'test')} in ${formatShortDuration(totalMs)}`, branch, started];
   const tiles = VERDICTS.map((verdict) =>
     element('div', { class: counts[verdict] > 0 ? verdict : undefined }, [
       element('dt', {}, inWords(verdict)),
@@ -95,7 +95,7 @@ function slowest(cases: readonly CaseReport[]): Content {
     element('tr', {}, [
       element('td', {}, caseTitle(testCase)),
       element('td', {}, element('meter', { value: ms, max: shown[0]?.ms, 'aria-hidden': 'true' })),
-      element('td', {}, formatDuration(ms)),
+      element('td', {}, formatShortDuration(ms)),
     ]),
   );
   return rows.length > 0 && table(['Test', 'Relative', 'Time'], element('tbody', {}, rows));

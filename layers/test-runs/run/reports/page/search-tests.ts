@@ -1,7 +1,7 @@
 import type { Verdict } from '../../../../../src/testing/report.ts';
 
 /** One case in the page's list of all tests. */
-export type Row = readonly [title: string, verdict: Verdict, time: string, anchor: string, testId: string];
+export type SearchRow = readonly [title: string, verdict: Verdict, time: string, anchor: string, testId: string];
 
 /** The part of the DOM that the script uses. The types of the whole DOM would be global, and replace those of Node. */
 interface PageDocument {
@@ -25,7 +25,7 @@ interface PageElement {
 export function searchTests(page: PageDocument, words: Readonly<Record<Verdict, string>>): void {
   const rowsPerStep = 100;
   const byId = (id: string): PageElement => page.getElementById(id);
-  const rows = JSON.parse(byId('data').textContent) as readonly Row[];
+  const rows = JSON.parse(byId('data').textContent) as readonly SearchRow[];
   const texts = rows.map(([title, , , , testId]) => `${title} ${testId}`.toLowerCase());
   let found = rows;
 
@@ -35,7 +35,7 @@ export function searchTests(page: PageDocument, words: Readonly<Record<Verdict, 
     return created;
   }
 
-  function draw([title, verdict, time, anchor]: Row): PageElement {
+  function draw([title, verdict, time, anchor]: SearchRow): PageElement {
     const name = anchor === '' ? title : create('a', { href: `#${anchor}` }, title);
     const badge = create('span', { className: `badge ${verdict}` }, words[verdict]);
     return create('tr', {}, ...[name, badge, time].map((cell) => create('td', {}, cell)));

@@ -1,4 +1,4 @@
-import { formatDuration, formatQuantity } from '../../../../../src/api/wording/format.ts';
+import { formatShortDuration, formatQuantity } from '../../../../../src/api/wording/format.ts';
 import type { BatchReport } from '../../../../../src/testing/report.ts';
 import { withPool } from '../../results/describe-case.ts';
 import { type Content, element, type Markup } from '../../results/markup.ts';
@@ -25,7 +25,7 @@ export function timeline({ batches, totalMs, lowerBoundMs }: RunReport): Content
     );
     return element('div', { class: 'machine' }, element('h3', {}, machine), element('div', {}, lanes));
   });
-  const ticks = TICKS.map((share) => element('span', {}, formatDuration(share * spanMs)));
+  const ticks = TICKS.map((share) => element('span', {}, formatShortDuration(share * spanMs)));
   const legend = Array.from(new Set(batches.map(kindOf)), (kind) =>
     element('span', {}, element('i', { class: kind }), KINDS[kind]),
   );
@@ -33,7 +33,7 @@ export function timeline({ batches, totalMs, lowerBoundMs }: RunReport): Content
   return [
     element('p', {}, [
       `${workers} on ${formatQuantity(machines.length, 'machine')} ran ${formatQuantity(batches.length, 'batch', 'batches')}. `,
-      `The run took ${formatDuration(totalMs)}; the lower bound for any schedule is ${formatDuration(lowerBoundMs)}.`,
+      `The run took ${formatShortDuration(totalMs)}; the lower bound for any schedule is ${formatShortDuration(lowerBoundMs)}.`,
     ]),
     machines,
     element('div', { class: 'axis', 'aria-hidden': 'true' }, ticks),
@@ -56,7 +56,7 @@ function lane(worker: string, batches: readonly BatchReport[], spanMs: number): 
     return element('i', {
       class: kindOf(batch),
       style: `left:${percent(startMs)};width:${percent(endMs - startMs)}`,
-      title: `Worker ${worker}: ${formatQuantity(tests, 'test')} in ${formatDuration(endMs - startMs)}, ${outcome}`,
+      title: `Worker ${worker}: ${formatQuantity(tests, 'test')} in ${formatShortDuration(endMs - startMs)}, ${outcome}`,
     });
   });
   const kinds = Array.from(Map.groupBy(batches, kindOf), ([kind, { length }]) => `${length} ${KINDS[kind]}`);

@@ -1,15 +1,15 @@
 import type {
   Config,
-  ConfigRequest,
+  PipelineConfigRequest,
   JsonMap,
-  Repository,
+  RepositoryFiles,
 } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import { loadConfig } from '../../../../../layers/gitlab/pipelines/config/load-config.ts';
 import { formatProblem, InvalidConfig } from '../../../../../layers/gitlab/pipelines/config/problem.ts';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;
 
-interface Setting extends Partial<ConfigRequest> {
+interface Setting extends Partial<PipelineConfigRequest> {
   /** Also those of other sources, by their URL or as `PROJECT@REF:PATH`. */
   readonly files?: Files;
 }
@@ -53,7 +53,7 @@ export function lines(count: number, line: (n: number) => string): string {
   return Array.from({ length: count }, (_, index) => `${line(index + 1)}\n`).join('');
 }
 
-function repositoryOf(files: Files, prefix: string): Repository {
+function repositoryOf(files: Files, prefix: string): RepositoryFiles {
   return {
     paths: async () => Object.keys(files).toSorted(),
     read: async (path) => (prefix + path in files ? Buffer.from(files[prefix + path]!) : null),

@@ -1,10 +1,10 @@
 import { stringify } from 'yaml';
-import type { Repository } from '../../../../../layers/gitlab/pipelines/config/config.ts';
+import type { RepositoryFiles } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import { InvalidConfig } from '../../../../../layers/gitlab/pipelines/config/problem.ts';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import type { PlannedJob, PlanRequest } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
-import type { Variable } from '../../../../../layers/gitlab/rules/job/variables.ts';
+import type { CiVariable } from '../../../../../layers/gitlab/rules/job/variables.ts';
 import { variableList } from '../../../../support/variable-lists.ts';
 
 export type Texts = Readonly<Record<string, string>>;
@@ -16,8 +16,8 @@ export interface Situation {
   readonly files?: Texts;
   /** The paths that differ from the base of the event. Only `old.c` differs from the ref `stable`. */
   readonly changes?: readonly string[];
-  readonly project?: readonly Variable[];
-  readonly pipeline?: readonly Variable[];
+  readonly project?: readonly CiVariable[];
+  readonly pipeline?: readonly CiVariable[];
 }
 
 export const BRANCH = { CI_PIPELINE_SOURCE: 'push', CI_COMMIT_BRANCH: 'main', CI_PROJECT_PATH: 'group/demo' };
@@ -31,7 +31,7 @@ export function requestOf(source: Source, situation: Situation = {}): PlanReques
   const text = typeof source === 'string' ? source : stringify(source, { aliasDuplicateObjects: false });
   const missing = (name: string): Promise<never> =>
     Promise.reject(new Rejection('invalidRequest', `${name} is unknown`));
-  const otherProject = async (path: string): Promise<Repository> =>
+  const otherProject = async (path: string): Promise<RepositoryFiles> =>
     path === 'group/lib' ? repositoryOf({ 'lib.c': '' }) : missing(path);
   return {
     root: { kind: 'file', path: 'ci.yml' },
@@ -66,7 +66,7 @@ export async function problemsOf(source: Source): Promise<string[]> {
   }
 }
 
-function repositoryOf(files: Texts): Repository {
+function repositoryOf(files: Texts): RepositoryFiles {
   return {
     paths: async () => Object.keys(files).toSorted(),
     read: async (path) => (files[path] === undefined ? null : Buffer.from(files[path])),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
-import type { Plan, PlannedJob } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
+import type { PipelinePlan, PlannedJob } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
 import { detachJobs, predecessorsOf } from '../../../../../layers/gitlab/pipelines/plan/predecessors.ts';
 import { job, requestOf } from './planning.ts';
 
@@ -12,11 +12,11 @@ const CONFIG = {
   notify: job({ stage: '.post', when: 'on_failure' }),
 };
 
-async function planOf(config: object): Promise<Plan> {
+async function planOf(config: object): Promise<PipelinePlan> {
   return (await planPipeline(requestOf(config))).plan!;
 }
 
-function jobsNamed(plan: Plan, ...names: string[]): ReadonlySet<PlannedJob> {
+function jobsNamed(plan: PipelinePlan, ...names: string[]): ReadonlySet<PlannedJob> {
   return new Set(plan.jobs.filter(({ name }) => names.includes(name)));
 }
 

@@ -4,8 +4,8 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, s
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { rootFor } from '../../../../../layers/gitlab/pipelines/plan/job-checkout.ts';
-import { buildJobTrees, type JobTrees } from '../../../../../layers/gitlab/pipelines/project/job-trees.ts';
-import { openProject, type ProjectSettings } from '../../../../../layers/gitlab/pipelines/project/open-project.ts';
+import { buildJobTrees, type CheckoutTrees } from '../../../../../layers/gitlab/pipelines/project/job-trees.ts';
+import { openProject, type OpenProjectOptions } from '../../../../../layers/gitlab/pipelines/project/open-project.ts';
 import { parseName } from '../../../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../../../src/content/cas/directory.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
@@ -21,7 +21,7 @@ function move(from: string, to: string): void {
 }
 
 /** @returns also a function that runs a script in the folder of a job */
-async function prepare(settings: ProjectSettings, ...jobs: readonly Values[]) {
+async function prepare(settings: OpenProjectOptions, ...jobs: readonly Values[]) {
   const cleanup = new AsyncDisposableStack();
   onTestFinished(() => cleanup.disposeAsync());
   const project = cleanup.use(await openProject(settings, {}));
@@ -43,7 +43,7 @@ async function prepare(settings: ProjectSettings, ...jobs: readonly Values[]) {
   return { run, warnings: trees.warnings, request: project.request };
 }
 
-function writeTree(trees: JobTrees, root: string, folder: string): void {
+function writeTree(trees: CheckoutTrees, root: string, folder: string): void {
   const { files, symlinks, directories } = decodeDirectory(trees.directories.get(root)!.bytes, 'sha256');
   mkdirSync(folder, { recursive: true });
   for (const { name, digest, executable } of files) {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { git } from '../../../../../node/client/git.ts';
-import type { Repository } from '../../../../../layers/gitlab/pipelines/config/config.ts';
+import type { RepositoryFiles } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import {
   openOtherSources,
   type OtherSourcesOptions,
@@ -53,7 +53,7 @@ async function serve(answer: RequestListener): Promise<{ host: string; url: stri
   return { host, url: `http://${host}/`, requests };
 }
 
-async function versionOf(repository: Promise<Repository>): Promise<string> {
+async function versionOf(repository: Promise<RepositoryFiles>): Promise<string> {
   return String(await (await repository).read('a.yml'));
 }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openProject, type ProjectSettings } from '../../../../../layers/gitlab/pipelines/project/open-project.ts';
+import { openProject, type OpenProjectOptions } from '../../../../../layers/gitlab/pipelines/project/open-project.ts';
 import { startHere } from '../../../../support/command-line/command-here.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
@@ -68,7 +68,7 @@ async function server() {
     return {
       file,
       clone,
-      async event(settings: Partial<ProjectSettings> = {}) {
+      async event(settings: Partial<OpenProjectOptions> = {}) {
         await using project = await openProject({ directory: clone.path, ...settings }, env);
         return project.event;
       },

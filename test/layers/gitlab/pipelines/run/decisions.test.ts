@@ -8,7 +8,7 @@ import {
   fullName,
   hashJobPath,
   NO_DECISIONS,
-  stateOf,
+  computePipelineState,
   type Submitted,
 } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 import type { PipelineRecord } from '../../../../../layers/gitlab/pipelines/run/record.ts';
@@ -31,7 +31,7 @@ async function runOf(config: object, child: object = { x: job(), y: job({ stage:
     level: FEATURES.resetManualJobs as number,
     decisions: NO_DECISIONS,
     state: (proposed?: Decisions) =>
-      stateOf(record, {
+      computePipelineState(record, {
         submitted,
         decisions: proposed ?? run.decisions,
         isStopped: !proposed && run.group.state !== 'open',

@@ -6,13 +6,13 @@ import { scanFolder } from '../../../../../node/blobs/trees/scan-folder.ts';
 import type { OtherSources } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import type { ScriptJob } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
-import { type Placement, scriptSpec } from '../../../../../layers/gitlab/pipelines/run/job-spec.ts';
+import { type SubmissionChoices, scriptSpec } from '../../../../../layers/gitlab/pipelines/run/job-spec.ts';
 import { concealPrivate } from '../../../../../layers/gitlab/pipelines/variables/private-variables.ts';
-import type { Variable } from '../../../../../layers/gitlab/rules/job/variables.ts';
+import type { CiVariable } from '../../../../../layers/gitlab/rules/job/variables.ts';
 import { checkJobSpec } from '../../../../../src/jobs/check-spec.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
-async function specOf(job: object, project: readonly Variable[] = [], tags: Placement['tags'] = 'require') {
+async function specOf(job: object, project: readonly CiVariable[] = [], tags: SubmissionChoices['tags'] = 'require') {
   const given = { predefined: [{ key: 'CI_COMMIT_BRANCH', value: 'main' }], project, pipeline: [] };
   const { plan } = await planPipeline({
     root: { kind: 'file', path: 'ci.yml' },

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { OtherSources } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import { JobStarter } from '../../../../../layers/gitlab/pipelines/run/job-starter.ts';
-import type { JobState, PipelineState } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
+import type { PipelineJobState, PipelineState } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 import type { LocalSources } from '../../../../../layers/gitlab/pipelines/run/recorded-sources.ts';
 import type { StoredRun } from '../../../../../layers/gitlab/pipelines/run/stored-run.ts';
 import type { Problem } from '../../../../../src/api/views/views.ts';
@@ -47,7 +47,7 @@ async function prepareJob(
     },
   };
   const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources, {}, level);
-  const state = { planned: plan!.jobs[0], path: ['a'] } as unknown as JobState;
+  const state = { planned: plan!.jobs[0], path: ['a'] } as unknown as PipelineJobState;
   return () => starter.start({ variables, jobs: [state] } as unknown as PipelineState, state);
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { OtherSources, Repository } from '../../../../../layers/gitlab/pipelines/config/config.ts';
+import type { OtherSources, RepositoryFiles } from '../../../../../layers/gitlab/pipelines/config/config.ts';
 import { reject } from '../../../../../layers/gitlab/pipelines/config/problem.ts';
 import type { RecordedSources } from '../../../../../layers/gitlab/pipelines/run/record.ts';
 import {
@@ -11,7 +11,7 @@ import {
 
 /** All its files have this text. */
 function sourcesWith(text: string) {
-  const repository: Repository = {
+  const repository: RepositoryFiles = {
     commit: { sha: text, ref: 'v1' },
     paths: async () => [text],
     read: async (path) => (path === 'absent' ? null : Buffer.from(text)),

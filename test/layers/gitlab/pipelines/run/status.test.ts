@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
-import type { Plan } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
+import type { PipelinePlan } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
 import { outcomesOf, planForLevel, type Status } from '../../../../../layers/gitlab/pipelines/run/status.ts';
 import { FEATURES } from '../../../../../src/base/features.ts';
 import { job, requestOf } from '../plan/planning.ts';
@@ -12,11 +12,11 @@ const CONFIG = {
   tidy: job({ needs: ['gate', 'extra'], when: 'always' }),
 };
 
-async function newPlan(): Promise<Plan> {
+async function newPlan(): Promise<PipelinePlan> {
   return (await planPipeline(requestOf(CONFIG))).plan!;
 }
 
-function statusesOf(plan: Plan, played: readonly string[] = []): Record<string, Status> {
+function statusesOf(plan: PipelinePlan, played: readonly string[] = []): Record<string, Status> {
   const outcomes = outcomesOf(
     plan,
     () => null,

@@ -6,11 +6,11 @@ import {
   withRegistryLogin,
 } from '../../../../../layers/gitlab/pipelines/variables/registry-variables.ts';
 import { levelNeededFor } from '../../../../../src/base/features.ts';
-import { fullName } from '../../../../../src/content/images/image-name.ts';
-import { type Variable, Variables } from '../../../../../layers/gitlab/rules/job/variables.ts';
+import { qualifiedImageName } from '../../../../../src/content/images/image-name.ts';
+import { type CiVariable, Variables } from '../../../../../layers/gitlab/rules/job/variables.ts';
 import { featuresOfSpec } from '../../../../../src/jobs/spec-level.ts';
 
-function variablesOf(project: string, path: string, ...variables: readonly Variable[]): Variables {
+function variablesOf(project: string, path: string, ...variables: readonly CiVariable[]): Variables {
   const given = { predefined: [{ key: 'CI_PROJECT_PATH', value: path }], project: [], pipeline: [] };
   return withCredentials(
     Variables.ofJob(withRegistry(given, project), { predefined: [], variables, environment: null }),
@@ -26,7 +26,7 @@ it.each([
   ['project_2fa_2fb', 'g/app', 'project_2fa_2fb/g/app'],
 ])('in the project %s, %s has the repository %s', (project, path, repository) => {
   const image = variablesOf(project, path).expand('$CI_REGISTRY_IMAGE');
-  expect(fullName(image)).toBe(repository);
+  expect(qualifiedImageName(image)).toBe(repository);
   expect(parseRepository(repository).project).toBe(project);
   expect([image, repository].map((name) => levelNeededFor(featuresOfSpec({ command: [], image: name })))).toEqual([
     4, 2,

@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { toJobResponse, whyUnsupported } from '../../../../../layers/gitlab/runner-api/translation/job-response.ts';
-import type { Variable } from '../../../../../layers/gitlab/runner-api/translation/script.ts';
+import type { ProtocolVariable } from '../../../../../layers/gitlab/runner-api/translation/script.ts';
 import type { LiveJob } from '../../../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { amounts, assign, I1, R1, register, submit, TestReplica } from '../../../../src/builders.ts';
 
 interface Response {
   readonly runner_info: { readonly timeout: number };
-  readonly variables: readonly Variable[];
+  readonly variables: readonly ProtocolVariable[];
   readonly steps: readonly { readonly script: readonly string[] }[];
   readonly [field: string]: unknown;
 }

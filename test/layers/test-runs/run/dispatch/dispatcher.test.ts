@@ -13,7 +13,7 @@ import {
   throwAsLoss,
   WorkerLost,
 } from '../../../../../layers/test-runs/run/workers/workspace.ts';
-import { abortable, Condition } from '../../../../../src/async/wait.ts';
+import { abortable, ConditionVariable } from '../../../../../src/async/wait.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { ApiError } from '../../../../../src/client/http/client-error.ts';
 import { fixedSize, isolate } from '../../../../../src/testing/batching.ts';
@@ -117,7 +117,7 @@ async function dispatch(
 /** Gives the first free device to the oldest request. The first letter of a serial is its ABI and model. */
 function farmOf(...serials: string[]) {
   const held = new Set<string>();
-  const changed = new Condition();
+  const changed = new ConditionVariable();
   const queue = new Set<{ readonly run: object }>();
   const free = (): string | undefined => serials.find((serial) => !held.has(serial));
   async function take(run: object, signal: AbortSignal): Promise<string> {
@@ -293,7 +293,7 @@ describe('Dispatcher', () => {
   ])('gives a port to one worker of each network, with %s', async (_, state, network, count) => {
     const used = new Set<string>();
     const refused = new Set<string>();
-    const changed = new Condition();
+    const changed = new ConditionVariable();
     const runs = (machine: string) => async (): Promise<Partial<FinishedStep>> => {
       used.add(machine);
       changed.notify();

@@ -1,5 +1,5 @@
 import assert from 'node:assert';
-import type { Detect, StepResult } from '../../../../../layers/test-runs/run/frameworks/common/framework.ts';
+import type { Detect, TestStepResult } from '../../../../../layers/test-runs/run/frameworks/common/framework.ts';
 import type { BatchResults } from '../../../../../src/testing/test.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
@@ -16,7 +16,7 @@ export async function frameworkFor(detect: Detect, command: string, folder?: str
 }
 
 /** The result of a step that has left these files. */
-export async function recorded(exitCode: number | null, files: Files): Promise<StepResult> {
+export async function recorded(exitCode: number | null, files: Files): Promise<TestStepResult> {
   return { exitCode, output: 'the output', folder: (await projectFolder(files)).path, root: '/project' };
 }
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { detectFramework } from '../../../../../layers/test-runs/run/detect-framework.ts';
 import type {
   FrameworkRequest,
-  Step,
-  StepResult,
+  TestStep,
+  TestStepResult,
 } from '../../../../../layers/test-runs/run/frameworks/common/framework.ts';
-import { scriptOf } from '../../../../../layers/test-runs/run/workers/run-step.ts';
+import { stepScript } from '../../../../../layers/test-runs/run/workers/run-step.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { qualifiedName, type Test } from '../../../../../src/testing/test.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
@@ -20,12 +20,12 @@ export async function suiteOf(
 ) {
   const root = realpathSync((await projectFolder(files)).path);
   const framework = await detectFramework({ command, folder: root, name: null, list: null, split: null, ...options });
-  const execute = async (step: Step): Promise<StepResult> => {
+  const execute = async (step: TestStep): Promise<TestStepResult> => {
     const { path } = await projectFolder({});
     const folder = join(path, 'out');
     const folders = { project: quote(root), build: quote(path), in: quote(join(path, 'in')), out: quote(folder) };
     const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
-    const { status, stdout } = spawnSync('sh', ['-s'], { input: scriptOf(step, folders), env, encoding: 'utf8' });
+    const { status, stdout } = spawnSync('sh', ['-s'], { input: stepScript(step, folders), env, encoding: 'utf8' });
     return { exitCode: status, output: stdout, folder, root };
   };
   const list = async () => framework.readList(await execute(framework.list));

@@ -7,7 +7,7 @@ import {
   buildSegment,
   decodeSegment,
   encodeSegment,
-  type Segment,
+  type HistorySegment,
 } from '../../../../../layers/test-runs/run/history/segment.ts';
 import { StoredHistory } from '../../../../../layers/test-runs/run/history/stored-history.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
@@ -30,7 +30,7 @@ function open(files: Files, branch = 'main', before = (): Promise<void> => Promi
   return new StoredHistory(store, { branch, defaults: ['main'] });
 }
 
-function runAt(at: number, key = 'ta'): Segment {
+function runAt(at: number, key = 'ta'): HistorySegment {
   return buildSegment([[key, [{ run: { id: hash('sha256', `${at}`), at, pool: '' }, at, ms: 1.5, passed: true }]]]);
 }
 

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { testOfLine } from '../../../../../layers/test-runs/run/frameworks/generic/generic.ts';
 import { readMarathonfile } from '../../../../../layers/test-runs/run/marathon/read-marathonfile.ts';
-import type { Settings } from '../../../../../layers/test-runs/run/settings/settings.ts';
+import type { BaseTestSettings } from '../../../../../layers/test-runs/run/settings/settings.ts';
 import type { Sample, Test } from '../../../../../src/testing/test.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
@@ -21,7 +21,7 @@ const SAMPLES: readonly Sample[] = [
 
 const ANDROID = 'vendorConfiguration: {type: Android, testApplicationApk: a.apk}';
 
-async function read(text: string): Promise<Settings> {
+async function read(text: string): Promise<BaseTestSettings> {
   const { path } = await projectFolder({ 'ci/Marathonfile': text, 'ci/names': '# slow\r\na.Cart#pay #why\r\n' });
   return await readMarathonfile(join(path, 'ci/Marathonfile'), { env: { SEVEN: '7' }, now: NOW });
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { detectFramework } from '../../../../../layers/test-runs/run/detect-framework.ts';
 import { findLaunchers } from '../../../../../layers/test-runs/run/frameworks/commands/find-launchers.ts';
-import { noticesOf } from '../../../../../layers/test-runs/run/project/differences.ts';
+import { noticesBeforeRun } from '../../../../../layers/test-runs/run/project/differences.ts';
 import { findProjectFiles } from '../../../../../layers/test-runs/run/project/project-files.ts';
 import type { WorkerSettings } from '../../../../../layers/test-runs/run/settings/settings.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
@@ -34,7 +34,7 @@ async function openRun(command: readonly string[], site: 'local' | 'cluster', wo
   const inWork = (work: string, script: string): string =>
     execFileSync('/bin/sh', ['-c', script], { env: { ...env, _work: work, HOME: `${work}/home` }, encoding: 'utf8' });
   const environmentIn = (work: string): string => inWork(work, `${files.exports}\nprintf %s "$VIRTUAL_ENV"`);
-  return { home, files, notices: noticesOf(request, files), inWork, environmentIn };
+  return { home, files, notices: noticesBeforeRun(request, files), inWork, environmentIn };
 }
 
 describe('the environment of a launcher', () => {

@@ -13,10 +13,10 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { hintsFor, noticesOf } from '../../../../../layers/test-runs/run/project/differences.ts';
+import { hintsFor, noticesBeforeRun } from '../../../../../layers/test-runs/run/project/differences.ts';
 import { locateProject } from '../../../../../layers/test-runs/run/project/locate-project.ts';
 import { findProjectFiles } from '../../../../../layers/test-runs/run/project/project-files.ts';
-import { relocationOf } from '../../../../../layers/test-runs/run/project/relocate.ts';
+import { relocationScript } from '../../../../../layers/test-runs/run/project/relocate.ts';
 import { ToolVersions } from '../../../../../layers/test-runs/run/project/tool-versions.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { listWorkFolder } from '../../../../../layers/test-runs/run/project/work-folder.ts';
@@ -48,7 +48,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
     const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
     const request = { ...location, folder, site: 'cluster', framework: { name, installed }, workers, signal } as const;
     const found = await findProjectFiles(request);
-    const notices = [...noticesOf(request, found)];
+    const notices = [...noticesBeforeRun(request, found)];
     const entries = await listWorkFolder(
       {
         files: found,
@@ -72,7 +72,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
       const run = (at: string, input: string) =>
         execFileSync('/bin/sh', { cwd: at, input, env: { PATH, ...found.env }, stdio: 'pipe' });
       // As after --prepare, the copy moves once more.
-      const relocation = relocationOf({ corrections: { ...found.corrections, environments: [] } });
+      const relocation = relocationScript({ corrections: { ...found.corrections, environments: [] } });
       run(work, relocation);
       cpSync(work, `${work}2`, { recursive: true, verbatimSymlinks: true });
       return run(`${work}2`, [relocation, relocation, found.exports, script].join('\n'))
@@ -200,7 +200,7 @@ describe('a worker on a cluster', () => {
       `#!WORK/${copy}/bin/python\nWORK/project/src\nWORK/project\nWORK/project/lib:x\n`,
     );
     expect(readFileSync(join(top, pth), 'utf8')).toBe(`${top}/r/src\n${top}/r\n`);
-    const start = `mkdir -p t/${copy}/lib/python3.1 && cd t\n${relocationOf(files)}`;
+    const start = `mkdir -p t/${copy}/lib/python3.1 && cd t\n${relocationScript(files)}`;
     expect(() => execFileSync('/bin/sh', { cwd: top, input: start, stdio: 'pipe' })).toThrow(
       'needs python3.1, which this machine lacks',
     );

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { readValue } from '../../../../../node/cli/flags/read-value.ts';
-import { Output } from '../../../../../node/cli/terminal/output.ts';
+import { readSecretValue } from '../../../../../node/cli/flags/read-value.ts';
+import { ProgramOutput } from '../../../../../node/cli/terminal/program-output.ts';
 import { PROGRAM } from '../../../../../node/program.ts';
 import { answerJson } from '../../../../support/command-line/fake-api.ts';
 import { useCommandLine } from '../../use-command-line.ts';
@@ -33,9 +33,9 @@ describe('quorate secret', () => {
     const shown = new PassThrough();
     const stdin = Object.assign(new PassThrough(), { isTTY: true, setRawMode: () => undefined });
     const never = () => () => undefined;
-    const stderr = new Output(shown);
+    const stderr = new ProgramOutput(shown);
     const context = { env: {}, stdin, stdout: stderr, stderr, onSignal: never, onExit: never, program: PROGRAM };
-    const read = readValue(context, 'Value: ');
+    const read = readSecretValue(context, 'Value: ');
     stdin.write('correct horse\r');
     expect(await read).toBe('correct horse');
     shown.end();

@@ -6,7 +6,7 @@ import type { RECOVER } from '../../../../../node/cli/commands/node/node-command
 import { recover } from '../../../../../node/cli/commands/node/recover.ts';
 import type { OptionsOf } from '../../../../../node/cli/flags/define-command.ts';
 import { processContext } from '../../../../../node/cli/terminal/command-context.ts';
-import { Output } from '../../../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../../../node/cli/terminal/program-output.ts';
 import { actionContext, type Result } from '../../../../../node/cli/terminal/result.ts';
 import { PROGRAM } from '../../../../../node/program.ts';
 import { survivorFolder } from '../../../server/recovery/survivor-folder.ts';
@@ -15,7 +15,7 @@ test('recover refuses a state that differs from that of the majority, unless it 
   const { path: data } = await survivorFolder('{"index":11,"tables":["job"]}');
   const run = async (options: OptionsOf<typeof RECOVER>) => {
     const stream = new PassThrough();
-    const context = actionContext({ ...processContext(PROGRAM), stdout: new Output(stream) }, 'text');
+    const context = actionContext({ ...processContext(PROGRAM), stdout: new ProgramOutput(stream) }, 'text');
     const error: unknown = await recover(context, {}, { data, ...options }, new Command()).then(
       (result) => context.print(result as Result).then(() => null),
       (thrown: unknown) => thrown,

@@ -2,15 +2,15 @@ import { execFileSync } from 'node:child_process';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { completionScript } from '../../../../../node/cli/commands/program/completion.ts';
-import { Output } from '../../../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../../../node/cli/terminal/program-output.ts';
 import { buildProgram } from '../../../../../node/cli/run-program.ts';
 import { PROGRAM } from '../../../../../node/program.ts';
 import { listedCommands } from '../../../../support/command-line/listed-commands.ts';
 
 const streams = {
   stdin: new PassThrough(),
-  stdout: new Output(new PassThrough()),
-  stderr: new Output(new PassThrough()),
+  stdout: new ProgramOutput(new PassThrough()),
+  stderr: new ProgramOutput(new PassThrough()),
 };
 const program = buildProgram(
   { env: {}, ...streams, onSignal: () => () => undefined, onExit: () => () => undefined, program: PROGRAM },

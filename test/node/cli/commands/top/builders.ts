@@ -1,5 +1,5 @@
 import type { ClusterView, MemberView, QueueView, RunnerView, StatsView } from '../../../../../src/api/views/views.ts';
-import type { Snapshot } from '../../../../../node/cli/commands/top/snapshot.ts';
+import type { TopSnapshot } from '../../../../../node/cli/commands/top/top-snapshot.ts';
 
 const AT = '2026-01-01T10:20:30.000Z';
 const AMOUNTS = { cpu: 8, memory: 2 ** 34, gpu: 0, disk: 0, custom: {} };
@@ -84,7 +84,7 @@ export function clusterView(members: readonly MemberView[], changes: Partial<Clu
   };
 }
 
-export function snapshotOf(changes: Partial<Snapshot> = {}): Snapshot {
+export function snapshotOf(changes: Partial<TopSnapshot> = {}): TopSnapshot {
   return {
     at: AT,
     stats: statsView(),

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { renderFrame, type FrameOptions } from '../../../../../node/cli/commands/top/frame.ts';
-import type { Snapshot } from '../../../../../node/cli/commands/top/snapshot.ts';
+import type { TopSnapshot } from '../../../../../node/cli/commands/top/top-snapshot.ts';
 import { widthOf } from '../../../../../node/cli/terminal/text-width.ts';
 import { clusterView, memberView, queueView, runnerView, snapshotOf, statsView } from './builders.ts';
 
-function textOf(snapshot: Snapshot, options: Partial<FrameOptions> = {}): string {
+function textOf(snapshot: TopSnapshot, options: Partial<FrameOptions> = {}): string {
   const lines = renderFrame(snapshot, { columns: 200, rows: null, sort: 'name', ...options });
   return lines.map(({ text }) => text).join('\n');
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { TOP } from '../../../../../node/cli/commands/top/top-commands.ts';
 import { top } from '../../../../../node/cli/commands/top/top.ts';
-import type { Snapshot } from '../../../../../node/cli/commands/top/snapshot.ts';
+import type { TopSnapshot } from '../../../../../node/cli/commands/top/top-snapshot.ts';
 import type { OptionsOf } from '../../../../../node/cli/flags/define-command.ts';
 import {
   answerJson,
@@ -189,7 +189,7 @@ describe('quorate top', () => {
     const json = await runQuorate(['top', '--once', '--json', '--interval', '100ms'], { env });
     const lines = json.stdout.trim().split('\n');
     expect(lines).toHaveLength(1);
-    const snapshot = JSON.parse(lines[0] ?? '') as Snapshot;
+    const snapshot = JSON.parse(lines[0] ?? '') as TopSnapshot;
     expect(snapshot.cluster?.members[0]?.id).toBe('n1');
     expect(snapshot.rates.submitted).toBeGreaterThan(0);
     expect(Object.keys(snapshot)).toEqual(['at', 'stats', 'rates', 'cluster', 'runners', 'queues']);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { prepare } from '../../../../../node/runner/isolation/sandbox/sandbox.ts';
+import { prepareBwrap } from '../../../../../node/runner/isolation/sandbox/sandbox.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../../../../node/runner/system/memory-file.ts';
 
 function prepareWith(makeMemoryFile: MakeMemoryFile) {
@@ -8,7 +8,7 @@ function prepareWith(makeMemoryFile: MakeMemoryFile) {
   const start = <Result>(launch: () => Result) => launch();
   const network = { api: null, files: [], enter, start, opened: nothing, release: nothing };
   const program = { command: ['x'], env: {}, cwd: '/', stdin: '/dev/null', before: [], options: [] };
-  return prepare(
+  return prepareBwrap(
     {
       executable: 'bwrap',
       system: () => expect.fail('it has its options'),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { httpRoutes } from '../../../../../layers/gitlab/runner-api/http-routes.ts';
-import { Admission } from '../../../../../node/server/http/requests/admission.ts';
+import { RequestAdmission } from '../../../../../node/server/http/requests/admission.ts';
 import { hashSecret } from '../../../../../node/server/identity/token-service.ts';
 import type { TokenId } from '../../../../../src/base/ids.ts';
 import { jobId } from '../../../../src/builders.ts';
@@ -16,7 +16,7 @@ it('requests of hosted runners count as those without a token, unless their head
   const token = { id, name: 'fleet', hash: hashSecret(secret), scopes: [], expiresAt: null, runners };
   expect(core.replica.local({ kind: 'createToken', ...token })).toEqual([{ ok: true }]);
   const job = hostingParts().tokens.format({ id: jobId(1), attempt: 1 });
-  const admission = new Admission();
+  const admission = new RequestAdmission();
   for (const route of httpRoutes({ core, layers: [] })) {
     const groupOf = (headers: Record<string, string>) => admission.enter(route, headers).group;
     expect(groupOf({ 'runner-token': `glrt-${id}_${secret}` })).toBe('hosted');

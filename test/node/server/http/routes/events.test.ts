@@ -145,7 +145,7 @@ describe('GET /v1/events', () => {
   it('is refused above the limit of followers', () => {
     const followers = new SharedLimit('eventFollowers');
     const signal = new AbortController().signal;
-    for (let n = 0; n < LIMITS.eventFollowers; n += 1) followers.takeUntil('a', signal);
-    expect(() => followers.takeUntil('a', signal)).toThrow(Rejection);
+    for (let n = 0; n < LIMITS.eventFollowers; n += 1) followers.acquireUntil('a', signal);
+    expect(() => followers.acquireUntil('a', signal)).toThrow(Rejection);
   });
 });

@@ -176,11 +176,11 @@ describe('following a log', () => {
   it('is refused above the limit of followers', () => {
     const followers = new SharedLimit('logFollowers');
     const controllers = Array.from({ length: LIMITS.logFollowers }, () => new AbortController());
-    for (const { signal } of controllers) followers.takeUntil('a', signal);
+    for (const { signal } of controllers) followers.acquireUntil('a', signal);
     const one = new AbortController();
-    expect(() => followers.takeUntil('a', one.signal)).toThrow(Rejection);
+    expect(() => followers.acquireUntil('a', one.signal)).toThrow(Rejection);
     controllers[0]?.abort();
-    followers.takeUntil('a', one.signal);
+    followers.acquireUntil('a', one.signal);
     expect(followers.count).toBe(LIMITS.logFollowers);
   });
 });

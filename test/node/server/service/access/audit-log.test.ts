@@ -6,7 +6,7 @@ import { createSnapshotInbox } from '../../../../../node/server/storage/snapshot
 import { openStateStore } from '../../../../../node/server/storage/state-store.ts';
 import { AuditCheck } from '../../../../../src/access/audit/chain.ts';
 import { type AuditEntry, parseAuditPosition } from '../../../../../src/access/audit/entry.ts';
-import type { AuditFilter } from '../../../../../src/access/audit/filter.ts';
+import type { AuditEntryFilter } from '../../../../../src/access/audit/filter.ts';
 import { fromAuditView } from '../../../../../src/client/resources/verify-audit.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
 import { auditKey } from '../../../../../src/state/tables/audit-trail.ts';
@@ -38,7 +38,7 @@ async function setUp() {
     await apply(setQueue(`q${n}`, { weight: n }));
     await apply(createGroup(n, { project: `p${n % 2}` }));
   }
-  const list = (filter: AuditFilter = {}, limit = 100, cursor: string | null = null) =>
+  const list = (filter: AuditEntryFilter = {}, limit = 100, cursor: string | null = null) =>
     audit.list({ filter, limit, cursor: cursor === null ? null : parseAuditPosition(cursor) }, 'linearizable');
   const faults = async () => {
     const { items, ends } = await list();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { JobTokenAccess } from '../../../../../node/server/service/access/job-token-access.ts';
-import type { Named } from '../../../../../node/server/service/access/job-token-access.ts';
+import type { RequestObject } from '../../../../../node/server/service/access/job-token-access.ts';
 import { type Identity, JOB_SCOPES, jobPrincipal } from '../../../../../src/access/auth.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import { assign, createGroup, ended, groupId, jobId, LOCAL, submit, TestReplica } from '../../../../src/builders.ts';
@@ -21,7 +21,7 @@ function setUp() {
     return n === undefined ? null : replica.job(n);
   };
   const own = new JobTokenAccess({ replica, jobs: { find } });
-  const mayUse = (named: Named | null, identity = asJob) =>
+  const mayUse = (named: RequestObject | null, identity = asJob) =>
     own.check(identity, named).then(
       () => true,
       (error: unknown) => {
@@ -33,7 +33,7 @@ function setUp() {
 }
 
 describe('with its token a job may see', () => {
-  it.each<[Named | null, boolean]>([
+  it.each<[RequestObject | null, boolean]>([
     [{ kind: 'new' }, true],
     [null, false],
     [{ kind: 'job', id: jobId(1) }, true],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ProjectAccess } from '../../../../../node/server/service/access/project-access.ts';
-import type { InProject } from '../../../../../node/server/service/access/project-access.ts';
+import type { ProjectObject } from '../../../../../node/server/service/access/project-access.ts';
 import type { Identity } from '../../../../../src/access/auth.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { Grant } from '../../../../../src/access/grants.ts';
@@ -19,11 +19,11 @@ function setUp() {
   return { access };
 }
 
-const THINGS: readonly InProject[] = [
+const THINGS: readonly ProjectObject[] = [
   { kind: 'job', id: jobId(1) },
   { kind: 'group', id: groupId(1) },
 ];
-const UNKNOWN: readonly InProject[] = [
+const UNKNOWN: readonly ProjectObject[] = [
   { kind: 'job', id: jobId(2) },
   { kind: 'group', id: groupId(2) },
 ];

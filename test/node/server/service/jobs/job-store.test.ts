@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { JobFilter } from '../../../../../src/api/endpoints/jobs.ts';
+import type { JobListFilter } from '../../../../../src/api/endpoints/jobs.ts';
 import type { Replica } from '../../../../../node/server/replica/replica.ts';
 import { JobStore } from '../../../../../node/server/service/jobs/job-store.ts';
 import type { StateStore } from '../../../../../node/server/storage/ports.ts';
@@ -68,7 +68,7 @@ describe('JobStore', () => {
     }
     replica.system(started(1, 1), started(3, 1), started(4, 1), started(5, 1));
     const store = new JobStore({ state: replica.state } as unknown as Replica);
-    const listed = async (filter: JobFilter, cursor: string | null, limit = 10) =>
+    const listed = async (filter: JobListFilter, cursor: string | null, limit = 10) =>
       (await store.list({ filter, limit, cursor })).jobs.map(({ id }) => id);
     expect(await listed({ state: ['running'] }, null)).toEqual([5, 4, 3, 1].map(jobId));
     expect(await listed({ state: ['assigned'] }, null)).toEqual([jobId(2)]);

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { BLOCK_EVENTS, KeptEvents, PACK_AFTER_MS } from '../../../../../node/server/service/jobs/kept-events.ts';
+import { BLOCK_EVENTS, EventBuffer, PACK_AFTER_MS } from '../../../../../node/server/service/jobs/kept-events.ts';
 import { keptChange, type KeptEvent } from '../../../../../src/api/views/to-event-view.ts';
 import { job, jobId } from '../../storage/state-builders.ts';
 
@@ -21,7 +21,7 @@ function eventOf(n: number): KeptEvent {
 }
 
 function filled() {
-  const kept = new KeptEvents();
+  const kept = new EventBuffer();
   const events = Array.from({ length: COUNT }, (_, n) => eventOf(n));
   for (const event of events) kept.push(event);
   return { kept, events };

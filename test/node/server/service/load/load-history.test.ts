@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { DAY_MS, LoadFiles, MINUTE_MS } from '../../../../../node/server/service/load/load-files.ts';
 import { LoadHistory, PROJECTS_PER_MINUTE } from '../../../../../node/server/service/load/load-history.ts';
 import type { Rights } from '../../../../../src/access/grants.ts';
-import type { Machine } from '../../../../../src/pools/machine.ts';
+import type { PoolMachine } from '../../../../../src/pools/machine.ts';
 import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { assign, cancel, ended, FAILED, R1, submit, TestReplica } from '../../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../../src/machine-builders.ts';
@@ -38,7 +38,7 @@ it('gives means and counts for the cluster, and to a team only those of its proj
   replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL }, announceEngines(R1));
   replica.local(setPool({ projects: ['shop'] }, 'ours'), setPool({ projects: ['bank'] }, 'theirs'));
   replica.system(assign(1, 1), assign(3, 1));
-  const machines = new Map(['ours', 'theirs'].map((pool) => [pool, { pool } as Machine]));
+  const machines = new Map(['ours', 'theirs'].map((pool) => [pool, { pool } as PoolMachine]));
   const before = replica.state.machines;
   Object.assign(replica.state, { machines });
   history.sample();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeLogPiece, OPEN } from '../../../../../node/server/p2p/open-messages.ts';
 import { JobWatch } from '../../../../../node/server/service/jobs/job-watch.ts';
 import {
-  type LogQuery,
+  type JobLogQuery,
   LogService,
   type LogServiceDependencies,
 } from '../../../../../node/server/service/logs/log-service.ts';
@@ -13,7 +13,7 @@ import { jobId, R1 } from '../../../../src/builders.ts';
 import { testMember } from '../../../../support/test-member.ts';
 
 const ID = jobId(1);
-const FROM_FIRST: LogQuery = {
+const FROM_FIRST: JobLogQuery = {
   stream: 'both',
   follow: true,
   tail: null,
@@ -52,7 +52,7 @@ function serviceFor(attempts: number): LogService {
   );
 }
 
-async function read(service: LogService, query: LogQuery): Promise<string> {
+async function read(service: LogService, query: JobLogQuery): Promise<string> {
   let text = '';
   for await (const { data } of await service.read(ID, query, new AbortController().signal)) {
     text += Buffer.from(data).toString();

@@ -224,7 +224,7 @@ describe('turns', () => {
     const all = Promise.all(
       Array.from({ length: 50 }, async (_, who) => {
         for (let round = 0; round < 3; round += 1) {
-          await turns.take();
+          await turns.waitForTurn();
           went.push(who);
           inThisTurn += 1;
           most = Math.max(most, inThisTurn);

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { Connection } from '../../../../../node/worker/protocol/connection.ts';
 import * as core from '../../../../../node/worker/protocol/core.ts';
-import { Handlers } from '../../../../../node/worker/protocol/handlers.ts';
+import { SessionHandlers } from '../../../../../node/worker/protocol/handlers.ts';
 import { remoteLease } from '../../../../../node/worker/remote/connect-worker.ts';
 import { MemberAddresses } from '../../../../../node/worker/remote/link/member-addresses.ts';
 import { MemberSession } from '../../../../../node/worker/remote/link/member-session.ts';
@@ -15,7 +15,7 @@ import { listen } from '../listen.ts';
 const INCARNATION = 'one' as Incarnation;
 
 async function fakeMember(member: string, renewal: 'renewed' | 'unreachable' | 'silent' = 'renewed') {
-  const handlers = new Handlers<null>();
+  const handlers = new SessionHandlers<null>();
   const connections: Connection[] = [];
   /** For the next attempts: the status of a proxy's page, or no answer to `hello`, or its refusal. */
   const troubles: (number | 'silent' | Rejection)[] = [];

@@ -7,11 +7,11 @@ import {
   byteStreamService,
   type LogStreams,
 } from '../../../../../../layers/bazel/grpc/remote-execution/cas/byte-stream-service.ts';
-import type { Call } from '../../../../../../node/server/grpc/call.ts';
+import type { AuthenticatedCall } from '../../../../../../node/server/grpc/call.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
 
-const CALL = { identity: { principal: { id: 'client', token: null }, scopes: [] } } as unknown as Call;
+const CALL = { identity: { principal: { id: 'client', token: null }, scopes: [] } } as unknown as AuthenticatedCall;
 const PIECE = 64 * 1024;
 
 it('continues an interrupted compressed upload, whose offsets count the bytes of the blob', async () => {

@@ -7,7 +7,7 @@ import { formatName } from '../../../../../../src/content/cas/digest.ts';
 import { Rejection } from '../../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../../src/base/ids.ts';
 import {
-  type CachePlace,
+  type CachePartition,
   CacheSections,
 } from '../../../../../../layers/bazel/grpc/remote-execution/action-cache/cache-sections.ts';
 import {
@@ -20,7 +20,7 @@ import {
   CommandSchema,
   DirectorySchema,
 } from '../../../../../../layers/bazel/grpc/protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import type { Call } from '../../../../../../node/server/grpc/call.ts';
+import type { AuthenticatedCall } from '../../../../../../node/server/grpc/call.ts';
 import { responseIn } from '../../../../../conformance/remote-execution/client.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
@@ -29,7 +29,7 @@ const START = '2026-01-01T00:00:00.000Z';
 const ACTION = digestOf(Buffer.from('action'));
 
 /** The response for an action whose job has succeeded. */
-async function responseWith(more: Partial<FollowedJob>, put: (place: CachePlace) => Promise<void>) {
+async function responseWith(more: Partial<FollowedJob>, put: (place: CachePartition) => Promise<void>) {
   const store = new MemoryStore();
   const command = store.add(toBinary(CommandSchema, create(CommandSchema, { arguments: ['true'] })));
   const inputRoot = store.add(toBinary(DirectorySchema, create(DirectorySchema)));
@@ -71,7 +71,7 @@ async function responseWith(more: Partial<FollowedJob>, put: (place: CachePlace)
     sections,
     logger: { warn: () => {} },
   } as unknown as ExecutionsDependencies;
-  return await responseIn(new Executions(dependencies).wait(job.id as JobId, {} as Call) as never);
+  return await responseIn(new Executions(dependencies).wait(job.id as JobId, {} as AuthenticatedCall) as never);
 }
 
 it('caches no result of a job that only claims to be an action', async () => {
@@ -105,7 +105,7 @@ it('reports that the image of an action cannot be pulled, although the job tries
     core: { job: async () => job },
     holds: { take: async () => {}, leave: (_: unknown, id: string) => void left.push(id) },
   } as unknown as ExecutionsDependencies;
-  const call = { signal: new AbortController().signal } as Call;
+  const call = { signal: new AbortController().signal } as AuthenticatedCall;
   const { status: end } = await responseIn(new Executions(dependencies).wait(job.id as JobId, call) as never);
   expect(end).toMatchObject({ code: status.UNAVAILABLE, message: reason });
   expect(left).toEqual(['job']);

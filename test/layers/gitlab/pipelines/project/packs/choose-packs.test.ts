@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import {
-  type Candidate,
+  type PackCandidate,
   chooseStoredPacks,
   REUSED_PACKS,
 } from '../../../../../../layers/gitlab/pipelines/project/packs/choose-packs.ts';
 
 const OBJECT_BYTES = 1000;
 
-function packOf(ids: Iterable<string>, isInHistory = true): Candidate {
+function packOf(ids: Iterable<string>, isInHistory = true): PackCandidate {
   const objects = Array.from(ids, (id) => ({ id, bytes: OBJECT_BYTES }));
   const digest = { function: 'sha256', hash: '', size: objects.length * OBJECT_BYTES } as const;
   return { stored: { name: '', pack: digest, index: digest, tips: [] }, objects, isInHistory };
@@ -34,7 +34,7 @@ test('over many commits the packs stay few, and each object is uploaded only a f
   const commits = 250;
   const base = packOf(Array.from({ length: 300 }, (_, at) => `base ${at}`));
   const wanted = new Set(base.objects.map(({ id }) => id));
-  let packs: readonly Candidate[] = [base];
+  let packs: readonly PackCandidate[] = [base];
   let uploaded = 0;
   for (let commit = 0; commit < commits; commit += 1) {
     const { reused, remaining } = chooseStoredPacks(packs, wanted.add(`new ${commit}`));

@@ -55,7 +55,7 @@ export interface JoinedOutput {
  * write is known. A job that writes faster than this process has to wait. If this process dies, the pipes break and the
  * job ends too.
  */
-export class JobOutput {
+export class AttemptOutputPipes {
   /** Where the process writes. */
   readonly paths: Pick<LaunchRequest, OutputStream | 'outputEnds'>;
   readonly #streams: CopiedStream[] = [];

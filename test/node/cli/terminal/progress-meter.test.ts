@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { Output } from '../../../../node/cli/terminal/output.ts';
-import { Progress, type ProgressOptions, RateWindow } from '../../../../node/cli/terminal/progress.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
+import { ProgressMeter, type ProgressOptions, RateWindow } from '../../../../node/cli/terminal/progress-meter.ts';
 import { FakeTerminal } from '../../../support/command-line/fake-terminal.ts';
 
 /** A clock that the test advances. */
@@ -30,16 +30,16 @@ function fakeTicker() {
 
 function onTerminal(options: Partial<ProgressOptions> = {}, terminal = new FakeTerminal()) {
   const ticker = fakeTicker();
-  const stderr = new Output(terminal);
-  const progress = new Progress({ stderr, format: 'text' }, { what: 'ended', total: 200, ...options }, ticker);
+  const stderr = new ProgramOutput(terminal);
+  const progress = new ProgressMeter({ stderr, format: 'text' }, { what: 'ended', total: 200, ...options }, ticker);
   return { ticker, terminal, stderr, progress };
 }
 
 function onPipe(options: Partial<ProgressOptions> = {}) {
   const ticker = fakeTicker();
   const pipe = new PassThrough();
-  const progress = new Progress(
-    { stderr: new Output(pipe), format: 'text' },
+  const progress = new ProgressMeter(
+    { stderr: new ProgramOutput(pipe), format: 'text' },
     { what: 'ended', total: 200, ...options },
     ticker,
   );

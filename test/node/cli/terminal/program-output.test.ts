@@ -1,7 +1,7 @@
 import { PassThrough, Writable } from 'node:stream';
 import { WriteStream } from 'node:tty';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Output } from '../../../../node/cli/terminal/output.ts';
+import { ProgramOutput } from '../../../../node/cli/terminal/program-output.ts';
 import { FakeTerminal } from '../../../support/command-line/fake-terminal.ts';
 
 function failing(code: string): Writable {
@@ -10,7 +10,7 @@ function failing(code: string): Writable {
 
 describe('an output', () => {
   it('drops further output once it is closed', async () => {
-    const output = new Output(failing('EPIPE'));
+    const output = new ProgramOutput(failing('EPIPE'));
     await output.line('one');
     await output.flush();
     expect(output.closed).toBe(true);
@@ -19,17 +19,17 @@ describe('an output', () => {
   });
 
   it('throws any other failure, with its name', async () => {
-    const output = new Output(failing('ENOSPC'), 'standard output');
+    const output = new ProgramOutput(failing('ENOSPC'), 'standard output');
     await output.line('one').catch(() => undefined);
     await expect(output.flush()).rejects.toMatchObject({ code: 'ENOSPC', path: 'standard output' });
     await expect(output.line('two')).rejects.toMatchObject({ code: 'ENOSPC' });
   });
 
   it('knows the size of a terminal, and of nothing else', () => {
-    const terminal = new Output(new FakeTerminal({ columns: 70, rows: 7 }));
+    const terminal = new ProgramOutput(new FakeTerminal({ columns: 70, rows: 7 }));
     expect(terminal.columns).toBe(70);
     expect(terminal.rows).toBe(7);
-    const pipe = new Output(Object.assign(new PassThrough(), { columns: 70, rows: 7 }));
+    const pipe = new ProgramOutput(Object.assign(new PassThrough(), { columns: 70, rows: 7 }));
     expect(pipe.columns).toBeNull();
     expect(pipe.rows).toBeNull();
   });
@@ -55,13 +55,13 @@ describe('colour', () => {
   const terminal = () => Object.assign(new FakeTerminal(), { getColorDepth });
 
   it('is for terminals', () => {
-    expect(new Output(terminal()).paint('red', 'x')).toBe('\u001b[31mx\u001b[39m');
-    expect(new Output(terminal()).paint('plain', 'x')).toBe('x');
-    expect(new Output(new PassThrough()).paint('red', 'x')).toBe('x');
+    expect(new ProgramOutput(terminal()).paint('red', 'x')).toBe('\u001b[31mx\u001b[39m');
+    expect(new ProgramOutput(terminal()).paint('plain', 'x')).toBe('x');
+    expect(new ProgramOutput(new PassThrough()).paint('red', 'x')).toBe('x');
   });
 
   it('is left out where NO_COLOR is set', () => {
     process.env['NO_COLOR'] = '1';
-    expect(new Output(terminal()).paint('red', 'x')).toBe('x');
+    expect(new ProgramOutput(terminal()).paint('red', 'x')).toBe('x');
   });
 });

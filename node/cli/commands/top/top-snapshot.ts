@@ -2,7 +2,7 @@ import type { ClusterView, QueueView, RunnerView, StatsView } from '../../../../
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { nullOn } from '../../../client/retry-request.ts';
-import { RateWindow } from '../../terminal/progress.ts';
+import { RateWindow } from '../../terminal/progress-meter.ts';
 
 /** Rates in jobs per second. They are null until there are two snapshots. */
 export interface Rates {
@@ -12,7 +12,7 @@ export interface Rates {
 }
 
 /** What `top` shows, as of one moment. */
-export interface Snapshot {
+export interface TopSnapshot {
   /** When the snapshot was taken, in RFC 3339 and by this machine's clock. */
   readonly at: string;
   readonly stats: StatsView;
@@ -44,7 +44,7 @@ export class SnapshotSource {
    * Reads the current state of the cluster.
    * @throws the client's errors, or the signal's reason
    */
-  async take(stop: AbortSignal): Promise<Snapshot> {
+  async take(stop: AbortSignal): Promise<TopSnapshot> {
     const signal = AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)]);
     const stale = { consistency: 'stale', signal } as const;
     const { cluster, runners, queues } = this.#client;

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import type { BlobHost } from '../../../../node/blobs/blob-host.ts';
-import { CopyCount, Durability } from '../../../../node/blobs/cluster/durability.ts';
+import { CopyCount, BlobDurability } from '../../../../node/blobs/cluster/blob-durability.ts';
 import { type BlobMember, Holders } from '../../../../node/blobs/peers/holders.ts';
 import { Peers } from '../../../../node/blobs/peers/peers.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -28,7 +28,7 @@ test('the own copy does not count if this node begins to leave during the write'
     selfLeaves: false,
   });
   const ignored = { logger: pino({ level: 'silent' }), sleep: async () => {}, onMisplaced() {}, onLeaving() {} };
-  const durability = new Durability(
+  const durability = new BlobDurability(
     { self: A, holders, count: new CopyCount(), ...ignored },
     { copies: 2, limits: { holdersWaitMs: 0 } },
   );
@@ -43,7 +43,7 @@ test('a copy whose sender no longer has one is not called present', async () => 
   const { a, network } = await startMembers((kind, at) => {
     if (at !== A && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
   });
-  await outsiderOf(network).giveMany(A, BLOBS, UPLOAD);
+  await outsiderOf(network).pushCopies(A, BLOBS, UPLOAD);
   await expect(a.missing(NAMES)).rejects.toMatchObject({ code: 'peerUnreachable' });
 });
 
@@ -63,7 +63,7 @@ test('a member still leaves after a restart, unless it is the last one', async (
   await a.handOver();
   await a.close();
   const again = await start(A);
-  await expect(outsiderOf(network).giveMany(A, BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'memberRemoved' });
+  await expect(outsiderOf(network).pushCopies(A, BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'memberRemoved' });
   await again.setMembers({ members: [], selfLeaves: false });
   expect(await again.putMany(BLOBS, UPLOAD)).toHaveLength(BLOBS.length);
 });

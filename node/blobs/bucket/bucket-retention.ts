@@ -10,12 +10,12 @@ import { Eviction, type EvictionDependencies } from '../local/eviction.ts';
 import { Surveyor } from '../local/survey.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { CatalogChange } from './catalog-format.ts';
-import type { Catalog } from './catalog.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
 import type { Journal } from './journal.ts';
 
 export interface RetentionDependencies extends Pick<EvictionDependencies, 'quotas' | 'releaseNames' | 'now'> {
   readonly needed: EvictionDependencies['needed'] & Pick<NeededBlobs, 'isReferenced' | 'unknownContent'>;
-  readonly catalog: Catalog;
+  readonly catalog: BucketCatalog;
   readonly journal: Pick<Journal, 'append' | 'round'>;
   /** Returns the maximum total size of the blobs in the bucket. */
   readonly spaceBytes: () => number;
@@ -26,7 +26,7 @@ export interface RetentionDependencies extends Pick<EvictionDependencies, 'quota
  * if nothing has used or needed it meanwhile. So a client that was just told that the blob exists can still submit its
  * job, and a running backup can still read it.
  */
-export class Retention {
+export class BucketRetention {
   readonly #dependencies: RetentionDependencies;
   readonly #limits: BlobLimits;
   /** Applies the same rule for space as on a disk when the bucket is over its limit. */
@@ -183,7 +183,7 @@ export class Retention {
  * Adapts the catalog to the interface of a disk's index.
  * @param beforePage is awaited before each page is read
  */
-function indexOf(catalog: Catalog, beforePage: () => Promise<void>): EvictionDependencies['index'] {
+function indexOf(catalog: BucketCatalog, beforePage: () => Promise<void>): EvictionDependencies['index'] {
   return {
     get blobs() {
       return catalog.head.blobs;

@@ -30,7 +30,7 @@ const POLL_MS = 50;
  * Enforces the rule for every write: it is acknowledged only when the required number of members that stay in the
  * cluster have stored it.
  */
-export class Durability {
+export class BlobDurability {
   readonly #dependencies: DurabilityDependencies;
   readonly #options: DurabilityOptions;
   #copied = 0;

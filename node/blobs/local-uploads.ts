@@ -4,12 +4,12 @@ import { Rejection } from '../../src/base/errors.ts';
 import { NO_PROJECT } from '../../src/base/shares.ts';
 import type { BlobName, Digest } from '../../src/content/cas/digest.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
-import type { PutOptions, PutResult } from './api/blob-store.ts';
-import { consume, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
+import type { BlobPutOptions, PutResult } from './api/blob-store.ts';
+import { verifySource, readFile, tooLarge, wrongHash } from './bytes/blob-bytes.ts';
 import { type BlobHash, blobHash } from './bytes/blob-hash.ts';
 import { SyncedFile } from './bytes/disk.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import type { Reservation, ReserveOptions } from './bytes/space.ts';
+import type { SpaceReservation, ReserveOptions } from './bytes/space.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
 import type { LocalStore } from './local/local-store.ts';
 
@@ -29,7 +29,7 @@ interface Upload {
   readonly path: string;
   /** The hash of all bytes so far. */
   readonly hash: BlobHash;
-  readonly space: Reservation;
+  readonly space: SpaceReservation;
   /** Removes the upload when it was not used for a while. */
   readonly expiry: NodeJS.Timeout;
   size: number;
@@ -47,7 +47,7 @@ const HASH_FUNCTION = 'sha256';
  * Implements `BlobUploads`. The files of uploads are in the folder `incoming`, which every version empties when it
  * starts, and their bytes count as space of blobs.
  */
-export class Uploads {
+export class LocalUploads {
   readonly #local: UploadsDependencies['local'];
   readonly #cluster: UploadsDependencies['cluster'];
   readonly #limits: BlobLimits;
@@ -65,7 +65,7 @@ export class Uploads {
     const { disk, layout, space } = this.#local;
     const { id = randomUUID(), idleMs = this.#limits.uploadIdleMs, keepUntil = null } = options;
     const [hash, reservation] = await Promise.all([blobHash(HASH_FUNCTION), space.reserve(0, { project, keepUntil })]);
-    this.#count.take(project);
+    this.#count.acquire(project);
     const expiry = setTimeout(() => this.#expire(id), idleMs).unref();
     const upload = { project, path: layout.newIncoming(), hash, space: reservation, expiry, size: 0, inUse: null };
     this.#open.set(id, upload);
@@ -103,7 +103,7 @@ export class Uploads {
   async finish(
     id: string,
     name: BlobName,
-    options: Omit<PutOptions, 'size'> = { keepUntil: null, project: this.#open.get(id)?.project },
+    options: Omit<BlobPutOptions, 'size'> = { keepUntil: null, project: this.#open.get(id)?.project },
   ): Promise<PutResult> {
     return await this.#store(id, name, options, (upload) => this.#check(upload, name));
   }
@@ -136,7 +136,7 @@ export class Uploads {
   async #store(
     id: string,
     name: BlobName,
-    options: Omit<PutOptions, 'size'>,
+    options: Omit<BlobPutOptions, 'size'>,
     check?: (upload: Upload) => Promise<void>,
   ): Promise<PutResult> {
     const store = () =>
@@ -156,7 +156,7 @@ export class Uploads {
   async #check({ hash, path, size }: Upload, name: BlobName): Promise<void> {
     if (name.function !== HASH_FUNCTION) {
       const bytes = readFile({ disk: this.#local.disk, path }, { start: 0, end: size }, this.#limits);
-      await consume(name, bytes, this.#limits, async () => {});
+      await verifySource(name, bytes, this.#limits, async () => {});
     } else if (hash.digest() !== name.hash) throw wrongHash(name);
   }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
-import { JobOutput } from '../../../../node/runner/output/job-output.ts';
+import { AttemptOutputPipes } from '../../../../node/runner/output/attempt-output-pipes.ts';
 import { chooseMakePipe, makeNamedPipe } from '../../../../node/runner/system/make-pipe.ts';
 import { connectNode, pidIn, randomJob, runs, silent, tempDataDir, until, useSharedNode } from '../support.ts';
 
@@ -85,7 +85,7 @@ describe.each(['library', 'program'] as const)('the output of a job with pipes c
     mkdirSync(layout.tmp, { recursive: true });
     const makePipe = kind === 'library' ? await chooseMakePipe() : makeNamedPipe;
     const descriptors = readdirSync('/proc/self/fd').length;
-    const output = new JobOutput({ logger: silent, makePipe }, layout, { secrets });
+    const output = new AttemptOutputPipes({ logger: silent, makePipe }, layout, { secrets });
     return { layout, descriptors, output };
   }
 

@@ -53,7 +53,7 @@ const CHECKSUM_RANGE = 2 ** 32;
  * blob, and one in the order of the last use for each blob that is not condemned. Calls that change it must not
  * overlap.
  */
-export class Catalog {
+export class BucketCatalog {
   readonly #table: CatalogTable;
   #head = EMPTY;
   #clearings = 0;

@@ -2,7 +2,7 @@ import { realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 
 /** A folder of the user's machine, and the path of its copy in the work folder of a worker. */
-export interface Place {
+export interface CopiedFolder {
   readonly source: string;
   readonly path: string;
 }
@@ -31,7 +31,7 @@ export function realPathOf(path: string): string | null {
 }
 
 /** Returns the path in the work folder for an absolute path of this machine, or null if workers have no copy of it. */
-export function copyOf(places: readonly Place[], path: string): string | null {
+export function pathInWorkFolder(places: readonly CopiedFolder[], path: string): string | null {
   const find = (one: string): string | null => {
     const [place] = places.filter(({ source }) => isWithin(one, source)).toSorted(longestFirst);
     return place === undefined ? null : join(place.path, relative(place.source, one));
@@ -42,19 +42,21 @@ export function copyOf(places: readonly Place[], path: string): string | null {
 /**
  * Returns whether workers lack a path that exists on this machine, as it is neither copied nor a part of the system.
  */
-export function isMissing(places: readonly Place[], path: string): boolean {
-  return isAbsolute(path) && !OF_SYSTEM.test(path) && copyOf(places, path) === null && realPathOf(path) !== null;
+export function isMissing(places: readonly CopiedFolder[], path: string): boolean {
+  return (
+    isAbsolute(path) && !OF_SYSTEM.test(path) && pathInWorkFolder(places, path) === null && realPathOf(path) !== null
+  );
 }
 
 /** Orders folders so that each comes before the folders that contain it. */
-export function longestFirst(a: Place, b: Place): number {
+export function longestFirst(a: CopiedFolder, b: CopiedFolder): number {
   return b.source.length - a.source.length;
 }
 
 /** Returns the target that the copy of a link needs: relative if it leads to a copied file, and otherwise absolute. */
-export function targetInCopy(places: readonly Place[], link: Place, target: string): string {
+export function targetInCopy(places: readonly CopiedFolder[], link: CopiedFolder, target: string): string {
   const original = resolve(dirname(link.source), target);
-  const copy = copyOf(places, original);
+  const copy = pathInWorkFolder(places, original);
   if (copy === null) return isAbsolute(target) ? target : original;
   const isRight = !isAbsolute(target) && join(dirname(link.path), target, '.') === copy;
   return isRight ? target : relative(dirname(link.path), copy) || '.';

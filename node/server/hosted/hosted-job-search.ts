@@ -12,14 +12,14 @@ const REMEMBERED_MS = 1_000;
 const SHARE_OF_TIME = 5;
 
 /** Finds jobs for hosted runners. While no job fits, runners with the same labels share one search. */
-export class JobSearch {
+export class HostedJobSearch {
   /** The time of the last unsuccessful search, by kind of runner. */
   readonly #missedAt = new Map<string, number>();
   #spentMs = 0;
 
   /** Returns the result of `jobsForHosted`, or nothing if a recent search for this kind of runner found no job. */
   next(state: ClusterState, runner: NodeId, limit: number): ReturnType<typeof jobsForHosted> {
-    const kind = kindOf(state, runner);
+    const kind = runnerKindOf(state, runner);
     const now = performance.now();
     const since = kind === null ? undefined : this.#missedAt.get(kind);
     if (since !== undefined && now - since < REMEMBERED_MS) return [];
@@ -47,7 +47,7 @@ export class JobSearch {
  * Returns a key that is equal for runners that can run the same jobs, or null if the runner counts its free resources
  * or is full.
  */
-export function kindOf({ allocations }: ClusterState, runner: NodeId): string | null {
+export function runnerKindOf({ allocations }: ClusterState, runner: NodeId): string | null {
   const { record, jobs } = allocations.get(runner) ?? {};
   if (record?.hosted?.resources !== 'uncounted' || jobs === undefined) return null;
   if (!takesJobs(record) || jobs.size >= attemptLimit(record)) return null;

@@ -7,16 +7,16 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
-import type { BatchOptions } from '../api/blob-store.ts';
+import type { BatchPutOptions } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
-import type { Holding } from '../peers/bulk-messages.ts';
+import type { BlobHolding } from '../peers/bulk-messages.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { CopyCount } from './durability.ts';
+import type { CopyCount } from './blob-durability.ts';
 import { RepairPace } from './repair-pace.ts';
 
 export interface RepairDependencies {
@@ -63,7 +63,7 @@ const NOTED_PAUSES = 10;
 interface Copy {
   readonly blob: IndexedBlob;
   readonly to: NodeId;
-  readonly keeping: BatchOptions;
+  readonly keeping: BatchPutOptions;
 }
 
 /**
@@ -71,7 +71,7 @@ interface Copy {
  * and offers the blob to those that lack it. It stores no results, because the members' own indexes are the source of
  * truth.
  */
-export class Repair {
+export class BlobRepair {
   readonly #dependencies: RepairDependencies;
   readonly #options: RepairOptions;
   readonly #pace: RepairPace;
@@ -310,7 +310,7 @@ export class Repair {
   async #queryHoldings(
     wanted: readonly PlacedBlob[],
     keepMs: number,
-  ): Promise<ReadonlyMap<NodeId, ReadonlyMap<BlobName, Holding>>> {
+  ): Promise<ReadonlyMap<NodeId, ReadonlyMap<BlobName, BlobHolding>>> {
     const { self, peers, logger } = this.#dependencies;
     const names = new Map<NodeId, BlobName[]>();
     for (const { blob, at } of wanted) {
@@ -321,7 +321,7 @@ export class Repair {
         names.set(id, list);
       }
     }
-    const answers = new Map<NodeId, Map<BlobName, Holding>>();
+    const answers = new Map<NodeId, Map<BlobName, BlobHolding>>();
     const asking = [...names].map(async ([id, asked]) => {
       try {
         const { found } = await peers.have(id, asked, keepMs);
@@ -378,9 +378,9 @@ export class Repair {
         const names = copies.map((copy) => copy.blob.name);
         const read = await local.readManyUnused(names);
         const held = names.flatMap((name, at) => (read[at] ? [{ name, bytes: read[at] }] : []));
-        if (held.length > 0) await peers.giveMany(to, held, keeping);
+        if (held.length > 0) await peers.pushCopies(to, held, keeping);
         made = held.length;
-      } else await peers.take(to, blob.name, blob.size, keeping);
+      } else await peers.requestPull(to, blob.name, blob.size, keeping);
       this.#repaired += made;
       return made === copies.length;
     } catch (error) {

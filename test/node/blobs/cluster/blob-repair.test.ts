@@ -1,8 +1,8 @@
 import { pino } from 'pino';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { CopyCount } from '../../../../node/blobs/cluster/durability.ts';
-import { Repair, type RepairDependencies } from '../../../../node/blobs/cluster/repair.ts';
+import { CopyCount } from '../../../../node/blobs/cluster/blob-durability.ts';
+import { BlobRepair, type RepairDependencies } from '../../../../node/blobs/cluster/blob-repair.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { rankHolders } from '../../../../src/content/cas/placement.ts';
@@ -25,7 +25,7 @@ function startRepair(use: 'needed' | 'unneeded' = 'needed', blobs = [BLOB]) {
     peers: { have },
     bucket: () => null,
   } as unknown as RepairDependencies;
-  const repair = new Repair(
+  const repair = new BlobRepair(
     {
       ...fakes,
       self: SELF,

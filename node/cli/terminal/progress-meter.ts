@@ -1,7 +1,7 @@
-import { formatDuration, formatSeconds } from '../../../src/api/wording/format.ts';
-import type { Output } from './output.ts';
+import { formatShortDuration, formatSeconds } from '../../../src/api/wording/format.ts';
+import type { ProgramOutput } from './program-output.ts';
 import type { ActionContext } from './result.ts';
-import { cut, widthOf } from './text-width.ts';
+import { truncateToWidth, widthOf } from './text-width.ts';
 
 export interface ProgressOptions {
   /** The label after the count, such as "ended". For work without a steady rate, a function returns the whole text. */
@@ -46,8 +46,8 @@ const CLEAR = '\r\u001b[K';
  * Shows progress on standard error, except with --json: as a bar on a terminal, and as an occasional line elsewhere.
  * Call `clear` before printing anything else, so that it appears above the bar.
  */
-export class Progress implements Disposable {
-  readonly #stderr: Output;
+export class ProgressMeter implements Disposable {
+  readonly #stderr: ProgramOutput;
   readonly #options: ProgressOptions;
   readonly #ticker: Ticker;
   readonly #rate = new RateWindow(RATE_MS);
@@ -121,7 +121,7 @@ export class Progress implements Disposable {
     const bar = this.#total === null || width < BAR_WIDTH.min ? '' : `[${drawBar(this.#done / this.#total, width)}] `;
     this.#isShown = true;
     // The stream keeps its failure, and throws it again at the next write or flush.
-    void this.#stderr.write(CLEAR + cut(bar + text, columns)).catch(() => undefined);
+    void this.#stderr.write(CLEAR + truncateToWidth(bar + text, columns)).catch(() => undefined);
   }
 
   /** Erases the bar until it is drawn again. */
@@ -142,7 +142,7 @@ export class Progress implements Disposable {
       `${this.#done}${of} ${what}`,
       this.#detail,
       rate === null ? '' : `${rate.toFixed(1)}/s`,
-      this.#timeLeft(rate) ?? `for ${formatDuration(now - this.#startedAt)}`,
+      this.#timeLeft(rate) ?? `for ${formatShortDuration(now - this.#startedAt)}`,
     ];
     return parts.filter((part) => part !== '').join(', ');
   }
@@ -150,7 +150,7 @@ export class Progress implements Disposable {
   /** Estimates the remaining time from the recent rate. Returns null if the total or the rate is unknown. */
   #timeLeft(rate: number | null): string | null {
     if (this.#total === null || rate === null || rate <= 0) return null;
-    return `${formatDuration(Math.ceil(Math.max(0, this.#total - this.#done) / rate) * 1000)} left`;
+    return `${formatShortDuration(Math.ceil(Math.max(0, this.#total - this.#done) / rate) * 1000)} left`;
   }
 }
 

@@ -8,7 +8,7 @@ const UNFINISHED_LENGTH = 16_384;
 const TAIL_LENGTH = 50;
 
 /** Divides the output of a running command into lines, so that those of several commands do not mix. */
-export class LiveOutput {
+export class BatchLiveOutput {
   readonly #label: string;
   #unfinished = '';
 

@@ -6,8 +6,8 @@ import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { Variables } from '../../rules/job/variables.ts';
 import { logLines } from '../../../../node/client/log-lines.ts';
-import type { Planned, PlannedJob } from '../plan/plan.ts';
-import { allJobs, type JobState, type PipelineState } from '../run/pipeline-state.ts';
+import type { PlanningResult, PlannedJob } from '../plan/plan.ts';
+import { allJobs, type PipelineJobState, type PipelineState } from '../run/pipeline-state.ts';
 import type { PipelineRecord } from '../run/record.ts';
 import { startOrder, type Status } from '../run/status.ts';
 
@@ -15,15 +15,15 @@ import { startOrder, type Status } from '../run/status.ts';
  * The output of `pipeline show --json`, as documented in docs/guides/pipelines.md. Fields with their default value are
  * left out.
  */
-export interface PipelineView {
+export interface PipelineReport {
   readonly name?: string;
-  readonly jobs: readonly PipelineJobView[];
+  readonly jobs: readonly PipelineJobReport[];
   readonly starts: readonly (readonly string[])[];
   readonly ends: Status;
-  readonly excluded?: Planned['excluded'];
+  readonly excluded?: PlanningResult['excluded'];
 }
 
-export interface PipelineJobView {
+export interface PipelineJobReport {
   readonly name: string;
   readonly stage: string;
   readonly reason: string;
@@ -37,7 +37,7 @@ export interface PipelineJobView {
   readonly resourceGroup?: string;
   readonly ends?: Status;
   /** The child pipeline. It is null if it could not be created, and absent while it is not known. */
-  readonly child?: PipelineView | null;
+  readonly child?: PipelineReport | null;
   readonly id?: string;
   readonly exitCode?: number;
   readonly attempts?: number;
@@ -46,13 +46,13 @@ export interface PipelineJobView {
 }
 
 /** The coverage of each job in percent, or null for a job that has none. */
-export type Coverage = ReadonlyMap<JobState, number | null>;
+export type Coverage = ReadonlyMap<PipelineJobState, number | null>;
 
 /** Returns a function that shows what the plan says about one of its jobs. */
 export function plannedViews({
   plan,
   variables: given,
-}: PipelineRecord): (job: PlannedJob, status: Status) => PipelineJobView {
+}: PipelineRecord): (job: PlannedJob, status: Status) => PipelineJobReport {
   const withArtifacts = new Set(
     plan.jobs.flatMap((job) => (job.kind === 'script' && job.artifacts !== null ? [job.name] : [])),
   );
@@ -88,10 +88,10 @@ export function plannedViews({
 /**
  * Lists each job followed by the jobs of its child pipeline, whose names are prefixed with those of their trigger jobs.
  */
-export function flatten({ jobs }: PipelineView): readonly PipelineJobView[] {
+export function flattenJobs({ jobs }: PipelineReport): readonly PipelineJobReport[] {
   return jobs.flatMap((job) => [
     job,
-    ...(job.child ? flatten(job.child) : []).map((inner) => ({ ...inner, name: `${job.name} > ${inner.name}` })),
+    ...(job.child ? flattenJobs(job.child) : []).map((inner) => ({ ...inner, name: `${job.name} > ${inner.name}` })),
   ]);
 }
 
@@ -102,7 +102,7 @@ export async function readCoverage(client: QuorateClient, state: PipelineState):
   );
 }
 
-export function viewOfRun(state: PipelineState, coverage: Coverage): PipelineView {
+export function viewOfRun(state: PipelineState, coverage: Coverage): PipelineReport {
   const { plan } = state;
   const plannedView = plannedViews(state);
   const jobs = state.jobs.map((job) => ({ ...plannedView(job.planned, job.status), ...resultFields(job, coverage) }));
@@ -111,7 +111,7 @@ export function viewOfRun(state: PipelineState, coverage: Coverage): PipelineVie
   return { ...(plan.name !== null && { name: plan.name }), jobs, starts, ends: state.status };
 }
 
-function resultFields(job: JobState, coverage: Coverage): Partial<PipelineJobView> {
+function resultFields(job: PipelineJobState, coverage: Coverage): Partial<PipelineJobReport> {
   const { planned, view, child, status, optional } = job;
   if (view === null) return {};
   const { id, exitCode, attempts } = view;
@@ -131,7 +131,7 @@ function resultFields(job: JobState, coverage: Coverage): Partial<PipelineJobVie
  * Returns the first number in the last match of a job's `coverage` pattern, or null if there is none or the log is
  * gone.
  */
-async function readJobCoverage(client: QuorateClient, { planned, view }: JobState): Promise<number | null> {
+async function readJobCoverage(client: QuorateClient, { planned, view }: PipelineJobState): Promise<number | null> {
   if (planned.kind !== 'script' || planned.coverage === null || view === null || !isFinalView(view)) return null;
   const pattern = RE2JS.compile(planned.coverage);
   let found: string | undefined;

@@ -6,7 +6,7 @@ import { type Disk, systemDisk } from '../../../node/blobs/bytes/disk.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import type { Uploads } from '../../../node/blobs/uploads.ts';
+import type { LocalUploads } from '../../../node/blobs/local-uploads.ts';
 import { blobName } from '../../../src/content/cas/digest.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -26,7 +26,7 @@ interface Plan {
 interface Opened {
   readonly folder: string;
   readonly store: LocalStore;
-  readonly uploads: Uploads;
+  readonly uploads: LocalUploads;
 }
 
 async function open({ limits, ...options }: Plan = {}): Promise<Opened> {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { applyChange } from '../../../../node/blobs/bucket/apply-change.ts';
 import type { CatalogChange, CatalogEntry } from '../../../../node/blobs/bucket/catalog-format.ts';
 import { LevelCatalogTable } from '../../../../node/blobs/bucket/catalog-table.ts';
-import { Catalog } from '../../../../node/blobs/bucket/catalog.ts';
+import { BucketCatalog } from '../../../../node/blobs/bucket/bucket-catalog.ts';
 import { blobKey } from '../../../../node/blobs/local/index-format.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { MemoryTable } from '../../../support/bucket/memory-table.ts';
@@ -145,7 +145,7 @@ describe('changes of the catalog', () => {
 
   it('are checked by a scan, which notices that the database has lost one', async () => {
     const table = new MemoryTable();
-    const catalog = new Catalog(table);
+    const catalog = new BucketCatalog(table);
     const key = blobKey(name).toString('hex');
     await catalog.apply(segmentAt(1), [{ kind: 'add', ...blob }]);
     const outdated = table.rows.get(key) ?? expect.unreachable();

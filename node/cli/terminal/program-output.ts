@@ -18,7 +18,7 @@ const READER_CHECK_MS = 100;
  * One of the program's two output streams. A closed pipe (`| head`) is not an error: further output is dropped. Any
  * other failure, such as a full disk, is thrown by the next write.
  */
-export class Output {
+export class ProgramOutput {
   readonly #stream: OutputStream;
   #closed = false;
   #failure: Error | null = null;

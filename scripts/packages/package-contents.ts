@@ -2,7 +2,7 @@ import { cp, mkdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 /** The contents of the packages for Linux, which are prepared once for all packages that are built together. */
-export interface Parts {
+export interface PackageContents {
   /** The folder with the bundled program and the client, laid out like `dist/`. */
   readonly folder: string;
   /** The path of an executable of Node for `arch`. */
@@ -14,7 +14,7 @@ export interface Parts {
 const PROGRAM = ['lib', 'scripts'];
 
 /** Copies the program into a folder, without native code for other systems and architectures. */
-export async function copyProgram({ folder, arch }: Parts, destination: string): Promise<void> {
+export async function copyProgram({ folder, arch }: PackageContents, destination: string): Promise<void> {
   await mkdir(destination, { recursive: true });
   const isUsed = (path: string): boolean =>
     basename(dirname(path)) !== 'prebuilds' || basename(path) === `linux-${arch}`;

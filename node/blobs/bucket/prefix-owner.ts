@@ -1,7 +1,7 @@
 // One object at the top of a prefix names the cluster that may write and delete there.
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { readObject, type Target } from '../../platform/object-storage/target.ts';
+import { readObject, type StorageTarget } from '../../platform/object-storage/target.ts';
 
 const OWNER_KEY = 'quorate-storage.json';
 const OWNER_BYTES_MAX = 4096;
@@ -9,14 +9,14 @@ const OWNER_BYTES_MAX = 4096;
 const ownerSchema = z.object({ origin: z.string(), clusterId: z.string() });
 
 /** The cluster that owns a prefix. The fields have the same meaning as in `BucketSettings`. */
-export type Owner = Readonly<z.output<typeof ownerSchema>>;
+export type PrefixOwner = Readonly<z.output<typeof ownerSchema>>;
 
 /**
  * Makes a cluster the owner of a prefix that has none, or whose owner has the same origin, as after a recovery. It is
  * safe to repeat.
  * @throws Rejection `conflict`; the errors of the target
  */
-export async function claimPrefix(target: Target, { origin, clusterId }: Owner): Promise<void> {
+export async function claimPrefix(target: StorageTarget, { origin, clusterId }: PrefixOwner): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify({ origin, clusterId })}\n`);
   // Some services ignore the condition of `create`, so the owner is read first.
   let found = await readOwner(target);
@@ -34,7 +34,7 @@ export async function claimPrefix(target: Target, { origin, clusterId }: Owner):
  * Returns the owner of a prefix, or null if it has none.
  * @throws Rejection `conflict` if the owner's object is not valid; the errors of the target
  */
-export async function readOwner(target: Target): Promise<Owner | null> {
+export async function readOwner(target: StorageTarget): Promise<PrefixOwner | null> {
   const damaged = (): Rejection =>
     new Rejection('conflict', `${OWNER_KEY} in ${target.name} is damaged, or was not written by Quorate`);
   const bytes = await readObject(target, OWNER_KEY, OWNER_BYTES_MAX).catch((error: unknown) => {
