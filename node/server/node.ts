@@ -25,7 +25,7 @@ import { stopWithWrongState } from './recovery/wrong-state.ts';
 import { createServices, type ServiceProgram, type Services } from './services.ts';
 import { withRepair } from './storage/repair-advice.ts';
 
-/** What the caller provides, because these parts import `node/server`. */
+/** The parts that the caller injects, because they import `node/server` and so cannot be imported by it. */
 export interface NodeProgram extends ServiceProgram {
   /**
    * Returns the duty that makes backups.
@@ -94,7 +94,7 @@ async function assemble(
   answerPeers(member, services);
   const http = await serveHttp(member, services, { apis: await loadApiLayers(layers), opened }, workerRoutes);
   shutdown.defer(async () => {
-    // The server waits for every connection, also for the sessions of workers.
+    // The server waits for every connection to close, so end the sessions of workers first.
     gateway.stop();
     await http.close();
   });

@@ -54,7 +54,7 @@ export function openKeys(
         inquiry: parts.inquiry,
         ring,
         keys: issuingKeys(member, replica),
-        // The host of this thread reads the ring for each connection.
+        // Only the blob thread needs the new keys: the libp2p host of this thread reads the ring for each connection.
         connectWithRing: () => parts.blobs.setKeys(ring.networkKeys()),
         dropStrangers() {
           parts.search.forget();

@@ -87,7 +87,7 @@ export function openLogs(
 
 function canSucceed(state: ClusterState, { job: id, attempt }: AttemptKey): boolean {
   const job = state.jobs.get(id);
-  // After a restart, this replica may not know the attempt yet.
+  // After a restart, this replica may not know the attempt yet, so only a known cancellation rules success out.
   return job === undefined || !isLive(job) || job.current.attempt !== attempt || job.cancel === null;
 }
 

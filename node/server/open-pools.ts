@@ -50,7 +50,7 @@ export function openPools(member: Foundation, sealer: SecretSealer): Pools {
     checks: new PoolChecks(member, openLink, requestOf),
     duty(localUrl) {
       ownUrls = [localUrl];
-      // Only the clock of a leader follows the time of the log before the clocks were compared.
+      // A follower's clock may lag behind the time of the log until the clocks were compared, so take the later one.
       const now = (): number => Math.max(clock.reached(), replica.state.cluster?.clock ?? 0);
       const leftovers = new LocalLeftovers({ ...linkParts, manages: (pool) => managers.manages(pool) });
       const sweep = (): void => {

@@ -14,6 +14,7 @@ export interface ReadinessSources {
   readonly replica: Pick<Replica, 'leader' | 'state'>;
 }
 
+/** The reason for not being ready that a node reports while other members refuse its cluster key. */
 export const KEY_REFUSED = 'other members refuse the cluster key of this node: see `quorate rejoin`';
 
 export function nodeReadiness(

@@ -21,12 +21,15 @@ import type { StateAccess } from './replica/state-access.ts';
 
 // The parts of `Control` for the worker of a member, which reads the replica and proposes to it.
 
-/** A long chain of jobs with this mean duration ends before its last one would be handed back. */
+/**
+ * Jobs with at most this mean duration get `many` successors, because even a long chain of them ends before its last
+ * job would be handed back.
+ */
 const VERY_SHORT_MS = 3;
 
 /**
- * The number of tries within one interval of renewals, so that a short time with a leader between two elections is
- * enough.
+ * The number of tries within one renewal interval. Frequent tries let a renewal succeed even if there is a leader only
+ * briefly between two elections.
  */
 const TRIES_PER_RENEWAL = 10;
 
@@ -68,7 +71,8 @@ export function reportsTo(
       const known = replica.state.runners.get(runner);
       if (clusterHas(replica.state, 'stoppedRunners')) await propose([{ kind: 'stopRunner', runner, incarnation }]);
       else if (what === 'machine' && known?.incarnation === incarnation && known.state !== 'lost') {
-        // At lower levels, a runner without resources is the nearest equivalent. It would undo a newer registration.
+        // Lower levels lack `stopRunner`, so register the runner without resources. The incarnation is checked above,
+        // because this would undo a newer registration.
         await propose([{ kind: 'registerRunner', runner, incarnation, total: ZERO, labels: known.labels }]);
       }
     },
@@ -124,7 +128,8 @@ export function leaseAtLeader(
       }
       return 'unreachable';
     },
-    // A removed node is not alone, because the others may give its jobs to another runner.
+    // The lease cannot expire only while this node is the sole member. A removed node does not count as that, because
+    // the others may give its jobs to another runner.
     canExpire() {
       const { voters, outgoing, learners } = replica.consensus.configuration;
       return voters.length !== 1 || voters[0] !== self || outgoing.length > 0 || learners.length > 0;

@@ -49,7 +49,10 @@ const STALL_MS = 60_000;
 /** Blobs in a body up to this size are passed to the blob thread at once. */
 const SHORT_BODY = { name: 'shortBodyBytes', value: 64 * 1024 };
 
-/** The credential of a worker is not a token of the API, and a body is read only after it was checked. */
+/**
+ * What all file routes share. They are `public` and take a raw stream, because a worker's credential is not an API
+ * token: the handler checks it, and only then reads the body.
+ */
 const ANY_REQUEST = {
   method: 'POST',
   scope: 'public',

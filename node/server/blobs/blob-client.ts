@@ -80,7 +80,7 @@ export async function startBlobClient(
   };
   const thread: Thread<BlobThreadCalls> = await startThread({ ...dependencies, releaseNames, bucketLog }, options);
 
-  /** Releases names for an eviction, which must learn what is no longer needed before it gets the answer. */
+  /** Deletes names to free space. Sends the changed needs before it returns, so the eviction sees what was freed. */
   async function releaseNames(...names: Parameters<ReleaseNames>): ReturnType<ReleaseNames> {
     try {
       return await dependencies.releaseNames(...names);
@@ -97,8 +97,8 @@ export async function startBlobClient(
 
   return forwardCalls<BlobClient>(callHost, {
     need: (change) => needs.add(change),
-    // The settings overtake the needs that are being sent, because eviction begins once the needs have arrived and must
-    // know of the bucket by then.
+    // This call skips the queue of needs, because eviction begins once the needs have arrived and must know of the
+    // bucket by then.
     setBucket: async (settings) => void (await thread.call('host.setBucket', [settings])),
     async missing(names) {
       // Lists of strings and numbers cross to the other thread many times faster than objects.

@@ -4,7 +4,7 @@ import { BUCKET_SECRETS_NAME, type BucketRecord } from '../../../src/space/bucke
 import { environmentFor } from '../../platform/object-storage/s3-settings.ts';
 import type { SecretSealer } from '../secrets/sealer.ts';
 
-/** Turns the credentials of the bucket into their stored form, and into the variables with which this member uses them. */
+/** Encrypts the bucket's credentials for the state, and turns credentials into environment variables. */
 export class BucketCredentials {
   readonly #sealer: Pick<SecretSealer, 'seal' | 'open'>;
   readonly #own: NodeJS.ProcessEnv;

@@ -54,7 +54,7 @@ export class BucketWatch implements Duty {
   #warn({ failure, damagedBlobs }: BucketStatus): void {
     const { replica, warnings } = this.#member;
     warnings.set('bucketFailing', failure === null ? null : failingText(failure.since));
-    // All members have the same catalog, and the status should show its damage once.
+    // All members have the same catalog, so only the leader warns, and the status shows the damage once.
     warnings.set('bucketDamaged', damagedBlobs > 0 && replica.isLeader ? DAMAGED : null);
   }
 }

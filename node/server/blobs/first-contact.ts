@@ -4,14 +4,15 @@ import type { Member } from '../member/member.ts';
 import type { BlobClient } from './blob-client.ts';
 
 const RETRY_MS = 100;
-/** A member that has not even connected for consensus after this time is probably down. */
+/** The wait for a member that is not even connected for consensus. After this time it is probably down. */
 export const ABSENT_WAIT_MS = 5000;
-/** A member that is connected, but does not answer for its blobs after this time, probably has that port blocked. */
+/** The wait for a connected member. If it has not answered by then, its bulk port is probably blocked. */
 export const CONNECTED_WAIT_MS = 15_000;
 
 /**
- * Finds out when a node that has started can read the blobs of the other members. The wait is limited and happens once,
- * so a member that is down, or that joins later, cannot take the others out of a load balancer or halt their restart.
+ * Delays the readiness of a starting node until it can read the blobs of the other members. The wait has a timeout and
+ * happens once, so a member that is down, or that joins later, cannot take the others out of a load balancer or halt
+ * their restart.
  */
 export class FirstContact {
   readonly #member: Member;

@@ -7,7 +7,7 @@ import { findUnusedImage, type UnusedReason } from '../../../src/state/member.ts
 import { type Command, imageExpiryOf } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
 
-/** Whether a deletion spares or includes the names that unfinished work holds. */
+/** Whether a deletion spares or includes the named content that unfinished work still uses. */
 export type HeldNames = 'spared' | 'included';
 
 /**

@@ -4,7 +4,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 import type { ChangeEvent, ClusterState } from '../../../src/state/index.ts';
 import type { ContentNeed } from '../../blobs/index.ts';
 
-/** Follows the content that the unfinished work of a layer needs for jobs that it has not submitted yet. */
+/** Tracks the content that a layer must protect from eviction, for jobs that it has not submitted yet. */
 export interface LayerNeeds {
   /** Whether the count is complete. Until then, no blob is evicted after a start or a snapshot. */
   readonly isLoaded: boolean;
@@ -29,6 +29,7 @@ export interface NeedsContext {
   readonly logger: Logger;
 }
 
+/** The module with which a layer tracks the content that it needs. */
 export interface NeedsOfLayer {
   followNeeds(context: NeedsContext): LayerNeeds;
 }

@@ -91,7 +91,7 @@ export class MirroredImages {
   }
 
   /**
-   * Calls `RegistryMirror.beginFetch` for a blob of the repository.
+   * Calls `RegistryMirror.beginFetch` for a blob of the repository, if the cluster's level supports mirrors.
    * @throws as `provide`
    */
   async beginFetch(repository: MirroredRepository, name: BlobName, project: string): Promise<Arrival | null> {
@@ -104,8 +104,8 @@ export class MirroredImages {
   }
 
   /**
-   * Rejects the call if the level is too low. Earlier members know neither content names nor all digests that images
-   * may have.
+   * Rejects the call if the cluster's level is too low. Members of earlier versions know neither content names nor all
+   * digests that images may have.
    */
   #expectLevel(): void {
     const refusal = refuseBelow(FEATURES.contentNames, this.#member.replica.state);
@@ -149,7 +149,7 @@ export class MirroredImages {
     const known = names.get(key);
     const digest = formatName(name);
     const isSame = known?.digest === digest;
-    // Another member may have recorded a newer image meanwhile.
+    // Never overwrite the tag with a stale manifest, because another member may have recorded a newer image meanwhile.
     if (isSame ? !needsRenewal(known, Date.now()) : mayBeStale) return;
     const tags = this.#registries.values().reduce((sum, registry) => sum + holdings.contentNames.of(registry), 0);
     const isFull = tags >= limitOf(replica.state, 'contentNames') * NAMES_PART;

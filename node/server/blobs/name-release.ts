@@ -17,19 +17,22 @@ const AMOUNTS = {
   allContentParts: ({ parts }: ContentName) => parts.length,
 } as const;
 
-/** Once `FULL_PART` of a limit is used, names give way until only `TRIMMED_PART` is used. */
+/** Once `FULL_PART` of a limit is used, evictable names are deleted until only `TRIMMED_PART` is used. */
 const FULL_PART = 0.9;
 const TRIMMED_PART = 0.8;
 /**
- * The fraction of a limit that names which give way may always keep. Without it, one project with many lasting names
- * would leave no caches to the others.
+ * The fraction of a limit that evictable names may always keep. Without this minimum, one project with much lasting
+ * content would leave no room for the caches of other projects.
  */
 const KEPT_PART = 0.05;
 
-/** Examining this many replaced images takes about 5 ms, during which consensus waits. */
+/** The number of names to examine before yielding. As many replaced images block consensus for about 5 ms. */
 const NAMES_PER_TURN = 1000;
 
-/** Deletes names that give way, the least recently used ones first. Their blobs can then be evicted. */
+/**
+ * Deletes evictable names, the least recently used first, so that their blobs can be evicted. A name is a
+ * `ContentName`. It is evictable if it may give way, as a cache or a replaced image does.
+ */
 export class NameRelease {
   readonly #member: Member;
   /**
@@ -62,7 +65,7 @@ export class NameRelease {
       .filter((name) => kindOfName(name) === kind);
     const candidates = await this.#candidatesAmong(ofKind);
     if (candidates.length === 0 && HOLDABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
-    // The names may share most of their content, so their sizes say only how they compare with each other.
+    // The names may share most of their content, so their sizes serve only as relative weights.
     return await this.#delete(firstWithBytes(candidates, part * bytesOf(candidates)));
   }
 
@@ -88,7 +91,7 @@ export class NameRelease {
   }
 
   /**
-   * Deletes names before the limits that `apply` enforces are reached, because `apply` lets nothing give way.
+   * Deletes names before a limit is reached, because the state machine's `apply` only refuses, and never makes room.
    * @throws as `Replica.propose`
    */
   async keepRoom(): Promise<void> {
@@ -128,9 +131,9 @@ export class NameRelease {
   }
 
   /**
-   * Deletes holdable names of a top-level project that exceeds its share. Admission does not count the names that
-   * unfinished work holds, so they are protected only within the share of their project. Otherwise a team could fill
-   * the store with replaced images that its jobs name.
+   * Deletes names of the `HOLDABLE_KINDS` in a top-level project that exceeds its share. `StorageAdmission` does not
+   * count the names that unfinished work holds, so they are protected only within the share of their project. Otherwise
+   * a team could fill the store with replaced images that its jobs refer to.
    */
   async #releaseAboveShare(project: string): Promise<boolean> {
     const team = topLevelOf(project);

@@ -36,9 +36,10 @@ interface Awaited {
 }
 
 /**
- * Reports to the blob thread what must not be evicted: the content of names, the inputs of unfinished jobs and of
- * schedules, the outputs of the jobs on which unfinished jobs depend, and what the work of layers needs. Each tree is
- * reported once for a project, however many jobs need it, and a job without files costs nothing.
+ * Reports the needs to the blob thread. A need (`ContentNeed`) is content that must not be evicted: named content, the
+ * inputs of unfinished jobs and of schedules, the outputs of the jobs on which unfinished jobs depend, and what the
+ * work of layers uses. Each tree is reported once for a project, however many jobs need it, and a job without files
+ * costs nothing.
  */
 export class NeedFeed {
   readonly #member: Member;
@@ -53,7 +54,7 @@ export class NeedFeed {
   readonly #held = new Set<readonly ContentNeed[]>();
   #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
-  /** Jobs that were final before others depended on them. Their outputs are in the database. */
+  /** Jobs that were already final when another job came to depend on them. Their outputs must still be looked up. */
   readonly #unknown = new Set<JobId>();
   /** While the feed is `waiting`, the replica's state may lack commands that were already acknowledged. */
   #state: 'waiting' | 'counting' | 'reporting' = 'waiting';
@@ -124,7 +125,7 @@ export class NeedFeed {
   }
 
   /**
-   * Counts content as needed before the state does.
+   * Protects content from eviction while the command that needs it has not been applied yet.
    * @returns the function that ends the hold
    */
   hold(needs: readonly ContentNeed[]): () => void {
@@ -178,8 +179,8 @@ export class NeedFeed {
   }
 
   /**
-   * Counts the names over several turns of the event loop, because a month of history takes seconds. Names may change
-   * meanwhile, since a name that is seen twice counts once.
+   * Counts the names over several turns of the event loop, because a month of history takes seconds. Changes in between
+   * are harmless, because a name that is seen twice counts once.
    */
   async #countNames(names: MapIterator<[string, ContentName]>): Promise<void> {
     let counted = 0;
@@ -279,7 +280,7 @@ export class NeedFeed {
   #haveLimitsChanged(changes: readonly ChangeEvent[]): boolean {
     if (changes.some(({ kind }) => kind === 'project')) return true;
     const { state } = this.#member.replica;
-    // Identity providers have no events.
+    // Identity providers have no change events, so compare their number.
     if (state.identityProviders.size !== this.#reportedFor.providers) return true;
     return changes.some(({ kind }) => kind === 'token') && exemptProjects(state) !== this.#reportedFor.exempt;
   }

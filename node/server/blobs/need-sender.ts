@@ -2,10 +2,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { BlobThreadCalls } from '../../blobs/blob-thread.ts';
 import type { ContentNeed, NeededChange, SentChange } from '../../blobs/index.ts';
 
-/** A report that content is no longer needed waits at most this long for another message, instead of waking the thread. */
+/** How long a report that only drops needs may wait to be batched, so that it does not wake the blob thread. */
 const DROPPED_NEEDS_MS = 100;
 
-/** Copying this many needs to another thread takes about ten milliseconds. */
+/** The size of one part of a whole set. Copying this many needs to another thread takes about ten milliseconds. */
 export const NEEDS_PER_MESSAGE = 4000;
 
 type NeedReceiver = Pick<BlobThreadCalls, 'stageNeeds' | 'needAll'>;
@@ -36,7 +36,7 @@ export class NeedSender {
     return this.flush()?.then(send) ?? send();
   }
 
-  /** Returns null if everything has been sent, or else a promise for that moment. */
+  /** Starts to send the pending changes. Returns a promise for the end, or null if everything is already sent. */
   flush(): Promise<void> | null {
     clearTimeout(this.#timer);
     this.#timer = undefined;

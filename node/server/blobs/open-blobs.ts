@@ -68,7 +68,7 @@ export async function openBlobs(
   const { parts } = member.folder;
   const layers = await Promise.all(program.layers.flatMap((layer) => layer.needs?.() ?? []));
   const warning = new CopiesWarning(warnings);
-  // The feed needs the blob thread, which may ask for room as soon as it has started.
+  // The feed is created after the blob thread, which may ask for room at once. Until then every image counts as needed.
   let feed: NeedFeed | null = null;
   const isNeeded = (image: ContentName): boolean => feed?.needsImage(image) ?? true;
   const images = new ImageRelease(member, isNeeded);

@@ -24,8 +24,9 @@ export interface StorageAdmissionDependencies {
 type Propose = Parameters<ProposalGate['pass']>[2];
 
 /**
- * Refuses commands by which a project would keep more from eviction than its limit `storage` or its share of the blob
- * space. The state does not know what trees contain, so the proposing node measures them in its blob thread.
+ * Refuses commands that would make a project protect more content from eviction than its limit `storage` or its share
+ * of the blob space allows. The state does not know what trees contain, so the proposing node measures them in its blob
+ * thread.
  */
 export class StorageAdmission implements ProposalGate {
   readonly #member: Member;
@@ -149,12 +150,12 @@ export class StorageAdmission implements ProposalGate {
     }
   }
 
-  /** Returns whether a claim fits by figures that may be too high, but for which only new content must be read. */
+  /** Returns whether a claim fits by a cheap estimate, which may be too high but reads only new content. */
   async #surelyFits(claim: StorageClaim): Promise<boolean> {
     const { replica } = this.#member;
     const { blobs } = this.#dependencies;
     const { project, use } = claim;
-    // Names stay whatever their size, so those that other nodes have admitted must be known.
+    // Names are kept whatever their size, so catch up first to count the names that other nodes have admitted.
     if (use === 'names') await replica.barrier();
     const size = await blobs.measure(project, use === 'names' ? 'all' : 'jobs');
     const unread = use === 'names' ? 0 : replica.state.names.bytes.of(topLevelOf(project));
@@ -172,7 +173,7 @@ export class StorageAdmission implements ProposalGate {
     });
   }
 
-  /** Deletes names that give way, if that can let the claim pass. Returns whether any name was deleted. */
+  /** Deletes evictable names, such as caches, if that can make the claim fit. Returns whether any was deleted. */
   async #makeRoom(claim: StorageClaim, quota: Quota | null, size: NeededSize): Promise<boolean> {
     const { names } = this.#dependencies;
     if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
@@ -211,7 +212,10 @@ interface Quota {
   readonly bytes: number;
 }
 
-/** Names that give way do not count towards the share, so a project that has used it up can still set them. */
+/**
+ * Returns whether the claim fits into the project's share. Evictable names, such as caches, do not count towards the
+ * share, so they always fit.
+ */
 function isWithinShare({ needs }: StorageClaim, { bytes, share }: NeededSize): boolean {
   return bytes <= share || needs.every(({ use }) => isNameKind(use));
 }

@@ -19,6 +19,7 @@ import {
 import { definitionOf, restoredWith } from '../../../src/state/member.ts';
 import { isExempt, type ContentNeed, type StorageLimits } from '../../blobs/index.ts';
 
+/** The parts of the state that show whether several teams share the cluster. */
 export type TeamsState = Pick<ClusterState, 'projects' | 'tokens' | 'identityProviders'>;
 
 const NONE: readonly ContentNeed[] = [];
@@ -104,7 +105,7 @@ export function claimsOf(state: ClusterState, principal: Principal, command: Com
 
 function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): readonly ContentNeed[] {
   if (kept.kind === 'trees') return needsOfTrees(kept.project, kept.digests);
-  // The children of a job may get their project only here.
+  // A child job may inherit its project, so apply the limits of the job token before reading the spec.
   const limited = caller.kind === 'job' ? limitJob(caller, kept.spec) : kept;
   return isRefusal(limited) ? NONE : needsOfSpec(limited.spec);
 }

@@ -4,7 +4,7 @@ import type { Member } from '../member/member.ts';
 /** Members that can reach each other have usually announced their new addresses after this time. */
 const REVIEW_MS = 5_000;
 
-/** Warns while this node has an address that the others cannot know, and does not reach them all at their old ones. */
+/** Warns while this node has no leader, has a new address, and does not reach all members at their old addresses. */
 export function addressWatch(member: Member): Duty {
   return periodicDuty(REVIEW_MS, () => member.warnings.set('addressChanged', addressAdvice(member)));
 }

@@ -48,7 +48,7 @@ const JOIN_ANSWER = answerCodec(
     clusterId: z.string(),
     members,
     level: count.default(1),
-    /** The keys that jobs from before a rotation, and the secrets of a backup, still need. */
+    /** The other cluster keys, which jobs from before a key rotation and the secrets of a backup still need. */
     otherKeys: otherKeysSchema.default([]),
   }),
 );
@@ -212,7 +212,7 @@ function mayBeTemporary(error: unknown): error is Fault | Rejection {
   return error instanceof Rejection && (error.code === 'changeInProgress' || error.code === 'wrongCluster');
 }
 
-/** Returns whether a former member still runs. Such a member is the original of a copied data folder, and stays. */
+/** Returns whether a former member still runs. If so, the joining node is a copy of it, and it must not be removed. */
 function isRunning(network: PeerNetwork, member: NodeId): boolean {
   return member === network.self || network.connected().includes(member);
 }

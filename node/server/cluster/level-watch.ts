@@ -10,7 +10,10 @@ interface LevelFollowers {
   readonly membership: Pick<Membership, 'levelChanged'>;
 }
 
-/** Follows the level of the cluster. The leader has prepared this node for it, unless the node joined at the same time. */
+/**
+ * Prepares the data folder and the blob thread whenever the cluster's level changes. The leader has usually had this
+ * node prepared already, but not if the node joined while the level was raised.
+ */
 export class LevelWatch implements Duty {
   readonly #member: Member;
   readonly #followers: LevelFollowers;

@@ -8,7 +8,7 @@ import { dispatch, type MemberPosition, type MemberReport } from '../p2p/dispatc
 const REPORT_MS = 2_000;
 const POSITION_MS = 1_000;
 const ATTEMPT_MS = 1_000;
-/** Longer than a member needs to report how many blobs remain. */
+/** The timeout of a request to hand over blobs. It is longer than a member needs to report how many blobs remain. */
 const HAND_OVER_MS = 30_000;
 
 /** Queries the leader and other members for information that is not in the replicated state. */
@@ -39,7 +39,7 @@ export class MemberInquiry {
   }
 
   /**
-   * Lets a member hand over blobs for a while.
+   * Asks a member to copy its blobs to other members for a limited time.
    * @returns the number of blobs that are left; 0 if the member is of an older version, null if it is unreachable
    */
   async handOver(id: NodeId): Promise<number | null> {
@@ -58,7 +58,7 @@ export class MemberInquiry {
     const { self, network } = this.#member;
     if (runner === self) return this.#waits.reasonOf(attempt);
     if (!network.connected().includes(runner)) return null;
-    // Members of earlier versions answer `invalidRequest`.
+    // Errors count as no reason, because members of earlier versions answer `invalidRequest`.
     const answer = await dispatch(network, runner, { kind: 'getAttemptWait', ...attempt }, ATTEMPT_MS).catch(
       () => null,
     );

@@ -8,7 +8,7 @@ export const MEMBER_SEARCH_TIMES = {
   reviewMs: 1_000,
   /** After this time without a leader, other members are asked. It is longer than an election takes. */
   leaderlessMs: 3_000,
-  /** How long reported members are used at least. By then the log of the new leader contains the members. */
+  /** The minimum time for which reported members are kept. By then the new leader's log has delivered the members. */
   keptMs: 60_000,
 } as const;
 
@@ -44,7 +44,8 @@ export class MemberSearch {
   }
 
   /**
-   * Drops the reported members. A node calls this once it has caught up: those that its log lacks have been removed.
+   * Drops the reported members. A node calls this once it has caught up, because a reported member that is then not in
+   * its log has been removed from the cluster.
    */
   forget(): void {
     this.#update(new Map());

@@ -53,9 +53,10 @@ interface WitnessMember {
 }
 
 /**
- * Remembers what the other members have promised. A member cannot know that its data folder has gone back in time, so
- * the other members must detect that. Knowing too little only lets a copy pass, so the file is written late, and is
- * ignored if it is damaged.
+ * Detects members that run on an old copy of their data folder. To do so, it remembers the `Promises` of each other
+ * member: the term, the vote and the log index that the member has shown. A member cannot know that its own folder was
+ * rolled back, so the other members must detect that. Missing data only lets a copy go unnoticed, so the file is
+ * written lazily, and is ignored if it is damaged.
  */
 export class MemberWitness implements Witness {
   readonly #dependencies: MemberWitnessDependencies;

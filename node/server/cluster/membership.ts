@@ -58,7 +58,8 @@ export class Membership implements Duty {
 
   members(): KnownMembers {
     const ids = membersOf(this.#member.replica.consensus.configuration);
-    // An older configuration may lack the leader, and without the leader the log would never advance.
+    // Until the configuration has this node, it may be too old to have the leader, without which the log would never
+    // advance. So add the members from the join response.
     if (!ids.has(this.#member.self)) for (const id of this.#introduced.keys()) ids.add(id);
     for (const id of this.#reported.keys()) if (!this.#member.replica.state.removed.has(id)) ids.add(id);
     ids.delete(this.#member.self);

@@ -39,7 +39,7 @@ export interface NodeConfig {
   readonly exec: 'allowed' | 'disabled';
   readonly blobs: BlobConfig;
   readonly onStop: 'keepJobs' | 'killJobs';
-  /** Whether a new cluster's tokens are printed, or only the names of their `files`, for output that goes to a log. */
+  /** Whether the start of a new cluster prints the tokens, or only their file names, for output that goes to a log. */
   readonly firstTokens: 'values' | 'files';
   readonly logLevel: LogLevel;
   readonly timing: TimingConfig;
@@ -62,6 +62,7 @@ export interface SettingsHistory {
   readonly previous: Readonly<Record<string, unknown>>;
 }
 
+/** The default number of copies of each blob in the cluster. */
 export const DEFAULT_COPIES = 2;
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;

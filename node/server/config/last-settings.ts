@@ -7,7 +7,7 @@ import { droppedProtections } from './dropped-protections.ts';
 import type { RawSettings, SettingName, NodeSettings } from './settings.ts';
 import { checkFile, mergeSources, type SettingsSource } from './sources.ts';
 
-/** The settings that are never stored: they concern only one start, and `join` is a secret. */
+/** The settings that are never stored, because they concern only one start. `join` is also a secret. */
 const OF_ONE_START: readonly SettingName[] = ['data', 'join', 'bootstrap', 'printTokens'];
 /** A start that gives no other settings than these is a restart. */
 const OF_A_RESTART: readonly SettingName[] = [...OF_ONE_START, 'logLevel'];
@@ -19,9 +19,9 @@ const PATHS: readonly SettingName[] = ['httpTlsCert', 'httpTlsKey', 'grpcTlsCert
 const NO_SETTINGS: SettingsSource = { raw: {}, settings: {} };
 
 /**
- * Returns the settings of this start. A restart has those of the last start. Any other start has only the given ones,
- * because a setting could not be removed otherwise.
- * @param file `given`: a configuration file holds the settings, even if it is empty
+ * Returns the settings of this start. A restart (see `OF_A_RESTART`) reuses the settings of the last start. Any other
+ * start uses only the given settings, because a setting could not be removed otherwise.
+ * @param file whether a configuration file was given; with a file, even an empty one, the start is not a restart
  * @throws Rejection `invalidRequest` if a restart cannot read the settings of the last start
  */
 export async function withLastSettings(

@@ -15,7 +15,7 @@ import { checkEnvironment, checkFile, checkFlags, mergeSources } from './sources
 /** The election timeout must allow for one or two lost heartbeats. */
 const HEARTBEATS_PER_ELECTION = 3;
 
-/** The settings that name the files of a service. */
+/** The settings that name the certificate file and the key file of each server. */
 const TLS_SETTINGS = {
   http: { certificateFile: 'httpTlsCert', keyFile: 'httpTlsKey' },
   grpc: { certificateFile: 'grpcTlsCert', keyFile: 'grpcTlsKey' },

@@ -52,6 +52,7 @@ function checkPrivileged({ isolation }: NodeSettings): void {
   if (process.getuid?.() !== 0) refuseSetting('--privileged', '--privileged needs a node or worker that runs as root');
 }
 
+/** Throws the Rejection `invalidRequest` for the flag `field`. */
 export function refuseSetting(field: string, message: string): never {
   throw new Rejection('invalidRequest', message, { field });
 }

@@ -11,10 +11,8 @@ import { parseAddress, type Address } from '../../platform/net/address.ts';
 import { enginesOfKinds, namedEngines } from '../../pools/index.ts';
 import { LOG_LEVELS } from './config.ts';
 
-/**
- * The settings of a node, by their names in the configuration file. Flags and environment variables contain the same
- * values as text. Each source is validated separately, so that an error names the source of the wrong value.
- */
+// The settings of a node, by their names in the configuration file. Flags and environment variables contain the same
+// values as text. Each source is validated separately, so that an error names the source of the wrong value.
 
 const JOIN_TOKEN_PREFIX = 'qj1_';
 
@@ -102,7 +100,7 @@ const sandboxPath = z
     'must not be / or /tmp, nor in /etc, /proc, /dev or /sys: sandboxes have their own',
   );
 
-/** A flag or a variable contains the object as JSON. */
+/** The schema of the named engines. A flag or a variable gives the object as JSON text. */
 const engines = z.preprocess((given, context) => {
   try {
     return typeof given === 'string' ? parseJson(given) : given;
@@ -226,6 +224,7 @@ export const FLAG_OF: Readonly<Record<SettingName, string>> = {
 
 export const SETTING_NAMES = Object.keys(FLAG_OF) as readonly SettingName[];
 
+/** Returns the name of the environment variable for a setting. */
 export function variableOf(name: SettingName): string {
   return `QUORATE_${FLAG_OF[name].slice(2).replaceAll('-', '_').toUpperCase()}`;
 }

@@ -144,8 +144,8 @@ function splitList(text: string, separator = ','): readonly string[] {
 }
 
 /**
- * Replaces each `@FILE` in `join` with the content of the file. Every user of the machine can read arguments, but not
- * necessarily files.
+ * Replaces each `@FILE` in `join` with the content of the file. A file keeps the token secret, whereas every user of
+ * the machine can read command-line arguments.
  */
 async function withTokensOfFiles(raw: object): Promise<object> {
   if (!('join' in raw) || !Array.isArray(raw.join)) return raw;

@@ -43,7 +43,7 @@ export class CallStream {
 
   /** False once the status is decided or the client has left. */
   get isOpen(): boolean {
-    // A stream is closed some time before it emits the event.
+    // A stream closes some time before it emits `close`, so check its flags too.
     if (this.#stream.closed || this.#stream.destroyed) this.#release();
     return this.#state === 'open';
   }
@@ -62,7 +62,7 @@ export class CallStream {
     this.#expectOpen();
     this.#reader ??= new MessageReader(this.#stream, String(this.#headers['grpc-encoding'] ?? 'identity'));
     const message = await this.#reader.next();
-    // The body of a stream that was reset ends like a complete one.
+    // The body of a stream that was reset ends like a complete one, so check again.
     this.#expectOpen();
     return message;
   }
@@ -120,7 +120,7 @@ export class CallStream {
     if (this.#state === 'ended') return;
     this.#state = 'ended';
     this.#reader?.stop();
-    // A stream closes only when its request has been read.
+    // A stream closes only when its request has been read, so discard the rest.
     this.#stream.resume();
     this.#drained?.();
     for (const listener of this.#onEnd) listener();

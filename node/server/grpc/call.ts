@@ -5,7 +5,7 @@ import type { CallStream, Metadata } from './call-stream.ts';
 /** The context of a call for its handler, in services that need no token. */
 export interface PublicCall {
   readonly metadata: Metadata;
-  /** Aborted when the client has disconnected, its token has ended or the deadline has passed. */
+  /** Aborted when the client has disconnected, its token has expired or been revoked, or the deadline has passed. */
   readonly signal: AbortSignal;
 }
 

@@ -24,7 +24,7 @@ export interface CoreCalls {
   noteRefusal(request: RefusedRequest): Promise<void>;
   /** Returns whether the cluster has a feature, according to the state of this member, which may be behind. */
   clusterHas(feature: Feature): Promise<boolean>;
-  /** Submits a job, or joins the unfinished one with the same key. The caller is then one of its waiters. */
+  /** Submits a job, or joins the unfinished job with the same `shareKey`, and registers the caller as a waiter. */
   share(identity: Identity, spec: JobSpec, shareKey: string, signal: AbortSignal): Promise<SharedJob>;
   addWaiter(identity: Identity, id: JobId): Promise<void>;
   removeWaiter(identity: Identity, id: JobId): Promise<void>;
@@ -33,7 +33,7 @@ export interface CoreCalls {
    * @throws Rejection `notFound`
    */
   job(id: JobId): Promise<JobView>;
-  /** Resolves once the job is final, or once its state has differed from `from` for `stageMs`. */
+  /** Resolves once the job is final, or once its state has differed from `from` for `GRPC_LIMITS.stageMs`. */
   changedJob(id: JobId, from: JobState | null, signal: AbortSignal): Promise<FollowedJob>;
   cancelJob(identity: Identity, id: JobId): Promise<void>;
   /** Follows one output of an attempt from this byte on, until the attempt has ended. */
@@ -42,7 +42,7 @@ export interface CoreCalls {
   output(id: JobId, attempt: number, maxBytes: number): Promise<AttemptOutputBytes>;
 }
 
-/** The core calls, together with those that concern the gRPC server itself and those of the layers. */
+/** All calls from the gRPC server (the edge) to the main thread: `CoreCalls`, its own, and those of the layers. */
 export interface EdgeCalls extends CoreCalls {
   /** The `calls` of each layer, in the order of the list of layers. */
   readonly layers: readonly object[];

@@ -25,11 +25,12 @@ const CLOSE_GRACE_MS = 2_000;
 
 const OPTIONS = {
   settings: { maxConcurrentStreams: GRPC_LIMITS.streams, initialWindowSize: GRPC_LIMITS.windowBytes },
-  // Node refuses new streams while a connection has more than 10 MB to send, which a few downloads reach.
+  // By default, Node refuses new streams while a connection has more than 10 MB to send. A few downloads reach that, so
+  // we lift the limit.
   maxSessionMemory: Number.MAX_SAFE_INTEGER,
 };
 
-/** The HTTP/2 connections of the gRPC server. With TLS, it follows the files of the certificate while it listens. */
+/** The HTTP/2 connections of the gRPC server. With TLS, it reloads the certificate when its files change. */
 export class GrpcListener {
   readonly #dependencies: ListenerDependencies;
   readonly #servers: (Http2Server | Http2SecureServer)[] = [];
@@ -64,7 +65,7 @@ export class GrpcListener {
         note(error);
         continue;
       }
-      // An error means that a connection could not be accepted. Its client can connect again.
+      // An error only means that one connection could not be accepted. Its client can reconnect, so ignore it.
       server.on('error', ignore);
       this.#servers.push(server);
       ({ port } = server.address() as AddressInfo);

@@ -17,7 +17,10 @@ const DECOMPRESS = new Map([
 
 export const ACCEPTED_ENCODINGS = ['identity', ...DECOMPRESS.keys()].join(',');
 
-/** Splits the body of a request into messages. The client can send only one window more than the handler has read. */
+/**
+ * Splits the body of a request into messages, with backpressure: the client can be at most one HTTP/2 flow-control
+ * window ahead of the handler.
+ */
 export class MessageReader {
   readonly #stream: Readable;
   readonly #encoding: string;
@@ -31,7 +34,7 @@ export class MessageReader {
   constructor(stream: Readable, encoding: string) {
     this.#stream = stream;
     this.#encoding = encoding;
-    // An empty request ends without being read, for example while its caller is authenticated.
+    // An empty request can end before it is read, for example during authentication, so `end` may already have fired.
     this.#state = stream.readableEnded ? 'ended' : 'open';
     stream.on('data', (chunk: Buffer) => this.#add(chunk));
     stream.on('end', () => {
@@ -140,8 +143,8 @@ export function messageWriter(type: DescMessage): MessageWriter {
     framed(toBinary(type, create(type, message as MessageInitShape<DescMessage>)), NOTHING);
   const [field, ...others] = type.fields;
   if (field?.fieldKind !== 'scalar' || field.scalar !== ScalarType.BYTES || others.length > 0) return whole;
-  // The bytes of a download are sent from where they are: `toBinary` would copy them twice, which halves the rate of
-  // reading a large blob.
+  // A message with only a bytes field, such as a chunk of a download, is sent without copying the bytes. `toBinary`
+  // would copy them twice, which halves the rate of reading a large blob.
   return (message) => {
     const bytes = (message as Record<string, Uint8Array | undefined>)[field.localName];
     if (bytes === undefined || bytes.length === 0) return whole(message);

@@ -107,8 +107,8 @@ export function answerCoreCalls(core: CoreServices): CoreCalls {
 }
 
 /**
- * Returns the share key for a caller. Work that a job submits ends with that job and is not visible to others, so it is
- * not shared with them.
+ * Returns the key under which a caller's job is shared with other callers. Work that a job submits ends with that job
+ * and is not visible to others, so a job token gets keys of its own.
  */
 function keyFor({ principal: { job } }: Identity, key: string): string {
   return job === undefined ? key : hash('sha256', `${job.id} ${key}`);

@@ -13,8 +13,8 @@ type AnyRule = ProjectRule<Readonly<Record<string, string>>>;
 type Check = (request: unknown, call: AuthenticatedCall) => Promise<void>;
 
 /**
- * Adds the checks for callers that are limited to projects or to what a job owns. Their handlers receive the name of the
- * project even if the client left it out, so that nothing ends up in the project `default`.
+ * Wraps the handlers with access checks for project tokens and job tokens. If a request's project is a plain field and
+ * the client left it empty, the check fills it in, so that nothing ends up in the project `default` by mistake.
  */
 export function limitToProjects(
   registration: ServiceRegistration,

@@ -2,12 +2,15 @@ import type { GuardDependencies } from './guard.ts';
 
 type Authenticate = GuardDependencies['authenticate'];
 
-/** How much later a member may refuse a revoked token. A follower learns of the revocation with a similar delay. */
+/**
+ * How long a successful authentication is cached, and so how much later a member may refuse a revoked token. A follower
+ * learns of the revocation with a similar delay.
+ */
 export const RECENT_MS = 100;
 
 /**
- * Lets the calls with one token share its check for a moment. A build makes about ten calls for each action, and asking
- * the main thread is a large part of each. A refusal is not remembered, so only valid tokens use memory.
+ * Caches the result of `authenticate` for up to `RECENT_MS`. A build makes about ten calls for each action, and asking
+ * the main thread is a large part of each call. Refusals are not cached, so only valid tokens use memory.
  * @param clock a monotonic clock in milliseconds
  */
 export function withRecentIdentities(authenticate: Authenticate, clock: () => number): Authenticate {

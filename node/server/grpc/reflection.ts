@@ -125,7 +125,7 @@ function* namesIn(declaration: Declaration, scope: string): Generator<string, vo
     const name = scope === '' ? member.name : `${scope}.${member.name}`;
     yield name;
     yield* namesIn(member, name);
-    // The values of an enum are declared next to it, but some clients name them as its members.
+    // The values of an enum belong to the enclosing scope, but some clients qualify them with the enum, so yield both.
     if (member.$typeName === 'google.protobuf.EnumDescriptorProto') yield* namesIn(member, scope);
   }
 }

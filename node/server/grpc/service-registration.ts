@@ -32,14 +32,14 @@ type TextField<Request> = {
   [Name in keyof Request]: string extends Request[Name] ? Name : never;
 }[keyof Request];
 
-/** Checks the types of scopes and handlers against the service; a list of registrations no longer has these types. */
+/** Type-checks the scopes and handlers against the service, then erases the types so that the result fits in a list. */
 export function registration<Methods extends GenServiceMethods>(
   definition: ServiceRegistration<Methods>,
 ): ServiceRegistration {
   return definition as unknown as ServiceRegistration;
 }
 
-/** The context of a layer's gRPC services, which run in the blob thread, next to the bytes. */
+/** The context of a layer's gRPC services. They run in the blob thread, so blob data need not cross threads. */
 export interface GrpcContext<Calls extends object = object> {
   readonly host: BlobHost;
   readonly core: CoreCalls;

@@ -78,7 +78,8 @@ function createRoute(method: DescMethod, handler: AnyMethod, admit: Admit<Served
         }
       } else {
         for await (const message of handler(request, served) as AsyncIterable<object>) {
-          // The wait comes before a message, so that the handler prepares it while the previous one is sent.
+          // Wait before a send instead of after it, so that the handler prepares a message while the previous one is
+          // sent.
           await call.waitForDrain();
           served.signal.throwIfAborted();
           call.send(write(message));

@@ -69,7 +69,7 @@ export class CallStatus extends Error {
     const shown = details.length > detailChars ? `${details.slice(0, detailChars - 1)}…` : details;
     super(shown);
     this.code = code;
-    // Half a surrogate pair cannot be sent.
+    // Truncation may split a surrogate pair, and half of one cannot be encoded.
     this.details = shown.toWellFormed();
   }
 }

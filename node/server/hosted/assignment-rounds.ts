@@ -80,7 +80,8 @@ export class AssignmentRounds {
       const found = this.#search.next(replica.state, first.at.runner, choices.size + skipped + wanted);
       const left = found.filter(({ job }) => !choices.has(job));
       const commands = left.slice(0, skipped + wanted).slice(-wanted);
-      // The search for a runner that counts its resources ends when they are used up, also by jobs that others get.
+      // The search for a runner that counts its resources stops when they are used up, even by jobs that were chosen
+      // for other runners. So any result means that more jobs may exist.
       const mayHaveMore =
         runnerKindOf(replica.state, first.at.runner) === null ? found.length > 0 : left.length >= wanted;
       for (const [index, request] of requests.entries()) {
@@ -137,9 +138,9 @@ export class AssignmentRounds {
 }
 
 /**
- * Returns how many jobs a request skips. A node whose replica lags behind that of another busy node would always choose
- * the jobs that the other has just assigned. So after repeated races it skips a random number of jobs, whose upper
- * bound doubles with each race.
+ * Returns how many jobs a request skips. A node whose replica lags behind another busy node would always choose the
+ * jobs that the busy node has just assigned. So after repeatedly losing that race, a request skips a random number of
+ * jobs. The upper bound doubles with each lost race.
  */
 function jobsToSkip(racesLost: number, wanted: number): number {
   return racesLost < 2 ? 0 : Math.floor(Math.random() * Math.min(MOST_SKIPPED, wanted * 2 ** racesLost));

@@ -8,7 +8,7 @@ import type { ClusterState } from '../../../src/state/index.ts';
  * any change.
  */
 const REMEMBERED_MS = 1_000;
-/** Unsuccessful searches use at most 1/n of the time. */
+/** Unsuccessful searches may use at most one part in this many of the thread's time. */
 const SHARE_OF_TIME = 5;
 
 /** Finds jobs for hosted runners. While no job fits, runners with the same labels share one search. */

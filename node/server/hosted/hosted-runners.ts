@@ -36,7 +36,7 @@ export interface HostedRunnersDependencies {
   readonly sealer: Pick<SecretSealer, 'open'>;
 }
 
-/** What layers need to give jobs to runners that are not members. */
+/** The methods with which layers give jobs to hosted runners. */
 export type Hosting = Pick<
   HostedRunners,
   | 'register'
@@ -56,7 +56,7 @@ export type Hosting = Pick<
   | 'revealSecrets'
 >;
 
-/** The projects of final jobs are not in memory, so their tokens have one share together. */
+/** The holder that `holderOfToken` returns for all final jobs, whose projects are no longer in memory. */
 const ENDED_JOBS = '*ended';
 
 export interface HostedRegistration extends Placement {
@@ -130,7 +130,8 @@ export class HostedRunners {
   }
 
   /**
-   * Assigns the next job to the runner, unless the token of this request has ended meanwhile: a job comes with secrets.
+   * Assigns the next job to the runner. A job comes with secrets, so none is assigned once the runner's token has
+   * expired or been revoked.
    * @param waitMs how long to wait for a job
    * @returns the job, or null if there is none
    */
@@ -160,7 +161,7 @@ export class HostedRunners {
     const job = replica.state.jobs.get(attempt.job);
     const isKnown = job?.state === 'running' && job.current.attempt === attempt.attempt && job.current.via === via;
     if (isKnown) return;
-    // Readers ask this node for the log as soon as the state says that it has it.
+    // Create the log first, because readers ask this node for it as soon as the state names this node.
     await logs.begin(attempt);
     throwIfRefused(await this.#reports.started([{ ...attempt, at: now(), via }]));
   }
@@ -295,8 +296,8 @@ export class HostedRunners {
   }
 
   /**
-   * Creates the mask of an attempt that its runner got from another node, or from this one before a restart. The state
-   * has only the current values of secrets, so that fails if one was changed since the assignment.
+   * Creates the mask of an attempt that was assigned by another node, or by this node before a restart. The state has
+   * only the current values of secrets, so the result is `unknownValues` if a secret has changed since the assignment.
    */
   #recoverMask(attempt: HostedAttempt): LogMask | 'unknownValues' {
     const { state } = this.#member.replica;

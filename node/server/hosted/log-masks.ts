@@ -14,8 +14,8 @@ const SLICE_BYTES = 8 * 1024;
 const STREAMS = ['stdout', 'stderr'] as const;
 
 /**
- * Masks the log of one attempt at a hosted runner, as the runner of a member does. A log gives the same output however
- * it is divided and at whichever member, so that offsets in it remain valid when the runner sends it again.
+ * Masks the secrets in the log of one attempt at a hosted runner, as the runner of a member does. The output is the
+ * same on every member and however the log is split into pieces, so offsets remain valid when the runner resends it.
  */
 export class LogMask {
   readonly #values: readonly string[];

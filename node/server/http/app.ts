@@ -67,11 +67,11 @@ export interface App {
 export const HEADERS_TIMEOUT_MS = 15_000;
 const KEEP_ALIVE_MS = 72_000;
 const TCP_KEEP_ALIVE_MS = 30_000;
-/** A body may take any time while bytes arrive; body.ts ends requests that stall. */
+/** No timeout for a whole request, so that long uploads work. body.ts has the timeouts for reading a body. */
 const REQUEST_TIMEOUT_MS = 0;
 
 const HTTP_OPTIONS: ServerOptions = {
-  // The guard refuses a request without a Host header, with an error code.
+  // Leave a missing Host header to the guard, whose refusal has an error code.
   requireHostHeader: false,
   headersTimeout: HEADERS_TIMEOUT_MS,
   requestTimeout: REQUEST_TIMEOUT_MS,
@@ -167,7 +167,7 @@ function createHttp(secure: SecureConnections | null, route: RequestListener): S
   routeWebSockets(server, route);
   server.on('clientError', (error, socket) => refuseBrokenHttp(error, socket, answers.get(socket)));
   server.maxConnections = LIMITS.httpConnections;
-  // A client that leaves its connections open must not keep others out.
+  // At the connection limit, close idle connections, so that a client that leaves them open cannot lock others out.
   server.on('drop', () => server.closeIdleConnections());
   return server;
 }

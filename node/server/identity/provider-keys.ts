@@ -7,7 +7,7 @@ import { HttpClient } from '../../platform/http/http-client.ts';
 
 /** A key that the provider has withdrawn is accepted for this long. */
 const REFRESH_MS = 10 * 60 * 1000;
-/** The shortest time between two fetches, also failed ones. Anyone can send tokens with unknown keys. */
+/** The minimum time between two fetches, even failed ones, because anyone can trigger one with an unknown key. */
 const PAUSE_MS = 10_000;
 
 /** The timeout of all requests together: a client waits for its token meanwhile. */
@@ -56,7 +56,7 @@ export class ProviderKeys {
         return await keys.find(header, token);
       } catch (error) {
         if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
-        // The provider may have new keys.
+        // The provider may have rotated its keys, so fetch them again.
         const newer = await this.#fetch(provider);
         return await newer.find(header, token);
       }

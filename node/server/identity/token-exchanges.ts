@@ -31,7 +31,7 @@ export class TokenExchanges {
     try {
       return await this.#exchange(client, identityToken);
     } catch (error) {
-      // The provider was changed meanwhile. This node knows the change now, because it has applied the refusal.
+      // The provider was changed meanwhile. This node has applied the change by now, so retry once.
       if (!(error instanceof Rejection) || error.code !== 'conflict') throw error;
       return await this.#exchange(client, identityToken);
     }
@@ -60,7 +60,7 @@ export class TokenExchanges {
       [...this.#member.replica.state.identityProviders.values()].find((provider) => provider.issuer === issuer);
     const known = find();
     if (known !== undefined) return known;
-    // This node may not have applied yet that the provider was set through another one.
+    // The provider may have been added through another node, so catch up and look again.
     await this.#catchUp();
     const provider = find();
     if (provider !== undefined) return provider;

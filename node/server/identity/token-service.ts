@@ -35,6 +35,7 @@ export interface TokenRequest {
 /** `qt_` ID `_` SECRET. The state holds the SHA-256 of the secret only. */
 const TOKEN = /^qt_([0-9a-f]{16})_([A-Za-z0-9_-]{43})$/;
 
+/** The prefix of lent tokens: temporary tokens with which threads of this process call the API. See `lend`. */
 const LENT_START = 'qlent_';
 
 /** The maximum number of requests with an unknown token that wait until this node has the newest state. */
@@ -164,8 +165,8 @@ export class TokenService {
       const found = jobOfToken(this.#replica.state, attempt);
       return worker === undefined || found?.current.runner === worker ? found : null;
     };
-    // This node may not have applied yet that the attempt was assigned. It may not have applied its end either, but
-    // `apply` checks every command of the job again.
+    // This node may not have applied the assignment yet, so catch up before refusing. It may not have applied the end
+    // of the attempt either, which is safe because `apply` checks every command of the job again.
     if (find() === null) await this.#replica.barrier();
     const job = find();
     if (job === null) throw new Rejection('unauthenticated', 'the attempt that this token belongs to has ended');
@@ -180,7 +181,7 @@ export class TokenService {
       throw new Rejection('unauthenticated', 'a token is needed: Authorization: Bearer …');
     }
     const token = parseToken(bearer);
-    // This node may not have applied yet that the token was created through another one.
+    // The token may have been created through another node, so catch up before refusing it.
     if (token !== null && !tokens.has(token.id)) await this.catchUp();
     const record = token === null ? undefined : this.#replica.state.tokens.get(token.id);
     if (token === null || record === undefined || !isSameHash(token.hash, record.hash)) {

@@ -4,7 +4,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isTime } from '../../../src/base/checks.ts';
 
-/** With symmetric algorithms, anyone who can check a token could also sign one. */
+/** The accepted algorithms. All are asymmetric, because anyone who can check a symmetric token can also sign one. */
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA'];
 const CONTROL_CHARACTER = /\p{Cc}/u;
 /** Google documents that its tokens have either name in `iss`. */

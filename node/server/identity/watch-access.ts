@@ -8,7 +8,7 @@ export function endsAccess(error: unknown): error is Rejection | Fault {
 }
 
 /**
- * Checks an open request again and again, and calls `onEnded` once when its access ends.
+ * Checks an open request periodically, and calls `onEnded` once when an error says that its access has ended.
  * @param check rejects as the authentication of a new request would
  * @returns a function to call when the request has ended
  */

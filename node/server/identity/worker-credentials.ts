@@ -45,8 +45,8 @@ export class WorkerCredentials {
   }
 
   /**
-   * Returns the worker that a credential belongs to. A worker ends when it is refused, so only the newest state may
-   * refuse it.
+   * Returns the worker that a credential belongs to. A refused worker exits, so this catches up with the log before it
+   * refuses an unknown credential.
    * @throws Rejection `unauthenticated`; a Fault if this node cannot get the newest state
    */
   async authenticate(bearer: string | null): Promise<WorkerIdentity> {
@@ -127,7 +127,7 @@ export function findWorker(
 ): WorkerIdentity | null {
   const shown = parseWorkerCredential(bearer ?? '');
   const known = shown === null ? undefined : state.workerCredentials.get(shown.id);
-  // The time of this comparison can reveal only the hash, which is of no use without the token.
+  // A constant-time comparison is not needed: the timing reveals only the hash, which is useless without the token.
   if (shown === null || known?.hash !== shown.hash) return null;
   const terms = workerTermsOf(state, known);
   if (terms === undefined) return null;
@@ -135,8 +135,8 @@ export function findWorker(
 }
 
 /**
- * The tokens with which the machines of pools register their workers. None is stored, so every member can repeat a
- * request to an engine. The record of the machine decides whether its token is still valid.
+ * The tokens with which the machines of pools register their workers. They are derived and not stored, so any member
+ * can repeat a request to an engine with the same token. The record of the machine decides whether a token is valid.
  */
 export class MachineTokens {
   readonly #keys: IssuingKeys;

@@ -10,9 +10,9 @@ interface Lease {
 }
 
 /**
- * The leader's side of the attempts at hosted runners, each of which has a lease of its own: such a runner may have
- * been restarted without its jobs, or may never have received one. As with runners, a new leader gives each the full
- * time.
+ * The leader's side of the leases of attempts at hosted runners. Each attempt has its own lease, because a hosted
+ * runner may be alive but have restarted without its jobs, or never have received one. A new leader restarts all
+ * leases.
  */
 export class AttemptLeases {
   readonly #leases = new Map<JobId, Lease>();

@@ -66,7 +66,7 @@ function parse(cron: string, timezone: string): Cron {
       limit: { name: 'cronLength', value: LIMITS.cronLength },
     });
   }
-  // The parser would also accept a date, for a single run.
+  // Check the number of fields first, because the parser would also accept a date, for a single run.
   const fields = cron.trim().split(/\s+/);
   const isLine = fields.length >= FIELDS_MIN && fields.length <= FIELDS_MAX;
   if (!isLine && !NICKNAME.test(cron.trim())) throw invalid(cron, 'expected five, six or seven fields');

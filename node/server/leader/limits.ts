@@ -25,9 +25,9 @@ export const LEADER_TIMES = {
   reviewMs: 500,
   /** The least time between two requests of a member to renew the leases of its workers and hosted runners. */
   renewalBatchMs: 100,
-  /** How long a member waits for the answer to such a request. */
+  /** How long a member waits for the leader to answer a request to renew leases. */
   renewalTimeoutMs: 2_000,
-  /** How long the loss of workers and hosted runners may wait while the leases of further ones are expiring. */
+  /** How long the leader may delay declaring workers and hosted runners lost, to batch them with further expiries. */
   lossGatherMs: 3_000,
   /** The silence of a member after which its pools get another manager. */
   managerSilenceMs: 3_000,

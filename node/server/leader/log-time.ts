@@ -15,7 +15,10 @@ interface Tenure {
   deadlines: 'unchecked' | 'checked';
 }
 
-/** Sets the time of the log back if it is far ahead, because a clock was wrong or the members were. */
+/**
+ * Sets the time of the log back if it is far ahead of most voters' clocks, and then restarts the waits of jobs whose
+ * deadlines were computed from the wrong time.
+ */
 export class LogTime {
   readonly #member: Member;
   #tenure: Tenure | null = null;

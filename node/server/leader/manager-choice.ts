@@ -35,8 +35,8 @@ export class ManagerChoice {
 }
 
 /**
- * Returns the commands that give pools new managers. A manager stays as long as it can, because a successor knows less.
- * A new manager is the member with the fewest pools.
+ * Returns the commands that give pools new managers. A manager stays as long as it can, because a new one knows less
+ * about the pool. A new manager is the live member with the pool's engine that has the fewest pools.
  */
 export function chooseManagers(
   state: Pick<ClusterState, 'pools' | 'nodes'>,

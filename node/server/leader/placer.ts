@@ -87,7 +87,7 @@ export class Placer {
       const commands = this.#deadlocks.review(replica.state, began);
       this.#lastReviewMs = performance.now() - began;
       if (commands.length > 0) void this.#propose(commands);
-      // Not every job that begins to lend causes a round.
+      // A job can begin to lend its processors to nested jobs without triggering a round, so run one now.
       this.wake();
     }, pauseMs).unref();
   }

@@ -17,8 +17,8 @@ export interface PurgerOptions {
 }
 
 /**
- * The fraction by which the final jobs may exceed their limit. Finding the surplus reads the index of all of them, so
- * it is done for many at once.
+ * The fraction by which the number of final jobs may exceed its limit. Finding the excess jobs reads the index of all
+ * final jobs, so they are purged in bulk.
  */
 const TOLERANCE = 1 / 20;
 

@@ -127,8 +127,8 @@ async function proposalFor(schedule: Schedule & ScopedName, lines: CronLines, ro
 }
 
 /**
- * Returns the command that records the problem of a schedule whose cron line cannot be read. The line was valid for the
- * program that accepted it, but this one may know other time zones. The schedule does not fire until it is set again.
+ * Returns the command that records the problem of a schedule whose cron line cannot be read. The version that accepted
+ * the line may have known other time zones than this version. The schedule does not fire until it is set again.
  */
 function planUnreadable(schedule: Schedule & ScopedName, code: RejectionCode, message: string): Command | null {
   const { timing } = schedule;

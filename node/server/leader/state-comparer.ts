@@ -62,7 +62,7 @@ export class StateComparer {
   async review(): Promise<void> {
     const tenure = this.#tenure;
     if (tenure === null || tenure.state === 'comparing') return;
-    // After an upgrade, the members are compared soon.
+    // Keep postponing until the cluster's level supports comparisons, so that the first comes soon after the upgrade.
     if (!clusterHas(this.#member.replica.state, 'stateComparison')) tenure.dueAt = this.#soon();
     if (this.#member.monotonicNow() < tenure.dueAt) return;
     tenure.state = 'comparing';

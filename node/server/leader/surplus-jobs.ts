@@ -27,14 +27,15 @@ interface Pass {
 }
 
 /**
- * Finds the final jobs above the limit. Brief jobs give way first, so that a flood of them does not displace the
- * history of any project. The projects with the most jobs lose those whose retention ends first.
+ * Finds the final jobs to purge when there are more than the limit. Brief jobs (see `BRIEF_MS`) go first, so that a
+ * flood of them does not displace the history of any project. Jobs are taken from the projects that have the most, in
+ * the order in which their retention ends.
  */
 export class SurplusJobs {
   readonly #replica: ReadReplica;
   readonly #limit: number;
   #pass: Pass | null = null;
-  /** The last job that each project has lost. The next pass begins there, so the jobs of others are not read again. */
+  /** The last purged job of each project. The next pass begins there, so that earlier jobs are not read again. */
   readonly #lastLost = { brief: new Map<string, KeptJob>(), all: new Map<string, KeptJob>() };
 
   constructor(replica: ReadReplica, limit: number) {
@@ -69,7 +70,8 @@ export class SurplusJobs {
     while (pass !== null && found.length < most && !pass.surplus.isRemoved) {
       const rows = await this.#readRows(JOBS_PER_READ, pass);
       if (rows.length === 0) {
-        // The missing jobs may have ended since an earlier pass, and lie before the place where this one began.
+        // The remaining surplus jobs may have ended since an earlier pass, and lie before the start of this pass. So
+        // let the next pass start from the beginning.
         this.#lastLost[pass.among].clear();
         break;
       }

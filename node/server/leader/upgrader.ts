@@ -91,7 +91,7 @@ export class Upgrader {
     this.#state = 'raising';
     try {
       const members = this.#members();
-      // The first member that prepares can no longer be downgraded, so all of them are asked before.
+      // A member that has prepared can no longer be downgraded, so check all members before any prepares.
       await this.#prepareAll(members, level, 'check');
       await this.#prepareAll(members, level, 'prepare');
       // A member that was added meanwhile has not prepared. The next review asks it, too.

@@ -184,7 +184,7 @@ export class MemberWatch {
     for (const { peer, recentActive, caughtUp, matchIndex } of progress) {
       known.add(peer);
       const before = this.#members.get(peer);
-      // At first Raft considers a peer alive although it has not responded yet.
+      // A new leader's Raft considers every peer alive at first, so only a matched entry proves a response.
       const isSeen = recentActive && (before?.seen === 'everSeen' || matchIndex > 0);
       this.#members.set(peer, {
         isAlive: recentActive,

@@ -2,9 +2,9 @@ import { SET_BACK_FROM_MS } from '../../../src/state/member.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Runtime } from '../replica/runtime.ts';
 
-/** Clocks that differ by less count as equal. */
+/** Clocks that differ by no more than this count as equal. */
 const TOLERANCE_MS = 1_000;
-/** The rate at which the time passes while it is ahead, so that smaller differences disappear. */
+/** The speed of the cluster's clock while it is ahead of the voters' clocks, so that they catch up with it. */
 const SLOWED = 0.9;
 /** Comparisons that are older than this are ignored. */
 const FRESH_MS = 15_000;
@@ -20,9 +20,9 @@ interface ClockOffsets {
 }
 
 /**
- * The time that a leader writes to the log, and by which it decides what is due. It is the time of its system clock as
- * long as most voters agree with it. Otherwise it is the time that most of them have. It never stops and never goes
- * back by itself: while it is ahead, it continues with the monotonic clock.
+ * The time that a leader writes to the log, and by which it decides what is due. It is the leader's system time as long
+ * as most voters agree with that, and otherwise the time that most voters have reached. It never stops, and goes back
+ * only through `correct` or `continueFrom`. While it is ahead, it advances slightly slower than the monotonic clock.
  */
 export class ClusterClock {
   readonly #runtime: Pick<Runtime, 'now' | 'date'>;
@@ -41,8 +41,8 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the time as `now` does, but never one that is ahead of the clocks. What is deleted by this time was kept
-   * for long enough, even while the time of the log is ahead.
+   * Returns the time as `now` does, but never ahead of the voters' clocks. Use it for retention, so that nothing is
+   * deleted early while the time of the log is ahead.
    */
   reached(): Timestamp {
     const now = this.now();
@@ -98,7 +98,8 @@ export class ClusterClock {
     if (this.#comparison === null || since - this.#comparison.at > FRESH_MS) return [];
     const { others, own } = this.#comparison;
     const date = this.#runtime.date();
-    // The monotonic clock stops while the machine is suspended: then the others would seem to be behind.
+    // The monotonic clock stops while the machine is suspended, which makes the stored offsets wrong. So discard them
+    // if the system clock has jumped against the monotonic clock.
     if (others.length > 0 && Math.abs(date - since - own) > TOLERANCE_MS) return [];
     return [date, ...others.map((offset) => offset + since)].toSorted((a, b) => a - b);
   }

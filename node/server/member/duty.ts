@@ -3,8 +3,8 @@ import type { ChangeEvent } from '../../../src/state/index.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 
 /**
- * Something that a member does without a request: it follows the log, or works on a timer. Consensus waits for every
- * method except `start` and `stop`, so those must return quickly and must not throw.
+ * Something that a member does without a request: it follows the log, or works on a timer. All methods except `start`
+ * and `stop` block consensus, so they must return quickly and must not throw.
  */
 export interface Duty {
   /** The duty receives the other calls from this moment on, even before a returned promise has settled. */

@@ -6,8 +6,8 @@ import { VERSION } from '../../platform/version.ts';
 import { collectedMetrics } from './collected-metrics.ts';
 
 /**
- * The interval of the library's timer, which in effect disables it. The timer would wake an idle node 100 times a
- * second.
+ * The interval for prom-client's event loop timer, which in effect disables it. By default, that timer would wake an
+ * idle node 100 times a second.
  */
 const LIBRARY_TIMER_MS = 2 ** 31 - 1;
 /** An idle event loop delays nothing, so the delay is sampled once per iteration instead of by a timer. */
@@ -66,7 +66,7 @@ export function createRegistry(): { readonly registry: Registry; stop(): void } 
       for (const quantile of [50, 99, 100]) {
         this.set({ quantile: String(quantile / 100) }, delay.percentile(quantile) / NANOSECONDS);
       }
-      // This gauge is the last of those that read the delay.
+      // This gauge is the last that reads the histogram in a scrape, so it resets it.
       delay.reset();
     },
   });

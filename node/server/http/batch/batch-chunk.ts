@@ -184,7 +184,7 @@ export class LineNames {
     return resolveLine(line, (name) => (this.#lines.get(name) as NamedLine).id);
   }
 
-  /** Returns the batch's share of `refs`. No names are looked up after this. */
+  /** Releases the batch's share of the limit `refs`. No names are looked up after this. */
   release(): void {
     this.#refs.release(this.#project, this.#lines.size);
     this.#lines.clear();

@@ -19,7 +19,7 @@ import { type AnswerMemory, UnreadAnswers } from './unread-answers.ts';
  * The maximum number of undecided chunks of one batch, which is enough to keep the log busy while the batch is read.
  */
 const CHUNKS_IN_FLIGHT = 4;
-/** Without room for further answers, a batch ends when its client reads nothing for this long. */
+/** When the buffer for answers is full, a batch ends if its client reads nothing for this long. */
 const UNREAD_MS = 20_000;
 
 export interface BatchDependencies {
@@ -174,7 +174,7 @@ export async function* runBatch(
     names.release();
     unread.release();
   }
-  // When a run stops, its reader may be blocked until the connection ends. Nothing waits for it.
+  // After an abort, the reader may be blocked until the connection ends, so throw before waiting for it.
   options.signal.throwIfAborted();
   const failure = await readToEnd;
   if (failure !== null) throw failure.error;

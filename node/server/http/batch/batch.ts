@@ -59,7 +59,7 @@ interface BatchParts {
   readonly from: number;
 }
 
-/** How long line ids are derived from the same base: ids sort by the time at which a job was submitted. */
+/** How long line ids share one base. The base is renewed so that ids still sort by the time of submission. */
 const BASE_MS = 1000;
 
 /**

@@ -23,7 +23,8 @@ export class AnswerMemory {
 }
 
 /**
- * The answers of one batch that its client has not read yet. Many clients send everything before they read anything.
+ * Counts the answers of one batch that its client has not read yet. They must be buffered, because many clients send
+ * everything before they read anything.
  */
 export class UnreadAnswers {
   readonly #memory: AnswerMemory;

@@ -35,7 +35,8 @@ export function describeEndpoints(endpoints: readonly NamedEndpoint[], version: 
   const paths: Record<string, Record<string, object>> = {};
   // A schema is named after its first use, which must not depend on the order in which modules list their exports.
   const sorted = endpoints.toSorted((a, b) => (`${a.path} ${a.method}` < `${b.path} ${b.method}` ? -1 : 1));
-  // Programs build requests and only read responses, so a schema of both gets its name from a request.
+  // Requests are visited first, so that a schema used in both directions is named after the request. Programs construct
+  // requests, and only read responses.
   const bodies = new Map(sorted.map((described) => [described, requestBody(described, schemas)]));
   for (const described of sorted) {
     const path = described.path.replace(REST, `:${REST_NAME}`).replaceAll(/:([A-Za-z]+)/g, '{$1}');

@@ -16,7 +16,7 @@ export class NamedSchemas {
   readonly byName: Record<string, PortableSchema> = {};
   readonly #namesByStructure = new Map<string, string>();
 
-  /** Returns what stands for the schema in the document. */
+  /** Registers the objects and unions in a schema, and returns the `$ref` or inline schema to put in its place. */
   add(schema: z.ZodType, direction: Direction, place: string): PortableSchema {
     const { $schema: _, $defs: definitions = {}, ...root } = portableSchema(schema, direction);
     return this.#visit(root, place, { direction, definitions });

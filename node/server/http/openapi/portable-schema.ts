@@ -13,7 +13,7 @@ export function portableSchema(schema: z.core.$ZodType, direction: Direction): P
     io: direction === 'request' ? 'input' : 'output',
     unrepresentable: 'any',
     override({ zodSchema, jsonSchema }) {
-      // The default depends on the token, and generated clients would send a documented one.
+      // Omit the default project: it depends on the token, and generated clients would always send a documented one.
       if (zodSchema === projectField) delete jsonSchema.default;
       if (zodSchema instanceof z.ZodObject) allowNullLists(zodSchema, jsonSchema);
       if (zodSchema instanceof z.ZodPipe && direction === 'request') describeParsedParameter(zodSchema, jsonSchema);
@@ -51,7 +51,7 @@ function simplifyScalar(json: PortableSchema): void {
   if (json.minimum === Number.MIN_SAFE_INTEGER) delete json.minimum;
   if (json.maximum === Number.MAX_SAFE_INTEGER) delete json.maximum;
   if (json.format === 'date-time') delete json.pattern;
-  // A boolean with a constant beside it becomes an enum in Java, which does not compile.
+  // A boolean with a `const` beside it becomes an enum in Java that does not compile, so move it into `allOf`.
   if (json.type === 'boolean' && json.const !== undefined) {
     json.allOf = [{ type: 'boolean' }, { const: json.const }];
     delete json.const;

@@ -5,9 +5,8 @@ import { HttpError } from './problem.ts';
 import { crossesNetworkInClear, type SecureConnections } from './secure-connections.ts';
 
 /**
- * Prevents other web sites from reaching this node through a visitor's browser, either by a name of theirs that
- * resolves to it (the Host check), or by requests across sites (the Origin check on methods that change something, and
- * on WebSockets).
+ * Prevents other web sites from reaching this node through a visitor's browser. The Host check stops DNS rebinding. The
+ * Origin check, on WebSockets and on methods that change something, stops cross-site request forgery.
  */
 export interface HttpGuard {
   /**
@@ -35,6 +34,7 @@ export interface GuardOptions {
 /** The ports that a client leaves out of the Host header. */
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
+/** The hosts that bind a server to all addresses of the machine. */
 export const WILDCARDS = new Set(['0.0.0.0', '::']);
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '[::1]'];
 
@@ -60,7 +60,7 @@ export function createGuard(options: GuardOptions): HttpGuard {
     if (anyPort.has(name)) return true;
     const bare = name.replace(/^\[(.*)\]$/, '$1');
     if ((addressesAllowed && isIP(bare) !== 0) || options.secure?.isValidFor(bare) === true) return true;
-    // The hosts of pools are kept, so that only the first request for a host searches the pools.
+    // Cache the hosts of pools, so that only the first request for such a host searches the pools.
     for (const url of options.poolUrls?.() ?? []) if (URL.canParse(url)) anyPort.add(new URL(url).hostname);
     return anyPort.has(name);
   }
@@ -81,7 +81,7 @@ export function createGuard(options: GuardOptions): HttpGuard {
         });
       }
       if (options.allowedOrigins.has(headers.origin ?? '')) return;
-      // A browser opens WebSockets to any site without asking, and sends no Sec-Fetch-Site with them.
+      // Browsers open WebSockets to any site without a preflight or Sec-Fetch-Site, so check only the Origin.
       if (headers.upgrade !== undefined) checkOrigin({ origin: headers.origin }, host);
       else if (!SAFE_METHODS.has(method)) checkOrigin(headers, host);
     },

@@ -33,7 +33,7 @@ export function createHttpMetrics(registry: Registry, gauges: HttpGauges): HttpM
   gauge('quorate_http_requests_in_flight', 'Requests whose response is not finished.', gauges.requestsInFlight);
   gauge('quorate_http_log_followers', 'Requests that follow a log.', gauges.logFollowers);
   gauge('quorate_http_event_followers', 'Requests that follow events.', gauges.eventFollowers);
-  // Children are kept by route and status, because looking labels up at every request costs more than the observation.
+  // The labelled histograms are cached, because looking labels up at every request costs more than the observation.
   const children = new Map<string, Histogram.Internal<'method' | 'route' | 'status'>>();
 
   return {

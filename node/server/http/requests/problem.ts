@@ -17,7 +17,7 @@ export class HttpError extends Error {
   }
 }
 
-/** The one table from error code to status. */
+/** The HTTP status for each error code. */
 export const STATUS_OF: Readonly<Record<RejectionCode | FaultCode | HttpCode, number>> = {
   invalidRequest: 400,
   unknownField: 400,

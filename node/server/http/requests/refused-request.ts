@@ -42,7 +42,7 @@ export function refusedPrivileges(
 ): RefusedRequest | null {
   if (code !== 'forbidden' || field !== 'services' || !isPrivileged(spec)) return null;
   const { name: object = null, project = DEFAULT_NAME } = spec;
-  // The project that a job names may not have been checked yet.
+  // The project that a job names may not have been checked yet, so it is left out for job tokens.
   const what = { action: 'runPrivileged', kind: 'job', object, ...(principal.job === undefined && { project }) };
   return { principal, address: principal.address ?? null, ...what, code };
 }

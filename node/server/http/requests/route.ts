@@ -89,7 +89,7 @@ export function needsQuorum({ quorum, protocol, scope, method }: HttpRoute, quer
   if (quorum === 'optional') return false;
   if (protocol !== undefined) return true;
   if (scope === 'public' || scope === 'metrics:read') return false;
-  // An endpoint that does not have this parameter refuses it.
+  // `consistency` can be read unvalidated, because an endpoint without this parameter refuses it later.
   const { consistency } = query as { readonly consistency?: unknown };
   return method !== 'GET' || (scope !== 'anyToken' && consistency !== 'stale');
 }

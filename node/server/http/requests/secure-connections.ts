@@ -11,9 +11,9 @@ import type { TlsConfig } from '../../../platform/net/tls-config.ts';
 const HANDSHAKE = 0x16;
 
 /**
- * Makes an HTTP server accept HTTPS, with the certificate that is in the files at the time. It still accepts HTTP at the
- * same port: programs of this machine, above all its jobs, use it without a certificate that they would have to trust,
- * and all others get an answer that says what to change.
+ * Makes an HTTP server accept HTTPS, and reloads the certificate when its files change. The same port still accepts
+ * plain HTTP, so that local programs, above all jobs, need not trust the certificate. Remote clients that use plain
+ * HTTP get an error that tells them to use HTTPS.
  */
 export class SecureConnections {
   readonly #tls: TlsServer;
@@ -84,7 +84,7 @@ export class SecureConnections {
         serveHttp();
         return;
       }
-      // An HTTP server leaves its half of a connection open. Below TLS nothing would close it.
+      // An HTTP server allows half-open sockets. Under TLS nothing would close such a socket, so turn that off.
       socket.allowHalfOpen = false;
       this.#tls.emit('connection', socket);
     });

@@ -58,14 +58,14 @@ export interface ServeDependencies {
 /** After a refusal the rest of the body is discarded for this long, so that the client can read the answer. */
 const LINGER_MS = 5_000;
 
-/** How long the handler of a request whose access has ended may take to report that in its own way. */
+/** How long a handler may take to report by itself that its token or the quorum is gone. Then it is cut off. */
 export const DENIED_GRACE_MS = 2_000;
 
 const INTERRUPTED = 'this node lost contact with a majority of the voters; the request may or may not take effect';
 
 /**
  * Serves every request in the same steps: guard, quorum, token, input, handler, answer. A request is ended when its
- * token ends, and when this member loses the quorum.
+ * token expires or is revoked, and when this member loses the quorum.
  */
 export class Serving {
   readonly #dependencies: ServeDependencies;
@@ -139,7 +139,7 @@ export class Serving {
         signal: () => abort.signal(),
       });
       if (isOver(response)) return await discardAnswer(answer);
-      // An aborted wait returns the current state, as if its time were over.
+      // An aborted wait returns the current state as if it had timed out, so report the abort instead.
       if (abort.reason !== null && route.method === 'GET' && answer.kind === 'json') throw abort.reason;
       await sendAnswer(response, answer, {
         index: this.#dependencies.core.appliedIndex(),
@@ -205,8 +205,8 @@ export class Serving {
     await route.protocol?.checkTokens?.(raw.headers);
     const identity = await this.#authenticate(route, raw);
     expectScope(route, identity);
-    // The job may still be allowed to read this without its access to the project. The client connects again, and that
-    // is checked then.
+    // The job has lost its access to the project, but may still be allowed to read this. So close the connection: the
+    // client reconnects, and its new request is checked in full.
     if (route.method === 'GET' && before?.state === 'granted' && identity.access?.state === 'ended') response.destroy();
   }
 

@@ -4,10 +4,8 @@ import { TLSSocket } from 'node:tls';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expectOwnOrigin } from './guard.ts';
 
-/**
- * Browsers send a cookie to all ports of its host. So it holds the token encrypted, with a key that only pages of one
- * origin have and send as their bearer token. Neither part is of use alone.
- */
+// Browsers send a cookie to all ports of its host. So the session cookie holds the token in encrypted form. Only pages
+// of one origin have the key, which they send as their bearer token. Neither the cookie nor the key is of use alone.
 
 const KEY_START = 'qkey_';
 /** A pending login has a cookie and a key of its own, so that neither can pass for a token. */
@@ -50,7 +48,7 @@ export function keepPendingLogin(request: Request, key: string, text: string): S
 function readCookie(key: string, headers: IncomingHttpHeaders): string | null {
   expectOwnOrigin(headers);
   const start = `${nameOf(key)}=`;
-  // A server on another port can add cookies of the same name.
+  // A server on another port can add cookies of the same name, so try several.
   const named = (headers.cookie ?? '').split(/; */).filter((cookie) => cookie.startsWith(start));
   for (const cookie of named.slice(0, TRIED_COOKIES)) {
     const text = decrypt(key, cookie.slice(start.length));

@@ -28,12 +28,12 @@ export function routeWebSockets(server: Server, route: RequestListener): void {
     upgrades.set(request, { socket, head, response });
     response.shouldKeepAlive = false;
     response.once('finish', () => socket.end());
-    // On a reused connection, the client can have the previous answer before Node has released the socket from it.
+    // On a reused connection, Node may not have detached the socket from the previous response yet, so wait a turn.
     setImmediate(() => {
       try {
         response.assignSocket(socket as Parameters<ServerResponse['assignSocket']>[0]);
       } catch {
-        // The client has not waited for the previous answer.
+        // The previous response still has the socket, because the client did not wait for it.
         socket.destroy();
       }
       if (!socket.destroyed) route(request, response);

@@ -69,7 +69,7 @@ export function healthRoutes({ core, registry, openApi }: HealthDependencies): r
     })),
     handle(checkReadiness, async () => {
       const own = core.readiness();
-      // A learner that is cut off still knows a leader.
+      // A learner that is cut off still knows a leader, so check the contact with the quorum too.
       const loss = own.ready ? core.quorum.loss() : null;
       const readiness = loss === null ? own : { ready: false, missing: [loss.message] };
       return { kind: 'json', status: readiness.ready ? 200 : 503, body: readiness };

@@ -12,6 +12,7 @@ type Files = ReadonlyMap<string, Buffer>;
 /** The file with the console, which in a bundle of the program lies beside the folder of the modules. */
 export const CONSOLE_BUNDLE = 'console.json';
 
+/** The path of the console's only HTML page. */
 export const INDEX = 'index.html';
 
 /** The root of the sources from which this node runs, or null in a bundle of the program. */
@@ -39,7 +40,7 @@ export class ConsoleFiles {
    */
   async read(path: string): Promise<Buffer | undefined> {
     const checkout = this.#checkout;
-    // Only a new page looks for changes: its assets must be those that it names.
+    // Check for changed sources only when the page is loaded, so that its assets come from the same bundle.
     const version =
       checkout !== null && (path === INDEX || this.#loaded === null) ? await versionOfSources(checkout) : null;
     if (this.#loaded === null || (version !== null && version !== this.#loaded.version)) {

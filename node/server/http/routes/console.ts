@@ -72,7 +72,8 @@ export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly HttpR
 }
 
 function pageHeaders(host: string): Headers {
-  // A page looks for other members on its host when its node fails. A policy cannot name an IPv6 address.
+  // When its node fails, the console probes other members on the same host, so allow all ports of that host. A policy
+  // cannot name an IPv6 address, so `*` is the fallback.
   const [, name] = /^([a-z\d.-]+)(?::\d+)?$/i.exec(host) ?? [];
   const members = name === undefined ? '*' : `${name}:*`;
   const policy = [

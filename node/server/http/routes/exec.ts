@@ -52,7 +52,8 @@ export function execRoutes(core: CoreServices): readonly HttpRoute[] {
       const stopPings = closeWhenSilent(socket, { pingMs: EXEC_ALIVE_MS, silentMs: LIMITS.execSilentMs });
       const ended = signal();
       const alive = setInterval(() => void answer(socket, { type: 'alive' }), EXEC_ALIVE_MS);
-      // The library closes the connection with a code for the error, as 1009 for a message that is too large.
+      // After an error, the library closes the socket with a fitting code, such as 1009 for a message that is too
+      // large. Terminate it in case the close does not complete.
       socket.on('error', () => setTimeout(() => socket.terminate(), CLOSE_MS).unref());
       const messages = messagesOf(socket);
       try {
@@ -94,7 +95,7 @@ async function readStart(messages: AsyncGenerator<WebSocketMessage, void>) {
   return checkInput(execStart, parseJson(value.text));
 }
 
-/** The flow control of a connection, and what its end means for the process. */
+/** The flow control (backpressure) of a connection, and how the end of the connection affects the process. */
 interface Flow {
   /** Resolves when this output may be sent. */
   admitOutput(bytes: number): Promise<void>;
@@ -145,7 +146,7 @@ function endToEndFlow(channel: ProcessChannel): Flow {
     async admitOutput() {},
     outputRead: (bytes) => channel.send({ kind: 'read', bytes }),
     inputSent() {},
-    // Closing the channel would discard a `hangUp` that is on its way.
+    // Closing the channel would discard a pending `hangUp`, so leave the close to the timer in `endProcess`.
     disconnect() {
       if (!isEnding) channel.close();
     },

@@ -47,7 +47,7 @@ export async function findRecords<Value extends Listed, Query extends PageQuery>
     state.read(consistency, (now) => {
       let examined = 0;
       for (const { record, isMatch } of newestRecords(listingOf(now, query, sees), after)) {
-        // A build that reports its start during a pause moves in the order, and may be met again.
+        // A build that reports its start during a pause moves in the order and may be seen twice, so deduplicate.
         if (isMatch && !found.has(keyOf(record))) found.set(keyOf(record), record);
         if (found.size > query.limit) break;
         examined += 1;

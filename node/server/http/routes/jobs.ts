@@ -164,8 +164,8 @@ async function listFor(
 }
 
 /**
- * Limits the list of a job with access to its project to that job's children, unless the filter names a parent or a
- * group. The reason is that jobs show their environment.
+ * Limits a list to the children of the calling job, if that job has access to its project and the filter names no
+ * parent or group. The list shows the environment of each job, so the other jobs of the project must stay hidden.
  */
 function withinOwn({ principal: { job }, access }: Identity, filter: JobListFilter): JobListFilter {
   return job === undefined || access === undefined || ownPart(filter) !== null ? filter : { ...filter, parent: job.id };

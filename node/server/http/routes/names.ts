@@ -56,7 +56,7 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
       // The permission is checked first, because reading a large tree takes a while.
       expectPermission(identity, 'blobs:write', named);
       const bytes = await expectContent(blobs, named);
-      // A pipeline is shown with its plans, so they outlast names that give way.
+      // A pipeline is displayed with its plans, so keep them as long as the pipeline, even if their name is evicted.
       if (kindOfName(named) === 'sources' && named.content === 'blob')
         await blobs.keepAsLog(parseName(named.digest), named.project, Date.now() + LIMITS.pipelineTtlMs);
       const set = [{ ...named, bytes, ttlMs: ttl ?? null }];
@@ -101,7 +101,7 @@ function unknownName({ space, project, name }: NameReference, fallbacks: readonl
 }
 
 /**
- * Expects all blobs of the content to exist. That also protects them from eviction until the name does.
+ * Checks that all blobs of the content exist. The check also protects them from eviction until the name is set.
  * @returns the size of all files
  * @throws Rejection `notFound` with the name of a blob that is missing; `invalidTree`, `tooLarge`
  */
@@ -143,7 +143,7 @@ async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
 async function expectAll(blobs: ReadBlobs, names: readonly WantedBlob[]): Promise<void> {
   const [first, ...more] = names.length === 0 ? [] : await blobs.missing(names);
   if (first === undefined) return;
-  // `stat` throws if an unreachable member may have the blob.
+  // Call `stat` first, because it throws a different error if an unreachable member may have the blob.
   await blobs.stat(first);
   const others = more.length === 0 ? '' : ` and ${more.length} others`;
   throw new Rejection('notFound', `the cluster lacks the blob ${formatName(first)}${others}: upload the content first`);

@@ -63,7 +63,8 @@ export function scheduleRoutes(core: CoreServices): readonly HttpRoute[] {
     handle(setSchedule, async (request) => {
       const { body, query, identity } = request;
       const name = await find(request, 'jobs:write');
-      // A spec without a project means `default` only where nothing else names a project.
+      // A spec without a project keeps the schedule's project. It means `default` only if neither the query nor the
+      // token names a project.
       const stays = query.project !== undefined || defaultProject(identity) !== DEFAULT_NAME;
       const spec = stays && body.spec && { spec: { project: name.project, ...body.spec } };
       return json(await core.schedules.set(identity, name, toSettings({ ...body, ...spec }), query.ifIndex));

@@ -35,8 +35,8 @@ export interface SessionRouteDependencies {
 }
 
 /**
- * Lets pages of other members see that this node serves clients, and no more. `same-site` would not do, because in
- * Chromium it excludes IP addresses.
+ * Lets a console that was loaded from another member probe this node, without being able to read the response.
+ * `same-site` would not do, because in Chromium it excludes IP addresses.
  */
 const PROBE_HEADERS = { 'cross-origin-resource-policy': 'cross-origin' } as const;
 

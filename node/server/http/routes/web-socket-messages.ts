@@ -70,8 +70,9 @@ export function closeWhenSilent(socket: WebSocket, { pingMs, silentMs }: Silence
 const LAST_PING = Buffer.from('last');
 
 /**
- * Resolves when the client has received everything that was sent, or is gone, or when the signal is aborted. A client
- * answers a ping only after it has read what was sent before, while the system accepts much that is not yet received.
+ * Resolves when the client has received everything that was sent, or is gone, or when the signal is aborted. A
+ * completed write only means that the kernel has buffered the data. So this sends a ping, which the client answers only
+ * after it has read all earlier data.
  */
 export async function untilReceived(socket: WebSocket, signal: AbortSignal): Promise<void> {
   if (socket.readyState !== socket.OPEN || signal.aborted) return;
