@@ -35,7 +35,7 @@ export interface PeerAnswersDependencies {
   readonly peers: Pick<Peers, 'read'>;
   readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith' | 'unlocated'>;
   readonly count: Pick<CopyCount, 'least'>;
-  /** Opens the table for the first request for a result. */
+  /** Returns the table of action results, which is opened on first use. */
   readonly results: () => Promise<ResultTable>;
   readonly partUploads: Pick<PartUploads, 'append'>;
   readonly mirror: Pick<Mirror, 'fetchForMember' | 'openHere'>;
@@ -192,9 +192,11 @@ export class PeerAnswers {
     const found = await this.#holdings(request);
     const leaving = holders.selfLeaves;
     const disagrees = request.view !== undefined && !holders.agreesWith(request.view);
-    // This node may still count copies on a member or a disk that is gone.
+    // If the views disagree, this node may still count copies on a member or a disk that is gone, so it promises only
+    // one.
     const leastCopies = disagrees ? 1 : Math.min(count.least, holders.promisedCopies());
-    // A member that asks without sizes removes its own copy if this node has one.
+    // A member that asks without sizes may remove its own copy if this node has one, so a leaving node hides its
+    // copies.
     const isHidden = leaving && request.sizes === undefined;
     const holdings = Uint8Array.from(found, (holding) => HOLDINGS.indexOf(isHidden ? 'none' : holding));
     // Checking the free space costs a system call, and only an eviction needs the result.

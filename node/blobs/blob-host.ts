@@ -380,7 +380,8 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
   }
 
   /**
-   * Sets the function through which evictions delete names. If it fails or is slow, other content gives way instead.
+   * Sets the function through which an eviction deletes named content, such as caches. If the function fails or is
+   * slow, other content gives way instead.
    */
   releaseNamesWith(release: ReleaseNames): void {
     const clock = (): number => performance.now();
@@ -436,7 +437,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
   }
 
   /**
-   * Measures the content that this project's top-level project keeps from eviction, according to the calls of `need`.
+   * Measures the content that the top-level project of `project` keeps from eviction, according to the calls of `need`.
    */
   async measure(project: string, precision: Precision): Promise<NeededSize> {
     return await this.#needed.measure(project, precision);
@@ -509,7 +510,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
 
   /** Copies blobs, for a limited time, to the members that should hold them once this node has left. */
   async handOver(): Promise<HandOver> {
-    // The index may lack blobs until the folder check has finished.
+    // The index may lack blobs until the folder check has finished, so the hand-over waits for the check.
     await this.#checked;
     return { left: await this.#replication.handOver() };
   }
@@ -565,14 +566,15 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
 
   /** Reads a folder of a needed tree. While a holder is unreachable, a missing folder's contents are unknown. */
   async #readNeeded(name: BlobName): Promise<Uint8Array> {
-    // Submissions wait for this read, and a bucket that hangs would delay each of them.
+    // Submissions wait for this read, so it fails at once instead of waiting for a bucket that may hang.
     if (this.#replication.bucket?.isUnreadable === true && (await this.#cluster.unreadable([name])).length > 0)
       throw new Fault('bucketUnavailable', `no disk has ${formatName(name)}, and the bucket cannot be read`);
     try {
       return await this.folders.read(name);
     } catch (error) {
       if (this.#areHoldersReachable()) {
-        // Members that have been away for long do not count as holders, or nothing could be evicted without them.
+        // The folder can only be on members that have been away too long to count as holders. It counts as missing,
+        // because otherwise nothing could be evicted until they return.
         const isAway = error instanceof Fault && error.code === 'blobUnavailable';
         throw isAway ? new Rejection('notFound', error.message) : error;
       }

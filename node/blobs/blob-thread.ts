@@ -78,8 +78,8 @@ export type StartGrpc = (
 ) => Promise<GrpcServer>;
 
 /**
- * Runs the thread in which the bytes of blobs are read, hashed, written and sent, so that consensus never waits for
- * them.
+ * Runs the thread in which the bytes of blobs are read, hashed, written and sent, so that this work never delays
+ * consensus.
  */
 export function runBlobThread(startGrpc: StartGrpc): void {
   const data = workerData as BlobThreadData;

@@ -16,6 +16,7 @@ const HEADER_BYTES = 9;
 
 type Kind = (typeof KINDS)[number];
 
+/** Encodes the header that precedes each record in a stream of blobs for a backup. */
 export function exportHeader(kind: Kind, length: number): Uint8Array {
   const header = Buffer.alloc(HEADER_BYTES, KINDS.indexOf(kind));
   header.writeBigUInt64BE(BigInt(length), 1);
@@ -69,7 +70,7 @@ export async function* exportBlobs(
 async function* exportOne(store: ExportedStore, name: BlobName): AsyncGenerator<Uint8Array, void> {
   let blob: Blob | null;
   try {
-    // A repair may move the blob to a member that was asked already.
+    // A repair may move the blob to a member that was asked already, so a miss is retried once.
     blob = (await openIfFound(store, name)) ?? (await openIfFound(store, name));
   } catch (error) {
     if (!(error instanceof Fault)) throw error;

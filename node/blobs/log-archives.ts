@@ -98,8 +98,8 @@ export async function storeLogs(folder: string, attempts: readonly AttemptKey[],
 }
 
 /**
- * Returns the archive of one log that is small enough to be read at once, or null if it is missing or larger than
- * `maxBytes`.
+ * Returns the archive of one short log. Returns null if the attempt has no output here, if one of its two streams
+ * exceeds `heldBytes`, or if the archive exceeds `maxBytes`.
  */
 export function readShortLog(
   folder: string,

@@ -78,7 +78,7 @@ export class PartUploads {
 
   async #begin(part: BlobPart): Promise<PartResult> {
     const { self, uploads, durability } = this.#dependencies;
-    // A member that is cut off must not replace an upload that the others can continue.
+    // A partitioned member must not replace an upload that the others can continue.
     await durability.expectWritable();
     const upload = `${self}.${randomUUID()}`;
     await uploads.begin(part.project, {
@@ -99,7 +99,7 @@ export class PartUploads {
     if (after < size) return after;
     const finishing = uploads.finish(id, name, { keepUntil, project });
     this.#finishing.set(id, finishing);
-    // The result expires, because the blob may be evicted.
+    // The result is forgotten after a while, because the blob may be evicted.
     const expire = () => void setTimeout(() => this.#finishing.delete(id), this.#limits.partIdleMs).unref();
     finishing.then(expire, expire);
     return after;

@@ -122,7 +122,7 @@ export class Replication {
   }
 
   setMembers(members: BlobMembers): void {
-    // The last member cannot be removed, for example after a recovery.
+    // The last member cannot be removed, so a node that is alone, for example after a recovery, stops leaving.
     if (members.members.length === 0) this.holders.leaveFor(0);
     if (this.holders.update(members) === 'copiesLost') this.#count.lower(1);
     this.#membersChanged();

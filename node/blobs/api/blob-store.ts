@@ -25,8 +25,8 @@ export interface BlobPutOptions {
 }
 
 /**
- * A `keepUntil` in the past. Like null, it makes a blob a part of the build cache. The put does not count among the
- * unfinished uploads of its project, so it suits bytes that no client can delay.
+ * A `keepUntil` in the past. Like null, it makes a blob a part of the build cache. Unlike with null, the put does not
+ * count among the unfinished uploads of its project, so use this only for bytes that no client can delay.
  */
 export const NO_RETENTION = 0;
 
@@ -45,6 +45,7 @@ export interface WrittenFile {
  */
 export type Acknowledge = 'durable' | 'written';
 
+/** The result of storing a blob. */
 export interface Stored {
   readonly size: number;
   /** Whether the blob was present before the put. */
@@ -113,8 +114,8 @@ export interface BlobStore {
   readonly uploads: BlobUploads;
   readonly resultBlobs: {
     /**
-     * Returns those blobs of a cached result that no member has. No other member is asked for a blob that is on this
-     * node, but its other holders learn of the use later.
+     * Returns the missing blobs of a cached result. For a blob that is on this node, no other member is asked; its
+     * other holders learn of the use later.
      * @param project the project that is charged for any copies that this call causes
      */
     missing(digests: readonly Digest[], project: string): Promise<readonly Digest[]>;

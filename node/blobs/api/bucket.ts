@@ -34,7 +34,10 @@ export interface BucketLog {
    * @throws Rejection as `append`, and if a later checkpoint exists
    */
   checkpoint(checkpoint: Checkpoint, round: Timestamp): Promise<void>;
-  /** Advances `JournalView.round` to the time of the cluster. The round never moves backwards. */
+  /**
+   * Begins a round of garbage collection, by advancing `JournalView.round` to the time of the cluster. The round never
+   * moves backwards.
+   */
   beginRound(): Promise<void>;
   /**
    * Returns whether this member is the leader. If it is, the blob thread knows all blobs that the committed state
@@ -65,7 +68,8 @@ export interface BucketStatus {
   /** The number of blobs whose objects were found missing or damaged. */
   readonly damagedBlobs: number;
   /**
-   * The start time of the latest sweep that left no blob of this member's disk to upload, or null if there was none.
+   * When the latest sweep (a pass that uploads the blobs of this member's disk) began that left nothing to upload, or
+   * null if there was no such sweep.
    */
   readonly uploadedUntil: number | null;
   /** The current failure, or null while the bucket works. */

@@ -30,8 +30,8 @@ export interface LoanTerms {
   readonly loan: string;
   readonly sharing: InputSharing;
   /**
-   * The owner of the folders, and of the files that only their owner may read or change. Null stands for the user of
-   * this process.
+   * The owner of the folders, and of the files that only their owner may read or change. Null means the user of this
+   * process.
    */
   readonly owner: FileOwner | null;
 }
@@ -93,8 +93,8 @@ export interface JobTreeStore {
    */
   takeBackInputs(loan: string, places: readonly string[]): Promise<void>;
   /**
-   * Completes folders of an ended job in the upper layer, so that they can be moved elsewhere. If that moves files out
-   * of the lower layer, the loan of that layer is abandoned.
+   * Makes folders in the upper layer of an ended job independent of the lower layer, so that they can be moved
+   * elsewhere. If that moves files out of the lower layer, the loan of the lower layer is abandoned.
    * @param paths relative to the work folder
    * @throws Fault `diskFull`, `diskFailed`
    */
@@ -115,6 +115,7 @@ export interface JobTreeStore {
   checkDisk(removable?: readonly string[]): Promise<number>;
 }
 
+/** For whom and for how long the blobs of a tree are stored, and when their puts are acknowledged. */
 export type KeepOptions = Pick<OutputLocations, 'keepUntil' | 'project' | 'acknowledge' | 'owner'>;
 
 /** A file or folder in memory, whose bytes match its name. */

@@ -8,10 +8,16 @@ import type { KeepOptions } from './job-trees.ts';
  */
 export type ProofStep = readonly [folder: number, hash: string];
 
-/** A request for blobs under a root that the caller may read. The path from the root to each blob is the proof. */
+/**
+ * A request for blobs below a root that the caller may read. The path from the root to each blob proves that the caller
+ * may read the blob too.
+ */
 export interface ProvenRead {
   readonly root: BlobName;
-  /** Only a tree has entries: the bytes of a file must not grant access to what they name. */
+  /**
+   * What the root is. Steps are allowed only from a `tree`, so that a file whose bytes look like a folder grants no
+   * access to other blobs.
+   */
   readonly content: 'tree' | 'blob';
   readonly steps: readonly ProofStep[];
   /** The positions of the wanted blobs, numbered as in `ProofStep`. */
@@ -70,6 +76,9 @@ export interface WorkerPut extends KeepOptions {
   readonly root?: BlobName | undefined;
 }
 
+/**
+ * The answer to a worker's put. The worker later presents the receipts to prove that it has stored all blobs of a tree.
+ */
 export interface Receipt {
   /** The XOR of the MACs of the blobs, in hexadecimal digits. */
   readonly receipt: string;
@@ -78,9 +87,10 @@ export interface Receipt {
   readonly tree: CheckedTree | null;
 }
 
+/** A tree that a worker claims to have stored, with the proof of that claim. */
 export interface ClaimedTree {
   readonly root: BlobName;
-  /** A tree that the caller may read. Its blobs have no receipts. */
+  /** A tree that is already stored and that the caller may read. Its blobs need no receipts. */
   readonly stored: BlobName | null;
   /** The XOR of the receipts for all other blobs of the tree, each of which was sent once. */
   readonly receipt: string;
@@ -89,6 +99,7 @@ export interface ClaimedTree {
   readonly path: readonly string[];
 }
 
+/** A folder of a tree whose receipts were verified, with its total size. */
 export interface CheckedTree {
   readonly root: BlobName;
   readonly bytes: number;

@@ -26,7 +26,10 @@ export interface CatalogHead {
   /** The total size of the blobs that are not condemned. */
   readonly bytes: number;
   readonly damagedBlobs: number;
-  /** The sum of the checksums of all entries. LevelDB skips damaged parts of its log, which leaves outdated rows. */
+  /**
+   * The sum of the checksums of all entries. It detects outdated rows, which remain when LevelDB skips damaged parts of
+   * its log.
+   */
   readonly checksum: number;
 }
 
@@ -49,9 +52,9 @@ const SCAN_ROWS = 1024;
 const CHECKSUM_RANGE = 2 ** 32;
 
 /**
- * This member's copy of the list of blobs in the bucket. Its keys are those of the index of a disk: one row for each
- * blob, and one in the order of the last use for each blob that is not condemned. Calls that change it must not
- * overlap.
+ * This member's copy of the list of blobs in the bucket. It uses the same keys as `BlobIndex`: each blob has a row
+ * under its name and, unless it is condemned, a second row that is sorted by last use. Calls that change the catalog
+ * must not overlap.
  */
 export class BucketCatalog {
   readonly #table: CatalogTable;

@@ -49,7 +49,10 @@ const ROUND_RETRY_PART = 1 / 12;
 
 type Duty = 'uploads' | 'collection';
 
-/** Decides when a member uploads and when the leader collects, and records the failures of both duties. */
+/**
+ * Decides when a member uploads blobs and when the leader collects garbage in the bucket, and records the failures of
+ * both duties.
+ */
 export class BucketDuties {
   readonly #dependencies: BucketDutiesDependencies;
   readonly #limits: BlobLimits;
@@ -213,7 +216,8 @@ export class BucketDuties {
       return;
     }
     const { round, checkpoint } = await journal.catchUp();
-    // The state limits the journal, and a busy cluster can reach that limit between two rounds.
+    // A busy cluster can reach the maximum length of the journal between two rounds, so a long journal is shortened
+    // without waiting for a round.
     const isJournalLong = catalog.head.position - (checkpoint?.position ?? 0) >= this.#limits.bucketJournalSegments;
     const isRoundDue = this.#isCollecting || this.#isRoundOver(round);
     if (!isJournalLong && !isRoundDue) return;

@@ -79,7 +79,7 @@ export class BucketImport {
         target: async () => target,
         owner: () => unfinished,
         randomDigits: () => randomBytes(RANDOM_BYTES).toString('hex'),
-        // The target has the signal of the caller.
+        // This signal never aborts, because the target already has the caller's signal.
         signal: new AbortController().signal,
         clock: () => performance.now(),
         now: Date.now,
@@ -107,7 +107,8 @@ export class BucketImport {
     if (this.#entries.length > 0) await this.#writePart();
     const parts = this.#parts;
     const last = parts.at(-1);
-    // No segment precedes this checkpoint. The id of a part identifies its history as well as that of a segment would.
+    // No segment precedes this checkpoint, so the id of its last part takes the place of the segment id that identifies
+    // the history.
     const checkpoint = last === undefined ? null : { position: 1, segment: last.id, parts };
     return { origin: this.#unfinished.origin, round: this.#options.round, checkpoint };
   }

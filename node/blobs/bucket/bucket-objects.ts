@@ -230,8 +230,8 @@ export class BucketObjects {
 
   /**
    * Forwards a stream, and aborts it if the service sends too slowly. The target resumes a broken answer for as long as
-   * any byte arrives, so only this limit ends a read from a service that throttles. The time that the consumer takes
-   * does not count.
+   * any byte arrives, so without this limit a read from a throttling service could take arbitrarily long. The time that
+   * the consumer takes does not count.
    */
   async *#withMinimumPace(
     stream: AsyncIterable<Uint8Array>,
@@ -276,8 +276,8 @@ export function continuedFailure(earlier: BucketFailure | null, error: unknown, 
 
 /**
  * Turns an error of the service into Fault `bucketUnavailable`. A refusal, such as that of expired credentials, is not
- * the fault of the client that waits for a blob. The message reaches teams, so only the cause names the bucket and its
- * endpoint.
+ * the fault of the client that waits for a blob. Users of any project can see the message, so only the cause names the
+ * bucket and its endpoint.
  */
 function asBucketFault(error: unknown): unknown {
   const isOfService =

@@ -29,7 +29,7 @@ export interface RetentionDependencies extends Pick<EvictionDependencies, 'quota
 export class BucketRetention {
   readonly #dependencies: RetentionDependencies;
   readonly #limits: BlobLimits;
-  /** Applies the same rule for space as on a disk when the bucket is over its limit. */
+  /** Chooses the blobs to condemn when the bucket is over its limit, by the same eviction policy as on a disk. */
   readonly #eviction: Eviction;
   /** Measures the usage for reports, which any member may make at any time. */
   readonly #surveyor: Surveyor;
@@ -45,7 +45,8 @@ export class BucketRetention {
     this.#eviction = new Eviction(
       {
         ...shared,
-        // The eviction expects that the blobs which it has removed are no longer listed.
+        // The eviction expects that removed blobs are no longer listed, so the decisions are committed before each page
+        // is read.
         index: indexOf(catalog, () => this.#commit()),
         mayEvict: async (names) => names.map(() => true),
         remove: (name) => this.#condemn(name),
@@ -67,7 +68,8 @@ export class BucketRetention {
     // Rounds never move backwards, so a round that was begun with a wrong clock may lie in the future.
     const time = Math.min(round, now());
     needed.forgetStale();
-    // The disks no longer apply the rule for space, and a bucket with room would never apply it either.
+    // Named content with too many entries is normally deleted by an eviction. With a bucket, the disks run no such
+    // eviction, and neither does a bucket that has room, so each round deletes that content here.
     await this.#eviction.releaseCrowding();
     try {
       await this.#settleCondemned(time);
@@ -148,7 +150,7 @@ export class BucketRetention {
     const { catalog, spaceBytes } = this.#dependencies;
     const excess = catalog.head.bytes - spaceBytes();
     if (excess <= 0) return;
-    // The eviction would otherwise decide by a count that is hours old.
+    // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();

@@ -116,7 +116,7 @@ export class Bucket {
     const parts = { ...dependencies, log, signal, objects, catalog, journal, observations };
     const reader = new BucketReader(parts, limits);
     const retention = new BucketRetention({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
-    // A member that leaves accepts no copies, but its blobs must reach the bucket too.
+    // A leaving member is not among the accepting members. If there are none, it uploads its blobs itself.
     const ranksFirst = (name: BlobName): boolean => (rankHolders(name, holders.accepting())[0] ?? self) === self;
     this.#duties = new BucketDuties(
       {
@@ -155,7 +155,7 @@ export class Bucket {
     return this.#objects.readFailure !== null;
   }
 
-  /** Begins to upload, and to collect while this member leads. */
+  /** Starts the background work: uploads and, while this member is the leader, garbage collection. */
   start(): void {
     this.#running = this.#duties.run();
   }
@@ -168,7 +168,7 @@ export class Bucket {
     }
     this.#settings = settings;
     if (settings.position === this.#catalog.head.position) return;
-    // The next sweep meets the same failure, and reports it.
+    // A failure is ignored here, because the next sweep meets it again and reports it.
     this.#journal.catchUp().catch(() => {});
   }
 
@@ -332,7 +332,7 @@ export class Bucket {
   async #recordUses(entries: readonly CatalogEntry[]): Promise<void> {
     const { local, now } = this.#dependencies;
     for (const entry of entries) this.#observations.recordUse(entry, now());
-    // A copy on the disk should stay there, for the time when the bucket fails.
+    // The use is recorded on the disk too, so that a local copy stays available in case the bucket fails.
     await local.useRows(entries.map(({ name }) => name));
   }
 

@@ -4,7 +4,10 @@ import { Packr } from 'msgpackr';
 import { Fault } from '../../../src/base/errors.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 
-/** Blobs up to this size share a pack. A larger one is an object of its own, with a checksum for each such block. */
+/**
+ * Blobs up to this size share a pack. A larger one is an object of its own, with a checksum for each block of this
+ * size.
+ */
 export const BLOCK_BYTES = 1024 * 1024;
 
 /** Where the bytes of a blob are in the bucket. */
@@ -24,7 +27,7 @@ export interface BlobKeeping {
 export interface CatalogedBlob extends ObjectLocation, BlobKeeping {
   readonly name: BlobName;
   readonly size: number;
-  /** When the collector decided to delete the blob. Until it does so, the blob can be read, and a use saves it. */
+  /** When the collector decided to delete the blob. Until the deletion, the blob can be read, and a use saves it. */
   readonly condemnedAt: number | null;
   /** Whether a member has found the object missing or damaged. Reads still try the object, but nothing relies on it. */
   readonly isDamaged: boolean;

@@ -79,7 +79,8 @@ export class LevelCatalogTable implements CatalogTable {
     const removed = `${this.#location}-removed`;
     await this.#release(async () => {
       await rm(removed, { recursive: true, force: true });
-      // LevelDB would open a folder that is partly removed, and the catalog would seem complete.
+      // The folder is renamed before it is removed, because LevelDB would open a partly removed folder as if it were
+      // complete.
       await rename(this.#location, removed).catch((error: unknown) => {
         if (errorCode(error) !== 'ENOENT') throw error;
       });

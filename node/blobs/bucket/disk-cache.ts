@@ -44,13 +44,14 @@ const POLL_MS = 50;
 const CACHED_BLOB_PART = 1 / 8;
 
 /**
- * A member's disk as a cache of the bucket: blobs that were read enter it, and those that the bucket keeps leave it.
+ * Manages a member's disk as a cache of the bucket. Blobs that are read from the bucket are copied to the disk, and
+ * only blobs that the bucket keeps are evicted.
  */
 export class DiskCache {
   readonly #dependencies: DiskCacheDependencies;
   readonly #limits: BlobLimits;
   readonly #filling = new Set<Promise<unknown>>();
-  /** The copies that wait for the readers of large blobs. */
+  /** The streams through which large blobs are copied to the disk while clients read them. */
   readonly #copies = new Set<PassThrough>();
   /** The number of bytes of memory that are reserved for the copies on their way to the disk. */
   #fillingBytes = 0;
@@ -80,13 +81,16 @@ export class DiskCache {
   async free({ bytes, least, isOnDisk = false }: Shortage): Promise<number> {
     const { local, uploadFailure, clock } = this.#dependencies;
     let freed = await this.#removeCovered(bytes);
-    // If an empty store has no room, then puts in progress have reserved it, and their blobs can soon be uploaded.
+    // If an empty store lacks capacity, puts in progress have reserved it, and waiting for their uploads helps. If the
+    // disk is full although the store is empty, the call does not wait.
     const mayWait = clock() >= this.#refusingUntil && !(isOnDisk && local.index.bytes === 0);
-    // A shortage of capacity may shrink meanwhile, and the caller asks again as long as there is progress.
+    // For a shortage of capacity, any freed byte ends the wait: the shortage may have shrunk, and the caller asks again
+    // as long as there is progress.
     const enough = isOnDisk ? least : 1;
     if (freed < enough && mayWait) freed += await this.#waitForUploads({ bytes: bytes - freed, least: enough - freed });
     if (freed > 0 || isOnDisk || local.index.bytes === 0) return freed;
-    // This message reaches teams, so it omits the failure's own message, which may name the bucket and its endpoint.
+    // Users of any project can see this message, so it omits the failure's own message, which may name the bucket and
+    // its endpoint.
     const why = uploadFailure() === null ? 'the uploads are slower than the writes' : 'the uploads have failed';
     const full = 'the space for blobs of a member (--blob-space) is full of content that has not reached the bucket';
     throw new Fault('bucketUnavailable', `${full}: ${why}`);
@@ -111,7 +115,7 @@ export class DiskCache {
   keep(blobs: readonly (CatalogEntry & HeldBlob)[]): void {
     const { local } = this.#dependencies;
     for (const [project, own] of Map.groupBy(blobs, projectOf)) {
-      // The reader may pass its buffers to another thread.
+      // The bytes are copied, because the reader may transfer its buffers to another thread.
       const copies = own.map(({ name, bytes }) => ({ name, bytes: new Uint8Array(bytes) }));
       const { short = [], long = [] } = Object.groupBy(copies, ({ bytes }) =>
         bytes.length > this.#limits.shortBytes ? 'long' : 'short',
@@ -189,7 +193,7 @@ export class DiskCache {
     }
     if (freed === 0 && clock() >= until) {
       this.#refusingUntil = clock() + this.#limits.evictionPauseMs;
-      // The disk may be full of blobs that an earlier sweep could not read.
+      // The disk may be full of blobs that an earlier sweep could not read, so the next sweep examines all blobs.
       sweepAll();
     }
     return freed;
@@ -197,7 +201,8 @@ export class DiskCache {
 
   async #removeCovered(bytes: number): Promise<number> {
     const { local, journal, objects, observations, clock, now } = this.#dependencies;
-    // The catalog still lists the blobs of an emptied bucket, but the copies on the disks may be the last ones.
+    // The catalog still lists the blobs of an emptied bucket, but the copies on the disks may be the last ones, so none
+    // is removed.
     if (objects.isPrefixLost) return 0;
     const position = journal.settledPosition;
     if (clock() < this.#paused.until && position === this.#paused.position) return 0;

@@ -60,8 +60,8 @@ export class Housekeeping {
     const { bucketUploadMs, bucketRepackedPacks } = this.#limits;
     const closedBefore = view.round - bucketUploadMs;
     const usedBytes = new Map<string, number>();
-    // This set begins with all objects that hold blobs on which clients rely. An object leaves it when the bucket lists
-    // it.
+    // This set starts with every object that holds an undamaged blob. Objects that the bucket lists are removed below,
+    // which leaves the ones that may be missing.
     const unlisted = new Set<string>();
     for await (const { entries } of this.#scanAfter(view)) {
       for (const { object, size, isDamaged } of entries) {
@@ -97,7 +97,7 @@ export class Housekeeping {
   async #replaceJournal(round: Timestamp): Promise<void> {
     const { log, objects, logger } = this.#dependencies;
     logger.warn('the bucket does not list all objects of its catalog, so they are written again');
-    // A checkpoint needs a later position than the previous one.
+    // A checkpoint needs a later position than the previous one, so an empty segment is appended first.
     await log.append((await writeChanges(objects, round, [])).object, round);
     await this.#writeCheckpoint(await log.read(0));
   }
@@ -135,7 +135,7 @@ export class Housekeeping {
     const { objects, journal, logger } = this.#dependencies;
     const missing = new Set<string>();
     await forEachAtOnce(unlisted.values().take(this.#limits.bucketRepackedPacks), REQUESTS_AT_ONCE, async (id) => {
-      // The lists of some services lag behind their objects.
+      // The listings of some services are only eventually consistent, so a read confirms that the object is missing.
       const found = await objects.get('content', id, { offset: 0, length: 1 });
       if (found === null) missing.add(id);
       else await concat(found);

@@ -127,7 +127,7 @@ export class Journal {
     const { catalog } = this.#dependencies;
     for (let tries = 0; tries < LOOK_UP_TRIES; tries += 1) {
       const view = await withTimeout(this.catchUp(), this.#limits.bucketAnswerMs).catch((error: unknown) => {
-        // Callers would mistake a Rejection for an answer about their blob.
+        // A Rejection becomes a Fault, because callers would mistake it for an answer about their blob.
         if (!(error instanceof Rejection)) throw error;
         throw new Fault('bucketUnavailable', `the journal of the bucket cannot be read: ${error.message}`);
       });
@@ -207,7 +207,8 @@ export class Journal {
   async #restart(checkpoint: Checkpoint | null): Promise<void> {
     const { catalog } = this.#dependencies;
     const { bucketSegmentChanges } = this.#limits;
-    // While the bucket fails, an outdated catalog is more useful than none.
+    // The first part is downloaded before the catalog is cleared, because an outdated catalog is better than none while
+    // the bucket is down.
     const [first] = checkpoint?.parts ?? [];
     const firstBytes = first === undefined ? null : await this.#download(first);
     this.#unsettled.length = 0;

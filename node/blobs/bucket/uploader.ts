@@ -37,13 +37,13 @@ export interface SweepOptions {
    * left to other members.
    */
   readonly blobs: 'all' | 'changed';
-  /** A blob that was left to another member for this long is uploaded by this one. */
+  /** This member uploads a blob itself once it has waited this long for another member to do so. */
   readonly takeOverMs: number;
   /** The approximate total size of the blobs that are committed together. */
   readonly batchBytes: number;
   /** Called after each full batch, because a sweep can take hours. */
   readonly onProgress: () => void;
-  /** Awaited before each pack and each chunk of a large blob. */
+  /** Lets client requests go first. It is awaited before each pack and each chunk of a large blob. */
   readonly giveWay: () => Promise<void>;
 }
 
@@ -64,9 +64,14 @@ const LATE_ROW_MS = 5000;
 export class Uploader {
   readonly #dependencies: UploaderDependencies;
   readonly #limits: BlobLimits;
-  /** The last use from which the next sweep starts. No blob with an earlier last use is due. */
+  /**
+   * The next sweep examines only blobs whose `lastUse` is at least this time. No blob with an earlier `lastUse` is due.
+   */
   #from = 0;
-  /** The blobs that were left to the member that ranks first, each with the end of the sweep that first left it. */
+  /**
+   * Maps each blob that another member should upload to the end of the first sweep that skipped it, by the monotonic
+   * clock.
+   */
   #leftSince = new Map<string, number>();
 
   constructor(dependencies: UploaderDependencies, limits: BlobLimits) {
@@ -83,7 +88,8 @@ export class Uploader {
     const takeOverBefore = clock() - takeOverMs;
     const left = new Set<string>();
     let nextFrom = now() - LATE_ROW_MS;
-    // After the clock was set back, new blobs have an earlier last use than those of the last sweep.
+    // After the clock was set back, new blobs have an earlier last use than those of the last sweep, so the sweep
+    // starts from the beginning.
     if (blobs === 'all' || nextFrom < this.#from) this.#from = 0;
     let batch = emptyBatch();
     const commitFull = async (): Promise<void> => {
@@ -129,7 +135,8 @@ export class Uploader {
         batch.uses.push({ kind: 'use', name, lastUse, account });
       else if (lastUse > now()) retained.push(blob);
     }
-    // The bucket keeps these outputs and logs now. On the disk they would otherwise outlast what is really in use.
+    // The bucket keeps these outputs and logs now, so their retention on the disk ends. Otherwise blobs that are in use
+    // would be evicted before them.
     await local.endRetention(retained);
     return due;
   }

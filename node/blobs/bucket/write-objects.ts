@@ -8,6 +8,7 @@ import { BLOCK_BYTES, type CatalogChange, encodeChanges, type ObjectLocation } f
 
 export const CHECKSUM_BYTES = 16;
 
+/** Returns the checksum that the catalog stores for one block of a large blob. */
 export function checksumOf(block: Uint8Array): Buffer {
   return hash('sha256', block, 'buffer').subarray(0, CHECKSUM_BYTES);
 }

@@ -55,6 +55,7 @@ const HASHERS: Readonly<Record<DigestFunction, () => Promise<BlobHash>>> = {
   },
 };
 
+/** Returns an incremental hash for an algorithm of `node:crypto`, such as `sha256`. */
 export function nodeHash(name: string): BlobHash {
   const hasher = createHash(name);
   return { update: (bytes) => void hasher.update(bytes), digest: () => hasher.digest('hex') };

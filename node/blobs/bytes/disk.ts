@@ -13,8 +13,8 @@ export interface Disk {
   /** Opens an existing file for writing at its end. */
   append(path: string): Promise<OpenFile>;
   /**
-   * Writes a small file synchronously, without making it durable. That takes tens of microseconds, and many times as
-   * long when each step runs on another thread.
+   * Writes a small file synchronously, without making it durable. That takes tens of microseconds, whereas the thread
+   * pool would take many times as long.
    * @param by a temporary path on the same file system, so that the file appears complete
    */
   writeSmall(path: string, bytes: Uint8Array, by: string): void;
@@ -44,9 +44,7 @@ export interface Disk {
   list(path: string): Promise<readonly Dirent[]>;
   /** Returns the space on the file system that holds the folder. */
   room(path: string): Promise<DiskRoom>;
-  /**
-   * Returns the same as `room` synchronously, which takes microseconds instead of many times that on another thread.
-   */
+  /** Returns the same as `room` synchronously, which takes microseconds and is much faster than the thread pool. */
   roomNow(path: string): DiskRoom;
 }
 

@@ -43,22 +43,22 @@ export const BLOB_LIMITS = {
   evictedPart: 1 / 64,
   evictedBytes: 256 * MIB,
   /**
-   * Names give way in steps of at least this fraction of their kind, because the needed blobs must be marked again
-   * after each step.
+   * Named content, such as caches, is deleted in steps of at least this fraction of a project's bytes of that kind,
+   * because the needed blobs must be found again after each step.
    */
   releasedPart: 1 / 8,
-  /** An eviction waits this long for names to be deleted. */
+  /** An eviction waits this long for named content, such as caches, to be deleted. */
   releaseMs: 10_000,
   /** Blobs that were stored or used within this time give way last. */
   recentMs: 10 * 60_000,
   /**
-   * Among the recent blobs, those of this period give way last. A put usually has its copies within it, and a job its
-   * committed end.
+   * Blobs that were stored or used within this time give way even later than other recent ones. It usually suffices for
+   * a put to make its copies, and for the end of a job to be committed.
    */
   arrivingMs: 60_000,
   /** For at least this many of the newest outputs and logs, the time at which they were stored is remembered. */
   recentBlobs: 100_000,
-  /** A store with at most this many blobs is surveyed before each eviction. */
+  /** A store with at most this many blobs is surveyed (counted by `Surveyor`) before each eviction. */
   quickSurveyBlobs: 10_000,
   /** A larger store is surveyed again once this fraction of its capacity has been written. */
   surveyPart: 1 / 32,
@@ -71,7 +71,7 @@ export const BLOB_LIMITS = {
   /** Memory for cached folders of trees. */
   folderBytes: 24 * MIB,
   /**
-   * Memory for the marks of blobs that jobs need. Less memory means more false positives, which keeps more unneeded
+   * The size of the Bloom filter of needed blobs. A smaller filter has more false positives, which keeps more unneeded
    * blobs.
    */
   neededMarksBytes: 8 * MIB,
@@ -125,7 +125,9 @@ export const BLOB_LIMITS = {
   mirrorHoldMs: 1000,
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
-  /** After a blob was lost, the disk is checked for this long before others are reported as present to clients. */
+  /**
+   * For this long after a blob was lost, the file of any blob is checked before a client is told that the blob exists.
+   */
   checkAfterLossMs: 10 * 60_000,
   /** The maximum number of damaged files that are kept for an operator to inspect. */
   damagedFiles: 16,
@@ -137,7 +139,7 @@ export const BLOB_LIMITS = {
    */
   results: 4_000_000,
   resultBytes: 2048 * MIB,
-  /** Each result is on this many members, which in most clusters are all. */
+  /** Each action result is stored on this many members, which means all members in most clusters. */
   resultCopies: 5,
   /** Blobs of builds up to this size get copies beyond the configured number, so that more look-ups are local. */
   spareCopyBytes: 64 * KIB,
@@ -217,7 +219,10 @@ export const BLOB_LIMITS = {
   bucketTickMs: 200,
   /** How often all blobs of the disk are compared with the catalog, and not only the new ones. */
   bucketFullSweepMs: 60 * 60_000,
-  /** A member uploads a blob that it has left to another one after this time, and sooner while a put waits for room. */
+  /**
+   * A member waits this long for another member to upload a blob, and then uploads it itself. The second limit applies
+   * while a put waits for room.
+   */
   bucketTakeOverMs: 60_000,
   bucketHurriedTakeOverMs: 2000,
   /** The maximum number of blobs for which a member remembers when it left them to another member. */
@@ -226,7 +231,7 @@ export const BLOB_LIMITS = {
   bucketPackBytes: 8 * MIB,
   /** The number of objects that a member uploads concurrently. */
   bucketUploadsAtOnce: 3,
-  /** A blob may leave a disk this long after its entry in the catalog: see `Journal`. */
+  /** A blob may be removed from a disk only this long after its entry has reached the catalog: see `Journal`. */
   bucketSettleMs: 2000,
   /** A put waits this long for uploads that make room. Other members wait `stallMs` for its answer. */
   bucketRoomMs: 8000,
@@ -237,7 +242,7 @@ export const BLOB_LIMITS = {
   bucketAddressMs: LIMITS.bucketAddressMs,
   /** A worker gets the bytes of a blob instead of its address if the member's credentials take longer than this. */
   bucketSignMs: 1000,
-  /** A tree gets addresses for at most this many runs of files, the longest first. */
+  /** A tree gets addresses for at most this many runs (adjacent files in one object), the longest first. */
   bucketTreeAddresses: 2048,
   /** A run with fewer bytes than this gets no address. */
   bucketRunBytes: 64 * KIB,
@@ -247,7 +252,7 @@ export const BLOB_LIMITS = {
   bucketRangePauseMs: 60_000,
   /** The catalog learns of a use only if the last one that it knows is this much earlier. */
   bucketUseEveryMs: 6 * 60 * 60_000,
-  /** The maximum number of uses and findings of reads that wait for the next segment. */
+  /** The maximum number of uses and damage reports that wait for the next segment. */
   bucketObservations: 100_000,
   /** The maximum number of changes in a segment of the journal. */
   bucketSegmentChanges: 4096,

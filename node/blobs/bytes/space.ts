@@ -36,8 +36,8 @@ export interface ReserveOptions {
   readonly newOnDisk?: number;
   readonly project?: string | undefined;
   /**
-   * The end of the blob's retention. If it is null or absent, the blob is an upload, whose client decides how long it
-   * takes.
+   * The end of the blob's retention. If it is null or absent, the reservation counts among the project's unfinished
+   * uploads, because a client can hold it for any time.
    */
   readonly keepUntil?: number | null;
 }

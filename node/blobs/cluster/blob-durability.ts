@@ -27,8 +27,8 @@ export interface DurabilityOptions {
 const POLL_MS = 50;
 
 /**
- * Enforces the rule for every write: it is acknowledged only when the required number of members that stay in the
- * cluster have stored it.
+ * Ensures that a write is acknowledged only once the required number of members have stored it. Members that are
+ * leaving the cluster do not count.
  */
 export class BlobDurability {
   readonly #dependencies: DurabilityDependencies;

@@ -269,7 +269,8 @@ export class BlobRepair {
     const all = holders.all();
     if (all.length < holders.requiredCopies()) return blobs.map(({ name }) => name);
     const wanted = blobs.map((blob) => ({ blob, at: wantedHolders(blob.name, all, this.#options.copies) }));
-    // A member may be about to remove its copy because this node has one.
+    // A member may be about to remove its copy because this node has one, so a leaving node asks the members to pin
+    // their copies.
     const answers = await this.#queryHoldings(wanted, holders.selfLeaves ? this.#options.limits.foundMs : 0);
     const incomplete = new Set<BlobName>();
     const lacking: Copy[] = [];
@@ -335,8 +336,8 @@ export class BlobRepair {
   }
 
   /**
-   * Returns whether a full member should evict for this blob. Blobs that are not needed would only displace each other
-   * in turn.
+   * Returns whether a full member should evict for this blob. It should only if the blob is needed or this node is
+   * leaving, because unneeded blobs would keep displacing each other.
    */
   async #isWorthRoom(blob: IndexedBlob): Promise<boolean> {
     const { holders, local } = this.#dependencies;
@@ -394,13 +395,13 @@ export class BlobRepair {
   /** Removes copies that this node need not hold, after the holders have confirmed that theirs stay. */
   async #removeSurplus(surplus: readonly PlacedBlob[]): Promise<void> {
     const { local, holders, bucket, now } = this.#dependencies;
-    // If this node stays after all, the others may never learn that its copies were gone.
+    // A leaving node removes nothing: if it stays after all, the others may never learn that its copies are gone.
     if (holders.selfLeaves) return;
     const { surplusAfterMs, keepMs } = this.#options.limits;
     const idle = surplus.filter(({ blob }) => now() - blob.lastUse >= surplusAfterMs);
     // A blob whose last use lies in the future has a retention and was not used since it was stored. Its holders keep
-    // it. With a bucket the copy stays, because it may be the only one with a retention that the bucket has yet to
-    // learn.
+    // it, so the copy here can be removed at once. With a bucket the copy stays, because it may be the only one with a
+    // retention that the bucket has yet to learn.
     const kept = bucket() === null ? surplus.filter(({ blob }) => blob.lastUse > now()) : [];
     const spare = await this.#spareAmong(idle);
     const unused = [...kept, ...idle.filter((placed) => !spare.has(placed))];

@@ -65,7 +65,7 @@ export class ClusterStore {
 
   /** Copies a blob from other members or the bucket to this node, and returns whether it exists. */
   async fetch(name: BlobName): Promise<boolean> {
-    // The search checks this node last, so it could miss a blob that repair moves away meanwhile.
+    // This node is checked first. The search checks it last, and so could miss a blob that repair moves away meanwhile.
     return (await this.#dependencies.local.stat(name)) !== null || (await this.#fetchHere(name));
   }
 
@@ -132,7 +132,8 @@ export class ClusterStore {
         else await peers.pushCopy(to, name, await concat((await local.open(name, WHOLE)).stream), options);
       });
       const copies = await copying.catch(async (error: unknown) => {
-        // A blob that the bucket already keeps may leave this disk before another member has fetched it.
+        // A blob that the bucket already keeps may leave this disk before another member has fetched it, so a failed
+        // copy is no error in that case.
         const lastUse = Math.max(now(), options.keepUntil ?? 0);
         const [isCovered] = (await bucket()?.covers([{ name, lastUse }])) ?? [];
         if (isCovered !== true) throw error;
@@ -213,7 +214,7 @@ export class ClusterStore {
     if (isEmptyBlob(name)) return { size: 0 };
     const here = await this.#dependencies.local.stat(name);
     if (here !== null) return here;
-    // This member may learn of a bucket during the search.
+    // `bucket()` is called again after the search, because this member may learn of a bucket meanwhile.
     const { bucket } = this.#dependencies;
     const known = (await bucket()?.knownSize(name)) ?? null;
     if (known !== null) return { size: known };

@@ -154,7 +154,7 @@ export class RemoteBlobs {
         else if (!isNotFound(error)) throw error;
       }
     }
-    // A member that could not be asked may have the blob.
+    // A member that could not be asked may have the blob, so the blob must not be reported as absent.
     if (trouble !== null)
       throw new Fault('peerUnreachable', `not all members could be queried for the blob: ${trouble.message}`);
     return null;
@@ -180,7 +180,7 @@ export class RemoteBlobs {
         if (at >= end) return;
         throw new Fault('peerUnreachable', 'a member sent fewer bytes of a blob than announced');
       } catch (error) {
-        // After the last byte, the sender reports that its copy is damaged.
+        // An error after the last byte means that the sender's copy was damaged, so there is nothing to continue.
         if (at >= end || !(error instanceof Fault || isNotFound(error))) throw error;
         this.#dependencies.logger.info(
           { blob: formatName(name), at, err: error },

@@ -24,6 +24,7 @@ export interface BlobLayout {
   newIncoming(): string;
 }
 
+/** One of the folders over which the files of blobs are spread. */
 export interface Shard {
   readonly function: DigestFunction;
   /** The first digits of every hash in this folder. */

@@ -68,7 +68,8 @@ export class BlobPuts {
     const key = formatName(name);
     const first = this.#putting.running(key);
     if (first !== undefined) await withTimeout(Promise.allSettled([first]), this.#limits.sharedPutMs);
-    // An old blob could be evicted during the comparison. It is kept for the caller only once the bytes are verified.
+    // A use is recorded, so that the blob is not evicted during the comparison. The caller's retention applies only
+    // once the bytes are verified.
     await this.#stored.use([name], 'stored');
     const row = await this.#stored.findIntact(name);
     const bytes = row === null ? source : await compareUpload(name, source, this.#stored.storedBytes(name, row));
@@ -89,7 +90,8 @@ export class BlobPuts {
     const bytes = readFile({ disk: this.#disk, path }, { start: 0, end: size }, this.#limits);
     const options = { ...wanted, size };
     if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
-    // The wait for room can be long, and the folder of blobs must not exceed its capacity meanwhile.
+    // The space is reserved before the file is linked, because the wait for room can be long, and the folder of blobs
+    // must not exceed its capacity meanwhile.
     const stored = await this.#withReservation([size, { ...options, newOnDisk: 0 }], () =>
       this.#files.withTemporary(async (linked) => {
         if (!(await this.#disk.link(path, linked))) return null;
@@ -107,7 +109,7 @@ export class BlobPuts {
     { path, size }: { readonly path: string; readonly size: number },
     options: Omit<BlobPutOptions, 'size'>,
   ): Promise<Stored> {
-    // An old blob could be evicted while its file is replaced.
+    // A use is recorded first, so that the blob is not evicted while its file is replaced.
     await this.#stored.use([name], 'stored', options);
     const row = await this.#stored.findIntact(name);
     const isDamaged = row !== null && (await this.#stored.sizeOnDisk(name, row)) !== size;
@@ -272,8 +274,8 @@ export class Unsynced {
   add(name: BlobName): void {
     const now = this.#now();
     this.#written.set(formatName(name), now);
-    // An iterator of a Map passes over the entries that were deleted before, so a sweep for each blob would be
-    // quadratic.
+    // Old entries are removed only at intervals. Iterating a Map has to skip its deleted entries, so doing it for each
+    // blob would take quadratic time.
     if (Math.abs(now - this.#sweptAt) < this.#forMs * SWEEP_PART) return;
     this.#sweptAt = now;
     for (const [oldest, at] of this.#written) {

@@ -11,9 +11,9 @@ export interface BoundedReleaseDependencies {
 }
 
 /**
- * Wraps `release` to limit the time for which an eviction, and with it every put, waits for consensus. A failure counts
- * as no deletion. So do the calls that immediately follow it, because without a leader each project and kind would wait
- * in turn.
+ * Wraps `release` to limit the time for which an eviction, and with it every put, waits for consensus. A failure or
+ * timeout counts as "nothing deleted". Calls during the next `evictionPauseMs` then return false at once, because
+ * without a leader the call for each project and kind would time out in turn.
  */
 export function boundedRelease(
   { release, logger, clock }: BoundedReleaseDependencies,

@@ -8,7 +8,7 @@ import type { BlobUse, UsedBlob } from './blob-index.ts';
 import { holdingKey, type Survey, type SurveyDependencies, type SurveyedHolding, Surveyor } from './survey.ts';
 
 /**
- * Deletes the least recently used names of a project and kind.
+ * Deletes a project's least recently used named content of one kind, such as its caches.
  * @param part the fraction of their bytes to release, above 0 and up to 1
  * @returns whether any name was deleted. The needed blobs are updated before the call resolves
  */
@@ -24,13 +24,10 @@ export interface EvictionDependencies extends SurveyDependencies {
   readonly releaseNames: ReleaseNames;
 }
 
-/** The fraction of the names that gives way when they have too many files or folders. */
+/** The fraction of named content, such as caches, that is deleted in one step when it has too many files or folders. */
 const CROWDING_PART = 1 / 2;
 
-/**
- * Frees space as `chooseLosses` decides. A blob is never evicted if it is needed, or if it lacks a copy on another
- * member that is far from full.
- */
+/** Frees space as `chooseLosses` decides. A blob is never evicted if it is needed, or if `mayEvict` refuses it. */
 export class Eviction {
   readonly #dependencies: EvictionDependencies;
   readonly #limits: BlobLimits;
@@ -91,15 +88,15 @@ export class Eviction {
   }
 
   /**
-   * Deletes names while they have too many files or folders. Until then, either the inputs of jobs are not marked or
-   * nothing can be evicted at all.
+   * Deletes named content, such as caches, while it has more files or folders than a node tracks. Such an excess leaves
+   * the inputs of jobs unprotected, or prevents all evictions.
    */
   async releaseCrowding(): Promise<void> {
     const { needed, releaseNames } = this.#dependencies;
     await needed.mark();
     let isReleased = true;
     while (isReleased && needed.crowding().length > 0) {
-      // The counts may include names that are gone.
+      // The counts may include content that is already deleted, so they are computed again.
       needed.forgetStale();
       await needed.mark();
       isReleased = false;
@@ -132,7 +129,8 @@ export class Eviction {
 
   async #release({ holding, bytes }: SpaceLoss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
     const part = Math.max(bytes / holding.bytes, this.#limits.releasedPart);
-    // Deleting names frees nothing before the next survey, so a holding that was offered again would lose all of them.
+    // Deleting names frees nothing before the next survey. The holding therefore counts as empty, or it would be chosen
+    // again until all its names are gone.
     holding.bytes = 0;
     return await this.#dependencies.releaseNames(holding.project, kind, part);
   }

@@ -2,9 +2,9 @@ import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction } from '../../../src/content/cas/digest.ts';
 
 /**
- * Keys of the index (docs/internals/formats.md#blobs-on-disk): a letter, then numbers in big endian, so that keys sort
- * by number. A name is the code of its digest function followed by the bytes of its hash. The letters `p` and `o` were
- * used by earlier versions.
+ * The first byte of each kind of key in the index (docs/internals/formats.md#blobs-on-disk). Numbers follow it in big
+ * endian, so that keys sort by number. A name is the code of its digest function followed by the bytes of its hash. The
+ * letters `p` and `o` were used by earlier versions.
  */
 export const LETTERS = { blob: 0x62, bytes: 0x64, use: 0x75, note: 0x6e, pack: 0x6b } as const;
 
@@ -97,6 +97,7 @@ export function packKey(pack: number): Buffer {
   return key;
 }
 
+/** Returns the key of a note: a named piece of metadata in the index, such as the id of the store. */
 export function noteKey(name: string): Buffer {
   return Buffer.concat([Buffer.of(LETTERS.note), Buffer.from(name)]);
 }
@@ -138,6 +139,7 @@ export function hasFile({ inline, packed }: BlobRow): boolean {
   return !inline && packed === undefined;
 }
 
+/** Encodes a row of the index. `readRow` decodes it. */
 export function rowBytes({ size, lastUse, inline, packed }: BlobRow): Uint8Array {
   const bytes = Buffer.allocUnsafe(packed === undefined ? ROW_BYTES : PACKED_ROW_BYTES);
   bytes[0] = inline ? PLACES.inline : PLACES.file;

@@ -43,7 +43,7 @@ export interface StoreHooks {
   readonly expectShare: SpaceDependencies['expectShare'];
   /** Returns for each blob whether the copies on other nodes allow its eviction. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
-  /** Returns the cache that frees space in place of the rule for space, or null unless the disk caches a bucket. */
+  /** Returns the `DiskCache` that frees space in place of `Eviction`, or null if the cluster has no bucket. */
   readonly cache: () => Pick<Eviction, 'free'> | null;
   readonly onLost: (name: BlobName, size: number) => void;
   /** Called when a pack could not be restored or rewritten. */

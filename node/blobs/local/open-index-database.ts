@@ -35,7 +35,10 @@ export const INDEX_OPTIONS = {
   cacheBytes: 16 * 1024 * 1024,
 } as const;
 
-/** A salvaged database looks intact before its rows agree again. This file makes the next start repeat the rebuild. */
+/**
+ * A marker file that exists during a rebuild. A half-rebuilt database looks intact, so this file makes the next start
+ * repeat the rebuild.
+ */
 const REBUILDING = 'REBUILDING';
 const BAD_SECTOR = /(Input\/output|I\/O) error/i;
 const FIRST_KEY = Buffer.of(0);
@@ -75,7 +78,8 @@ function isAboutData(error: unknown): error is Fault {
 async function expectIntact(location: string): Promise<void> {
   if (existsSync(join(location, REBUILDING))) throw new Fault('corrupt', `the rebuild of ${location} was interrupted`);
   await checkBeforeOpening(location, { ranges: [], bytes: OPENING_BYTES });
-  // LevelDB would silently skip the damaged records, which may hold blobs that other members count on.
+  // The log files are checked here, because LevelDB would silently skip damaged records, which may hold blobs that
+  // other members count on.
   for (const name of await logNames(location)) {
     const log = join(location, name);
     if (readLogFile(await readFile(log)).rest === 'damaged') throw new Fault('corrupt', `${log} has a wrong checksum`);

@@ -144,7 +144,8 @@ export class PackFiles {
       return this.#readTogether(pack, parts);
     } catch (error) {
       if (parts.length === 1) throw error;
-      // A bad sector may be between the parts, where a blob was dropped because of it.
+      // The parts are read again one by one, because the error may come from a bad sector between them, in a blob that
+      // was already dropped.
       return parts.flatMap((part) => this.#readTogether(pack, [part]));
     }
   }

@@ -17,6 +17,7 @@ export type IndexOperation =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
+/** The range of the index's keys that holds the records of packs. */
 export const PACK_RECORDS = { gte: Buffer.of(LETTERS.pack), lt: Buffer.of(LETTERS.pack + 1) };
 
 /** The records of the packs in the index, and a copy of them in memory. */

@@ -60,7 +60,7 @@ export class Packs {
       const packed = { pack, at: entries[position]?.at ?? 0 };
       return { name, before, row: { size: bytes.length, lastUse, inline: false, packed } };
     });
-    // After a failure the rows may have reached the disk, so the file stays for the next folder check.
+    // If this write fails, the rows may still have reached the disk, so the file is left for the next folder check.
     await index.setAll(changes, { project, sync: true, created: { pack, bytes: bytesIn(blobs), live: 0 } });
   }
 

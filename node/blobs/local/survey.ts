@@ -18,14 +18,17 @@ export interface SurveyDependencies {
   readonly now: () => number;
 }
 
-/** A holding as a survey has counted it. Evictions update `bytes` and `from`. */
+/**
+ * The blobs of one project, kind and age (a holding), as a survey has counted them. Evictions update `bytes` and
+ * `from`.
+ */
 export interface SurveyedHolding extends SpaceHolding {
   bytes: number;
   /** No blob of the holding has an earlier last use, so a search for its oldest ones can begin here. */
   from: number;
 }
 
-/** What can give way on this node, as it was at some time. */
+/** The result of counting this node's blobs: what could give way at the time of the count. */
 export interface Survey {
   readonly holdings: readonly SurveyedHolding[];
   readonly usage: SpaceUsage;
@@ -59,7 +62,7 @@ export class Surveyor {
   /** Returns a survey without a long wait, or null while the needed blobs are unknown. */
   async available(): Promise<Survey | null> {
     if (this.isQuick) return await this.renewed();
-    // A failure of the index also fails the eviction that called this, with the same error.
+    // The error of the background survey is ignored, because a failure of the index also fails the calling eviction.
     if (this.#last === null || this.#isOutdated(this.#last)) this.renewed().catch(() => undefined);
     // Until the first survey is complete, the least recently used blobs give way, whatever their project.
     return this.#last ?? (await this.#count(this.#limits.quickSurveyBlobs));
@@ -113,7 +116,8 @@ export class Surveyor {
 
   /**
    * Counts the blobs by holding.
-   * @param most the count stops early after this many blobs that are not needed, and then leaves out the names
+   * @param most the count stops early after this many blobs that are not needed, and its result then leaves out named
+   *   content, such as caches
    */
   async #count(most: number): Promise<Survey | null> {
     const { index, needed, capacityBytes, now } = this.#dependencies;
@@ -155,8 +159,8 @@ export function holdingKey({ project, kind, age }: Omit<SpaceHolding, 'bytes'>):
 }
 
 /**
- * Estimates this node's part of each need. The marks do not say what a blob is needed for, so the needed bytes are
- * divided in the same proportions as the needs of the whole cluster.
+ * Estimates this node's part of each need. The Bloom filter of `NeededBlobs` does not say what a blob is needed for, so
+ * the needed bytes are divided in the same proportions as the needs of the whole cluster.
  */
 function partsOnThisNode(parts: readonly NeededPart[], neededBytes: number): readonly NeededPart[] {
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);

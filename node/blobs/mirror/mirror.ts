@@ -45,8 +45,8 @@ interface Fetch {
 
 const NOTHING: BlobRange = { start: 0, end: 0 };
 /**
- * The holder of the one share of the fetches that all requests of other members use. If that share is used up, they
- * fetch the content themselves.
+ * The name under which all fetches for other members share one part of the limit `mirrorFetches`. If that part is used
+ * up, those members fetch the content themselves.
  */
 const OTHER_MEMBERS = '*members';
 
@@ -70,7 +70,7 @@ export class Mirror implements RegistryMirror {
   async resolveTag(repository: MirroredRepository, tag: string): Promise<BlobName> {
     const signal = AbortSignal.timeout(this.#limits.mirrorTagMs);
     const request = { path: `manifests/${tag}`, signal };
-    // Docker Hub limits how often a manifest is read, but not how often its digest is.
+    // HEAD is tried first, because Docker Hub's rate limit counts reads of a manifest, but not of its digest.
     const head = await this.#client.read(repository, { ...request, method: 'HEAD' });
     head.discard();
     const digest = head.headers['docker-content-digest'] ?? '';
@@ -91,7 +91,8 @@ export class Mirror implements RegistryMirror {
     const providing = this.#provide(content, project, (id) => (fetcher = id));
     while ((await withTimeout(providing, this.#limits.mirrorHoldMs)) === TIMED_OUT) {
       const at = fetcher;
-      // The registry may not have answered yet, or the member is of an earlier version.
+      // If the size cannot be read, the loop keeps waiting: the registry may not have answered yet, or the member runs
+      // an earlier version.
       const size = await this.#announcedSize(at, content).catch(() => null);
       if (size !== null) return { content, at, size: size === 0 ? null : size };
     }
@@ -233,7 +234,8 @@ export class Mirror implements RegistryMirror {
     const reachable = new Set([self, ...holders.reachable()]);
     const ranked = rankHolders(name, holders.all()).filter((id) => reachable.has(id));
     const eligible = ranked.filter((id) => (this.#avoided.get(`${repository.registry} ${id}`) ?? 0) <= now);
-    // If no member could fetch from the registry, the registry itself has probably failed.
+    // If no member could fetch from the registry, the registry itself has probably failed, so only the first member is
+    // tried.
     return eligible.length === 0 ? ranked.slice(0, 1) : eligible.slice(0, this.#limits.mirrorMembers);
   }
 }

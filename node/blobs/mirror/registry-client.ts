@@ -26,7 +26,9 @@ const ACCEPTED = [
   'application/vnd.docker.distribution.manifest.v2+json',
   '*/*;q=0.5',
 ].join(', ');
-/** Names come from users, and must not lead to other paths of the registry. */
+/**
+ * The valid paths of a request. Names come from users, so they are checked to prevent path traversal at the registry.
+ */
 const PATH = /^(?:[a-z0-9]+(?:[._-]+[a-z0-9]+)*\/)+(?:manifests|blobs)\/[A-Za-z0-9_][A-Za-z0-9_.:-]*$/;
 
 /**
@@ -72,7 +74,8 @@ export class RegistryClient {
     };
     const known = this.#tokens.find(repository);
     let answer = await send(known);
-    // Some registries refuse a token that ended early without saying where to get another.
+    // Some registries refuse an expired token without saying where to get another, so the request is repeated without a
+    // token.
     if (known !== null && [400, 401, 403].includes(answer.status)) {
       answer.discard();
       this.#tokens.forget(repository);

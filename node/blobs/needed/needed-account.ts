@@ -14,17 +14,21 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type NeededTotals } from './needed-set.ts';
 
 export interface NeededAccountDependencies extends NeededSetDependencies {
-  /** Returns the number of bytes that may be kept from eviction. Names are kept even beyond it. */
+  /**
+   * Returns the number of bytes that may be kept from eviction. Named content, such as images and caches, is protected
+   * even beyond that budget.
+   */
   readonly budget: () => number;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
 }
 
-/** A set is read again when it counts this many more dropped needs than current ones, which limits its memory. */
+/** A `NeededSet` is rebuilt once it counts this many more dropped needs than current ones, which limits its memory. */
 const SURPLUS_DROPPED = 1000;
 
 /**
- * The needs of one top-level project and of all projects below it. What its jobs need beyond the budget is not marked.
+ * The needs of one top-level project and of all projects below it. There is one `NeededSet` for each project and use.
+ * What jobs need beyond the budget is "cut": it is not protected from eviction.
  *
  * A set outlasts its last need for a while, so that the next job of a chain reads only the folders that are new. Like
  * all dropped needs, an idle set makes the totals too high until an exact count.
@@ -39,7 +43,9 @@ export class NeededAccount {
   readonly #lock = new Semaphore(1);
   /** Whether content that was cut may fit now, because a need was dropped or the budget has changed. */
   #mayFit = false;
-  /** Content that even an exact count has cut is not read again for an eviction before this time. */
+  /**
+   * If content exceeds the budget even after an exact count, an inexact read does not count it again before this time.
+   */
   #cutUntil = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: NeededAccountDependencies, limits: BlobLimits) {
@@ -90,7 +96,7 @@ export class NeededAccount {
   }
 
   /**
-   * Reads and marks what is new.
+   * Reads the trees of new needs, and protects their blobs from eviction.
    * @throws Fault as `readFolder`
    */
   async read(precision: Precision): Promise<void> {
@@ -109,7 +115,8 @@ export class NeededAccount {
       }
       if (isCut) this.#mayFit = false;
       await this.#readNew(isCut ? USES : uses);
-      // A set that has become idle meanwhile was counted although nothing needs it.
+      // A set that has become idle meanwhile was counted although nothing needs it, so with an idle set the excess is
+      // not certain.
       const isTooLarge = isCut && this.#isCut() && this.#idleSince.size === 0;
       this.#cutUntil = isTooLarge ? clock() + this.#limits.neededRetryMs : Number.NEGATIVE_INFINITY;
     });
@@ -128,19 +135,22 @@ export class NeededAccount {
     };
   }
 
-  /** Whether a limit on entries is exceeded, and the names that give way use more than half of it. */
+  /**
+   * Whether a limit on entries is exceeded, and content of the `NAME_KINDS`, such as caches, uses more than half of
+   * that limit.
+   */
   get isCrowdedByNames(): boolean {
     const isCrowded = (entries: 'folders' | 'files', limit: number): boolean =>
       this.totals[entries] > limit && this.#sumOf(entries, isNameKind) > limit / 2;
     return isCrowded('folders', this.#limits.projectFolders) || isCrowded('files', this.#limits.projectFiles);
   }
 
-  /** The number of folders in the names that give way. */
+  /** The number of folders in content of the `NAME_KINDS`, such as caches. */
   get foldersOfNames(): number {
     return this.#sumOf('folders', isNameKind);
   }
 
-  /** Returns the names that give way and have folders. */
+  /** Returns each project and kind whose content of the `NAME_KINDS` has folders. */
   namesOfTrees(): readonly NamesOfKind[] {
     return [...this.#sets.values()].flatMap(({ project, use, folders }) =>
       isNameKind(use) && folders > 0 ? [{ project, kind: use }] : [],
@@ -173,8 +183,8 @@ export class NeededAccount {
   }
 
   /**
-   * Returns whether an idle set should be kept. While exact counts are paused, it would use up the budget that the next
-   * job needs for its marks.
+   * Returns whether an idle set should be kept. It is not kept before `#cutUntil`, because it would use up the budget
+   * that the next job needs, and no exact count would correct that.
    */
   #isWorthRemembering(set: NeededSet): boolean {
     return set.dropped > 0 && set.isWhole && this.#dependencies.clock() >= this.#cutUntil;

@@ -53,8 +53,9 @@ const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
 };
 
 /**
- * The blobs that projects keep from eviction, and their size. Trees are read only when something is to be evicted or
- * measured. Too many blobs may be marked as needed, but never too few of a project that is within its limits.
+ * The blobs that projects keep from eviction, and their size. A blob is protected by marking it, which adds it to a
+ * Bloom filter. Trees are read only when something is to be evicted or measured. Unneeded blobs may be marked too, but
+ * a project that is within its limits has all its needed blobs marked.
  */
 export class NeededBlobs {
   readonly #dependencies: NeededBlobsDependencies;
@@ -72,9 +73,9 @@ export class NeededBlobs {
   /** The blobs that jobs need beyond the share or the quota of their project. */
   #overBudgetMarks: BloomFilter | null = null;
   #isStale = false;
-  /** Whether the marks were cleared, and not all of them have been set again. */
+  /** Whether the Bloom filters were cleared, and not all needed blobs have been marked again. */
   #isIncomplete = false;
-  /** A second caller must wait for the accounts that the first one is still reading. */
+  /** Serialises calls of `mark`, because a second caller must wait for the accounts that the first is still reading. */
   readonly #marking = new Semaphore(1);
 
   constructor(dependencies: NeededBlobsDependencies, limits: BlobLimits) {
@@ -123,7 +124,8 @@ export class NeededBlobs {
     const name = topLevelOf(project);
     this.#review();
     const account = this.#accounts.get(name);
-    // An eviction must wait for this read, because missing folders that have arrived are marked only now.
+    // The account counts as changed, so that an eviction waits for this read. Folders that were missing and have
+    // arrived since are marked only by this read.
     if (account !== undefined) this.#changed.add(account);
     await account?.read(precision).catch((err: unknown) => {
       if (!(err instanceof Fault)) throw err;
@@ -138,7 +140,7 @@ export class NeededBlobs {
     if (!this.#isKnown) return null;
     const shares = new Map<string, Fill>();
     const inputs = new Map<string, number>();
-    // Accounts that are closed and opened again meanwhile must not prolong the loop.
+    // The keys are copied, so that accounts which are closed and opened again meanwhile do not prolong the loop.
     for (const name of Array.from(this.#accounts.keys())) {
       const size = await this.measure(name, precision);
       shares.set(name, { used: size.bytes, max: size.share });
@@ -163,7 +165,7 @@ export class NeededBlobs {
   }
 
   /**
-   * Marks what was added since the last call.
+   * Marks the blobs of the needs that were added since the last call, which protects them from eviction.
    * @returns false while the needed blobs are unknown, when nothing may be evicted
    */
   async mark(): Promise<boolean> {
@@ -176,8 +178,8 @@ export class NeededBlobs {
   }
 
   /**
-   * Returns the names that must give way because their project, or all projects together, have more entries than a node
-   * tracks. As in `parts`, the counts include dropped needs.
+   * Returns the projects and kinds whose named content, such as caches, must give way because that project, or all
+   * projects together, have more files or folders than a node tracks. As in `parts`, the counts include dropped needs.
    */
   crowding(): readonly NamesOfKind[] {
     const { neededFolders } = this.#limits;
@@ -232,8 +234,8 @@ export class NeededBlobs {
   }
 
   /**
-   * Clears all marks if some belong to trees that are no longer needed, so that `mark` starts over. Returns whether it
-   * did.
+   * Clears the Bloom filters if they include trees that are no longer needed, so that `mark` starts over. Returns
+   * whether they were cleared.
    */
   forgetStale(): boolean {
     if (!this.#isStale) return false;

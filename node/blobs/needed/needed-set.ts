@@ -19,7 +19,7 @@ export interface NeededSetDependencies {
 }
 
 export interface NeededTotals {
-  /** The totals of an account leave out the bytes of names that give way. */
+  /** The size of the content. The totals of an account leave out content of the `NAME_KINDS`, such as caches. */
   bytes: number;
   folders: number;
   files: number;
@@ -37,7 +37,7 @@ interface Walk extends NeededTotals {
   readonly seen: Set<string>;
   /** The number of needs that are counted although they were dropped. */
   dropped: number;
-  /** Whether some content was counted but not marked. */
+  /** Whether some content is unprotected, because it exceeded the budget or the limit of entries. */
   isCut: boolean;
   /** Whether some folders were abandoned before they were read. */
   hasSkippedFolders: boolean;
@@ -161,7 +161,7 @@ export class NeededSet {
 
   /**
    * Reads a few folders. Calls must not overlap.
-   * @param budget nothing more is marked once the totals have more bytes
+   * @param budget the total size in bytes above which no further blob is protected
    * @throws Fault as `readFolder`
    */
   async step(budget: number): Promise<void> {
@@ -190,7 +190,8 @@ export class NeededSet {
     walk.unread.delete(item);
     if (size === null) {
       walk.missing.add(item);
-      // The blobs of a name existed when it was set, and their holders may return.
+      // Named content existed when it got its name, and its holders may return, so the missing blob is protected
+      // anyway.
       if (this.isOfNames) mark(item.name.hash, null);
     } else this.#keep({ ...item.name, size }, budget);
     for (const { digest } of folder?.directory.files ?? []) {
@@ -201,7 +202,7 @@ export class NeededSet {
   }
 
   #keep({ hash, size }: Digest, budget: number): void {
-    // Declared sizes can be so large that sums of them would lose their precision.
+    // Declared sizes are capped, because they can be so large that their sum would lose precision.
     this.#count({ bytes: Math.min(size, LIMITS.blobBytes), folders: 0, files: 1 });
     if (this.#totals.bytes <= budget) return this.#dependencies.mark(hash, size);
     this.#dependencies.markOverBudget(hash, size);

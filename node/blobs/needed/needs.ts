@@ -5,9 +5,9 @@ import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
 
 /**
- * The purposes for which a project needs content, in the order of priority if not all of it may stay. `names` stands
- * for the lasting names. The other kinds of names give way when space runs out, so they do not count towards the share
- * of their project.
+ * The reasons why a project keeps content, most important first. `names` is lasting content, such as tagged images.
+ * Content of the `NAME_KINDS`, such as caches, gives way when space runs out, so it does not count towards the
+ * project's share.
  */
 export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
 export const USES_OF_JOBS: readonly ContentNeed['use'][] = ['inputs', 'outputs'];
@@ -28,7 +28,10 @@ export interface NeededPart extends Pick<ContentNeed, 'project' | 'use'> {
   readonly bytes: number;
 }
 
-/** Why the marks may lack blobs that a top-level project needs: the content of some of its folders is unknown. */
+/**
+ * A top-level project whose folders could not all be read, so some blobs that it needs may not be protected from
+ * eviction.
+ */
 export interface UnknownContent {
   readonly project: string;
   /** True if the project has more entries than a node tracks, or its latest needs have not been read yet. */
@@ -36,19 +39,20 @@ export interface UnknownContent {
   readonly missingFolders: readonly BlobName[];
 }
 
-/** The names of one project and kind. */
+/** Selects one project's named content of one kind, such as its caches. */
 export interface NamesOfKind {
   readonly project: string;
   readonly kind: NameKind;
 }
 
 export interface StorageLimits {
-  /** The limit `storage` in bytes, by the projects that have one. */
+  /** Maps each project with a `storage` limit to that limit in bytes. */
   readonly quotas: ReadonlyMap<string, number>;
   /** The projects that may use all blob space instead of a share. */
   readonly exempt: 'all' | 'default' | 'none';
 }
 
+/** Returns whether a top-level project may use all blob space instead of a share. */
 export function isExempt(topLevel: string, exempt: StorageLimits['exempt']): boolean {
   return exempt === 'all' || (exempt === 'default' && topLevel === DEFAULT_NAME);
 }
@@ -60,8 +64,8 @@ export type NeededChange =
   | { readonly kind: 'limits'; readonly limits: StorageLimits };
 
 /**
- * What each kind of measurement reads. A measurement may leave out some uses, because the trees of names take long to
- * read. An inexact measurement reads only what is new, so it may include content that is no longer needed.
+ * What each kind of measurement reads. A measurement may skip named content, such as caches, because its trees are slow
+ * to read. An inexact measurement reads only what is new, so it may include content that is no longer needed.
  */
 export const PRECISIONS = {
   jobs: { uses: USES_OF_JOBS, isExact: false },
@@ -81,13 +85,16 @@ export interface NeededSize {
   readonly bytes: number;
   /** The maximum number of bytes that the projects may keep. */
   readonly share: number;
-  /** The inputs of jobs and schedules, by the projects that have any. */
+  /** Maps each project to the size of the inputs of its jobs and schedules. Projects without inputs are left out. */
   readonly inputs: ReadonlyMap<string, number>;
-  /** Whether their trees have more files or folders than a node tracks for them, and so were not read completely. */
+  /** Whether the projects' trees have more files or folders than a node tracks, so that the sizes are incomplete. */
   readonly hasTooManyEntries: boolean;
-  /** Whether names that give way have so many of those entries that deleting some of the names helps. */
+  /**
+   * Whether content of the `NAME_KINDS`, such as caches, has so many files or folders that deleting some of it would
+   * help to get below that limit.
+   */
   readonly isCrowdedByNames: boolean;
-  /** The size of their names of the `HOLDABLE_KINDS`, which `bytes` does not include. */
+  /** The size of the projects' content of the `HOLDABLE_KINDS`, such as test results. `bytes` does not include it. */
   readonly holdableBytes: number;
 }
 

@@ -8,8 +8,8 @@ import type { ContentNeed, NeededChange } from './needs.ts';
 export type SentChange = Exclude<NeededChange, { readonly kind: 'all' }> | { readonly kind: 'staged' };
 
 /**
- * Collects a set of needs that arrives in several messages. The parts have no effect before `resolve` gets their
- * change.
+ * Collects a set of needs that arrives in several messages. A set takes effect only when `resolve` is called with the
+ * change `staged`.
  */
 export class StagedNeeds {
   /** The staged sets, oldest first. There are several if a set is replaced before it has taken effect. */

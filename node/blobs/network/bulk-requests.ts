@@ -39,6 +39,7 @@ export class BulkRequests {
     return await caller.request(body, timeoutMs);
   }
 
+  /** Answers the requests on a stream that another member has opened. */
   accept(stream: Stream, from: NodeId): void {
     const { handler, logger } = this.#dependencies;
     const responder: RpcResponder = new RpcResponder(

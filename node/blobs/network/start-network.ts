@@ -8,7 +8,10 @@ export interface BulkSettings {
   readonly self: NodeId;
   /** The node's private key, encoded by `encodeNodeKey`. */
   readonly privateKey: Uint8Array;
-  /** The cluster key. A function cannot be sent to the thread, so `BlobHost` replaces the key with one there. */
+  /**
+   * The cluster key. A function cannot be sent to the blob thread, so `BlobHost` gets a value and replaces it with a
+   * function that returns the current keys.
+   */
   readonly clusterKey: ClusterKeySource;
   readonly clusterId: string;
   readonly listen: { readonly host: string; readonly port: number };

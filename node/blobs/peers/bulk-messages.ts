@@ -44,7 +44,9 @@ export type View = Readonly<z.output<typeof view>>;
 const holderReport = z.object({
   /** Whether the member is handing over its blobs, so that no other member may rely on its copies. */
   leaving: z.boolean().default(false),
-  /** The minimum number of copies of the member's blobs, including those that it will acknowledge. */
+  /**
+   * A lower bound on the number of copies of each blob on the member, including blobs that it will acknowledge later.
+   */
   leastCopies: count.default(Number.MAX_SAFE_INTEGER),
 });
 export type HolderReport = z.output<typeof holderReport>;
@@ -136,7 +138,9 @@ export const BULK = new MemberProtocol([
 ]);
 export type BulkRequest = ReturnType<typeof BULK.decode>;
 
+/** The first chunk of the answer to a read, with the size of the whole blob. */
 export const BLOB_HEAD = answerCodec(z.object({ size: count }));
+/** A chunk of the answer to `take` or `mirror`, which says whether the copy is still in progress. */
 export const COPY_PROGRESS = answerCodec(z.object({ state: z.enum(['underWay', 'durable']) }));
 
 /** `size` is that of the whole blob; `bytes` is null when they do not fit into a message. */

@@ -133,8 +133,8 @@ export class Holders {
   }
 
   /**
-   * Returns the number of copies that writes would still need if one more voter began to leave, which not all members
-   * would learn at once.
+   * Returns the number of copies that the members can rely on each other to make. It is what a write would need with
+   * one voter fewer, because not all members learn at once that a voter is leaving.
    */
   promisedCopies(): number {
     return this.#copiesWithout(1);
@@ -175,7 +175,10 @@ export class Holders {
     return others.some(({ id }) => others.length >= this.#leastCopiesAt(id));
   }
 
-  /** Returns the reachable members whose report is missing or will change. */
+  /**
+   * Returns the reachable members that must be polled: they have reported that they are leaving, or have not reported
+   * the promised number of copies yet.
+   */
   unsettled(): readonly NodeId[] {
     const promised = this.promisedCopies();
     return this.reachable().filter(

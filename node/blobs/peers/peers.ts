@@ -280,8 +280,8 @@ function decodeHoldings(answer: Uint8Array): HoldingsAnswer {
 }
 
 /**
- * Returns null if the shared stream is overloaded or an older member does not support it, so that the caller falls back
- * to a stream of its own. Other errors are rethrown.
+ * Returns null if the shared stream is overloaded or cannot be used, for example because an older member does not
+ * support it, so that the caller falls back to a stream of its own. Other errors are rethrown.
  */
 function nullIfSharedStreamFails(error: unknown): null {
   if (error instanceof Fault && (error.code === 'overloaded' || error.code === 'peerUnreachable')) return null;
@@ -289,8 +289,8 @@ function nullIfSharedStreamFails(error: unknown): null {
 }
 
 /**
- * Also returns null for the refusal of a member before version 0.3, which accepts the request only on a stream of its
- * own.
+ * Works like `nullIfSharedStreamFails`, but also returns null for the refusal of a member before version 0.3, which
+ * accepts `have` only on a stream of its own.
  */
 function nullIfNeedsStream(error: unknown): null {
   return error instanceof Rejection && error.code === 'invalidRequest' ? null : nullIfSharedStreamFails(error);
@@ -336,7 +336,8 @@ function keepingOf({ keepUntil, project }: Keeping): { readonly keepUntil: numbe
 }
 
 /**
- * Shortens the name of a project, because the share of a token for many projects has a longer name than members accept.
+ * Shortens the name of a project to the length that members accept. The name under which a token for many projects is
+ * charged can be longer.
  */
 function truncateProject(project: string): string {
   return project.slice(0, TEXT_MAX);

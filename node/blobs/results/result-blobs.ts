@@ -59,11 +59,11 @@ export class ResultBlobs {
     for (const [at, digest] of digests.entries()) {
       const row = rows[at] ?? null;
       if (row === null || !isWanted(digest, row.size)) elsewhere.push(digest);
-      // The other holders would evict a blob whose uses only this node sees.
+      // The use is reported, because the other holders would evict a blob whose uses only this node sees.
       else if (now() - row.lastUse >= touchEveryMs) this.#schedule({ kind: 'reportUse', digest, project });
     }
     if (elsewhere.length === 0) return [];
-    // The store returns the same objects.
+    // The cast is safe, because the store returns the objects that it was given.
     const missing = (await cluster.unreadable(elsewhere)) as readonly Digest[];
     if (missing.length > 0) return missing;
     for (const digest of elsewhere) {

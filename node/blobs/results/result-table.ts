@@ -102,7 +102,7 @@ export class ResultTable {
   /** Stores a result, and replaces any earlier one. */
   async put(key: string, bytes: Uint8Array): Promise<void> {
     if (this.#discarding !== null) return;
-    // The bytes may be a small part of a buffer, or one that is used again.
+    // The bytes are copied, because they may be a view of a large buffer, or of a buffer that is reused.
     this.#change(key, { lastUse: this.#options.now(), bytes: new Uint8Array(bytes) }, this.#read(key));
     if (this.#gatheredBytes >= GATHERED.bytes) await this.#written;
     if (this.#discarding !== null || !this.#isOverLimit()) return;

@@ -115,7 +115,7 @@ export class Results {
   async #keepIfHolder(key: string, bytes: Uint8Array): Promise<void> {
     const { self, table, holders, logger } = this.#dependencies;
     const wanted = wantedHolders({ function: 'sha256', hash: key }, holders.all(), holders.resultCopies);
-    // A newer result may have arrived during the look-up.
+    // A newer result may have arrived during the look-up, and must not be overwritten.
     if (!wanted.includes(self) || this.#readHere(key) !== null) return;
     await table.put(key, bytes).catch((err: unknown) => logger.warn({ err, key }, 'a result cannot be kept'));
   }

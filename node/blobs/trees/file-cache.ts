@@ -23,6 +23,7 @@ export interface FileCacheOptions {
   readonly room?: () => DiskRoom;
 }
 
+/** The suffix of a cached file that is still being written. */
 export const UNFINISHED = '.part';
 const PACK = '.pack';
 /** The number of files after which a loop yields to the event loop. */
@@ -97,7 +98,7 @@ export class FileCache {
     return path;
   }
 
-  /** Returns those of the blobs that are intact in packs, by hash, and records a use of these packs. */
+  /** Returns the bytes of the requested blobs that are intact in packs, by hash, and records a use of those packs. */
   readPacked(digests: readonly Digest[]): Promise<Map<string, Uint8Array>> {
     return this.#packs.read(digests, (name) => this.#recordUse(name));
   }
@@ -165,8 +166,8 @@ export class FileCache {
   }
 
   /**
-   * Removes files while the disk has no room for this many bytes: the node could not write its log, and running jobs
-   * would be ended.
+   * Removes files until the disk has room for this many bytes. On a full disk, the node could not write its log, and
+   * running jobs would be ended.
    * @param except the name of a file that is needed
    * @throws Fault `diskFull`, before any is removed if that would not be enough; a system error
    */
@@ -177,7 +178,7 @@ export class FileCache {
       if (this.hasRoom(bytes)) return;
       if (name !== except) await this.remove(name);
     }
-    // Files that running jobs use stay on the disk.
+    // The room is checked again, because a removed file stays on the disk while a running job has a link to it.
     this.expectRoom(bytes, 0);
   }
 

@@ -4,7 +4,10 @@ import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { FileNode } from '../../../src/content/cas/directory.ts';
 import type { InputSharing } from '../api/job-trees.ts';
 
-/** Programs such as ssh refuse a key that other users can read, so a file that only its owner could read stays so. */
+/**
+ * The mode of each kind of input file, and its suffix in the cache. A file that only its owner could read stays
+ * private, because programs such as ssh refuse a key that other users can read.
+ */
 const KINDS = {
   plain: { mode: 0o444, suffix: '' },
   executable: { mode: 0o555, suffix: '.x' },
@@ -17,8 +20,8 @@ export interface InputFile {
   readonly digest: Digest;
   readonly kind: FileKind;
   /**
-   * Set if the file is linked into a kept folder. Such files are cached separately from those of plain processes, which
-   * can change their files. In a kept folder, nothing would notice such a change.
+   * Set if the file is linked into a kept folder. These files are cached separately from the inputs of plain processes,
+   * because a plain process can change a shared file, and nothing would notice that change in a kept folder.
    */
   readonly isKept?: true;
 }

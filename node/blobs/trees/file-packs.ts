@@ -50,7 +50,8 @@ export class FilePacks {
     const file = openSync(this.#pathOf(name), 'wx', 0o400);
     try {
       if (writevSync(file, chunks) < size) return null;
-      // The clock of a file system is coarse, so a change right now could leave the current time as it is.
+      // The modification time is set to 0, because the clock of a file system is coarse, and an immediate change could
+      // leave the current time as it is.
       futimesSync(file, 0, 0);
       this.#index(name, file, entries, 'written');
       return size;

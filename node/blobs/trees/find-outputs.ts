@@ -35,8 +35,8 @@ export function jobFolders({ work, outputs }: Pick<OutputLocations, 'work' | 'ou
 }
 
 /**
- * Returns the absolute paths that stand for the root of the tree, which both folders of a job share. A process may know
- * a folder by its path without symbolic links.
+ * Returns the absolute paths by which the job may know its work folder and its folder of outputs, with and without
+ * symbolic links. Both folders become the root of the output tree.
  */
 function rootsOf(places: Places): readonly string[] {
   const roots = jobFolders(places).flatMap((folder) => [folder, ifExists(() => realpathSync(folder)) ?? folder]);

@@ -69,7 +69,7 @@ export class FolderUpdate {
     if (base.id !== wanted.id) await this.#change(origin, base, wanted);
   }
 
-  /** Puts in place the folder from which the wanted one takes the least work, and returns what it contains. */
+  /** Moves or creates the folder that is cheapest to turn into the wanted one, and returns its outline. */
   async #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Outline> {
     const { kept } = this.#dependencies;
     const path = this.#options.root + origin;
@@ -109,7 +109,7 @@ export class FolderUpdate {
   /**
    * Returns the size of what a folder has in common with the wanted one, less that of the files that would be deleted.
    * A negative result means that the folder is worth more to the jobs that use it as it is, such as those with another
-   * toolchain. Its other subfolders do not count, because they are kept.
+   * toolchain. Subfolders that the wanted folder lacks do not count, because they are kept for other jobs.
    */
   async #gainOf(base: Outline, wanted: Outline): Promise<number> {
     const pair = `${base.id} ${wanted.id}`;
@@ -135,7 +135,8 @@ export class FolderUpdate {
    */
   async #change(origin: string, base: Outline, wanted: Outline): Promise<void> {
     const path = this.#options.root + origin;
-    // A worker can fetch a blob only after it has read, for this job, the folder that lists it.
+    // A worker can fetch a blob only after it has read, for this job, the folder that lists it, so the listings are
+    // read although they are known.
     for (const { name } of wanted.listings) await this.#dependencies.source.read(name);
     const before = this.#leavesOf(base);
     const after = this.#leavesOf(wanted);

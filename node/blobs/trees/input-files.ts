@@ -32,9 +32,9 @@ type Contents = ReadonlyMap<string, Uint8Array | undefined>;
 const NEW_COPY = constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE;
 
 /**
- * Puts the files of input trees into the folders of jobs, as hard links to a cache. Its files are copies of the blobs,
- * so a job that changes one despite its mode damages no blob. Jobs that must not reach the files of others get copies.
- * The cache must be on the same file system as the folders of the jobs.
+ * Puts the files of input trees into the folders of jobs, as hard links to a cache. The cached files are copies of the
+ * blobs, so a job that changes one despite its mode damages no blob. Jobs that must not reach the files of others get
+ * copies. The cache must be on the same file system as the folders of the jobs.
  *
  * Small files are handled with synchronous calls, which take some microseconds, and ten times that in the thread pool.
  */
@@ -101,7 +101,8 @@ export class InputFiles {
       await this.#create(unpacked, packed, sharing, signal);
     }
     if (later.length === 0) return;
-    // The other job may be aborted or fail for a reason of its own.
+    // The errors of the other jobs' fetches are ignored, because those jobs may be aborted or fail for their own
+    // reasons. The files are tried again below.
     await Promise.allSettled(new Set(later.flatMap((file) => this.#making.get(fetchKey(file)) ?? [])));
     await this.placeSmall(later, sharing, signal);
   }

@@ -16,7 +16,10 @@ export interface InputLoansDependencies {
   readonly files: Pick<InputFiles, 'settled' | 'trim'>;
 }
 
-/** Smaller inputs are created again for each job, which takes less time than mounting them. */
+/**
+ * The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes less time than
+ * mounting them.
+ */
 export const LENT_FROM = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;

@@ -15,6 +15,7 @@ export interface Inspector {
   describe(source: string, path: string): ScannedEntry;
 }
 
+/** Inspects files by their paths, without the checks of `UserOutputs` and without overlays. */
 export const PLAIN_INSPECTOR: Inspector = { list: listFolder, describe: describeAt };
 
 const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);

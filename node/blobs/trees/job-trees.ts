@@ -32,7 +32,10 @@ import { type FolderTree, treeOf } from './tree-of-folder.ts';
 import { UserOutputs } from './user-outputs.ts';
 import { writeListed } from './write-listed.ts';
 
-/** A partial measurement of this length is enough to decide whether the files of a folder fill the disk. */
+/**
+ * The time limit for measuring removable folders. A partial result is enough to decide whether their files fill the
+ * disk.
+ */
 const MEASURE_MS = 2_000;
 
 /** Kept folders may occupy this fraction of the limit of input files. The cached files give way to them. */
@@ -118,7 +121,7 @@ export class DiskJobTrees implements JobTreeStore {
   async detachFolders(loan: string, overlay: OverlayFolders, paths: readonly string[]): Promise<void> {
     await withStorageErrors('completing the caches of a job', async () => {
       for (const path of paths) {
-        // An earlier path may have changed the layers.
+        // The layers are opened again for each path, because detaching the previous path may have changed them.
         const layers = await OverlayLayers.open(overlay);
         await layers.detach(path, () => this.#loans.forget(loan));
       }
@@ -206,7 +209,8 @@ export class DiskJobTrees implements JobTreeStore {
     const ofUser = owner === null ? null : new UserOutputs(places);
     const written = ofUser ?? PLAIN_INSPECTOR;
     const inspector = inputs === undefined ? written : await OverlayLayers.open({ work, inputs }, written);
-    // The job could not change or replace these files, and the next job gets them.
+    // Files of the lower layer need no check, because the job could not replace them. They must not be linked into the
+    // store, because the next job gets them.
     const isInput = (source: string): boolean => inputs !== undefined && relativeTo(inputs, source) !== null;
     const expectAt = (file: number, source: string): void => {
       if (!isInput(source)) ofUser?.expectAt(file, source);

@@ -16,7 +16,10 @@ export interface KeptFoldersOptions {
 /** What a folder on the disk contains. */
 export interface KeptFolderContents {
   readonly outline: Outline;
-  /** Names the way in which the files were made. Only folders of the same style can replace each other. */
+  /**
+   * Encodes the `InputSharing` and the owner with which the files were created. Only folders of the same style can
+   * replace each other.
+   */
   readonly style: string;
   /** The path of the folder among the inputs of its last job. A later version of it is likely to be wanted there. */
   readonly origin: string;
@@ -27,6 +30,7 @@ export interface KeptFolder extends KeptFolderContents {
   readonly keptAt: number;
 }
 
+/** The limits of `KeptFolders`. */
 export const KEPT_LIMITS = {
   /** The maximum number of entries of all kept folders, whose outlines stay in memory. */
   entries: 2_000_000,
@@ -173,7 +177,7 @@ export class KeptFolders {
     this.#byOrigin.getOrInsert(keyOf(style, origin), new Set()).add(folder);
     this.#bytes += diskBytesOf(outline);
     this.#entries += outline.entries;
-    // Running jobs may need the space, although no other job starts or ends.
+    // A timer also trims the folders, because running jobs may need the space while no job starts or ends.
     this.#timer ??= setInterval(() => this.#trimOnTime(), TRIM_EVERY_MS).unref();
   }
 

@@ -37,6 +37,7 @@ export interface TreeSource extends FolderSource {
 const LARGE_AT_ONCE = 16;
 /** While one batch of small files is written, the next ones are on their way. */
 const BATCHES_AT_ONCE = 8;
+/** The capacity of the cache of decoded folders while the inputs of one job are read. */
 export const DECODED_FOLDERS = 100_000;
 
 /**

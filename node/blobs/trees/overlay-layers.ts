@@ -20,8 +20,8 @@ const IS_ROOT = process.getuid?.() === 0;
 const OPAQUE = IS_ROOT ? 'trusted.overlay.opaque' : 'user.overlay.opaque';
 const REDIRECT = 'trusted.overlay.redirect';
 /**
- * Under root, this attribute names the input from which a file of the upper layer was copied. A later overlay would
- * mistake the two for one file, even if their contents differ.
+ * Under root, this attribute names the input from which a file of the upper layer was copied. `detach` removes it,
+ * because a later overlay would otherwise treat the copy and its original as one file, even if their contents differ.
  */
 const ORIGIN = 'trusted.overlay.origin';
 
@@ -29,9 +29,9 @@ let loaded: Promise<ExtendedAttributes> | null = null;
 
 /**
  * Shows a work folder as its job saw it, after the overlay was unmounted. The lower layer has the inputs. The upper
- * one, the work folder on the disk, has what the job created or changed, and these marks of Linux:
+ * one, the work folder on the disk, has what the job created or changed, and these markers of overlayfs:
  *
- * | - A whiteout is a device file that hides the input of the same name.
+ * - A whiteout is a device file that hides the input of the same name.
  * - An opaque folder hides the contents of the input folder of the same name.
  * - A redirect names the input folder from which a folder was renamed.
  */

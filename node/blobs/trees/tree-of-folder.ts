@@ -244,7 +244,10 @@ export interface FileHolder {
 const KEPT_BYTES = 4 * 1024 * 1024;
 const BUFFER_BYTES_MAX = 1024 * 1024;
 
-/** Holds the first files. Its buffers grow, because most jobs have few outputs. */
+/**
+ * Keeps small files in memory until they total `KEPT_BYTES`. The buffers start small and grow, because most jobs have
+ * few outputs.
+ */
 class HeldFiles implements FileHolder {
   #left = KEPT_BYTES;
   #free: Uint8Array = new Uint8Array();

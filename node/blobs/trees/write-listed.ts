@@ -4,7 +4,7 @@ import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import { openListed } from './read-directory.ts';
 
-/** The error that ends the stream of a blob whose bytes were wrong, if opening the blob again yields another copy. */
+/** Ends the stream of a blob whose bytes were wrong, when a retry can help because it reads another copy. */
 export class WrongCopy extends Fault {}
 
 /**

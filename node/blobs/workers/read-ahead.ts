@@ -5,6 +5,7 @@ import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import { READ_AHEAD } from './transfer-format.ts';
 
+/** A blob that a member sends with the root of a tree, before the worker asks for it. */
 export interface BlobAhead {
   readonly digest: Digest;
   readonly bytes: Uint8Array;

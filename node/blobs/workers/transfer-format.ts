@@ -10,14 +10,16 @@ export const BATCH = { blobs: 1024, bytes: 1024 * 1024 } as const;
 /** The limits of the answer for the root of a tree, if it includes blobs below the root. */
 export const READ_AHEAD = { blobs: 128, bytes: 128 * 1024 } as const;
 /**
- * The maximum number of entries of a tree whose files are located in the bucket, and the maximum size of that answer.
- * The member keeps the answer for `keptMs` and the worker for as long again, which together is less than the lifetime
- * of its addresses.
+ * The limits for locating the files of a tree in the bucket: the entries of the tree, and the size of the answer. The
+ * member and then the worker each cache the answer for `keptMs`, which together is less than the lifetime of its signed
+ * URLs.
  */
 export const LOCATED = { entries: 100_000, bytes: 32 * 1024 * 1024, keptMs: 0.4 * LIMITS.bucketAddressMs } as const;
+/** The length of the header that holds the size of a blob, a big-endian u64. */
 export const SIZE_BYTES = 8;
 const HASH_BYTES = 32;
 const RECEIPT_DIGITS = 64;
+/** The receipt for no blobs, which is the neutral element of `combineReceipts`. */
 export const NO_RECEIPT = '0'.repeat(RECEIPT_DIGITS);
 
 export function sizeHeader(size: number): Uint8Array<ArrayBuffer> {
@@ -55,6 +57,7 @@ export async function readDigestHeader(reader: ByteReader): Promise<Digest | nul
   return { function: by, hash: rest.toString('hex', 0, HASH_BYTES), size: Number(rest.readBigUInt64BE(HASH_BYTES)) };
 }
 
+/** Returns the Rejection for a worker's files that exceed a member's space for blobs. */
 export function tooLargeForNode(): Rejection {
   return new Rejection('tooLarge', 'they are larger than the space for the blobs of a member (--blob-space)');
 }
