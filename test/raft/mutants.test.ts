@@ -2,24 +2,9 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeMutant } from '../support/mutant.ts';
-import { ELECTIONS_MISTAKES } from './mistakes/elections.ts';
-import { MEMBERSHIP_MISTAKES } from './mistakes/membership.ts';
-import type { Mistake } from './mistakes/mistake.ts';
-import { READS_MISTAKES } from './mistakes/reads.ts';
-import { REPLICATION_MISTAKES } from './mistakes/replication.ts';
-import { SNAPSHOTS_MISTAKES } from './mistakes/snapshots.ts';
-import { STORAGE_MISTAKES } from './mistakes/storage.ts';
+import { RAFT_MISTAKES } from './mistakes/all.ts';
 
 /** The script of each rule must be able to fail: it must detect the mistake that the rule forbids. */
-
-const MISTAKES: readonly Mistake[] = [
-  ...ELECTIONS_MISTAKES,
-  ...READS_MISTAKES,
-  ...REPLICATION_MISTAKES,
-  ...STORAGE_MISTAKES,
-  ...SNAPSHOTS_MISTAKES,
-  ...MEMBERSHIP_MISTAKES,
-];
 
 /** Runs one script of each folder in a single process, because starting one costs more than running them. */
 const PROGRAM = `
@@ -39,7 +24,7 @@ describe('a mistake is detected', () => {
   beforeAll(async () => {
     await using mutants = new AsyncDisposableStack();
     const runs: (readonly [string, string])[] = [];
-    for (const mistake of MISTAKES) {
+    for (const mistake of RAFT_MISTAKES) {
       const { script } = mistake;
       const mutant = await makeMutant([mistake], ['raft', 'test/raft/support', `test/raft/scripts/${script}.txt`]);
       runs.push([mutants.use(mutant).folder, script]);
@@ -48,7 +33,7 @@ describe('a mistake is detected', () => {
     verdicts = (await promisify(execFile)(process.execPath, args)).stdout.trim().split('\n');
   }, 120_000);
 
-  test.each(MISTAKES.map((mistake, position) => ({ ...mistake, position })))('$what', ({ position, script }) => {
+  test.each(RAFT_MISTAKES.map((mistake, position) => ({ ...mistake, position })))('$what', ({ position, script }) => {
     expect(verdicts[position], `by ${script}`).toBe('found');
   });
 });

@@ -17,9 +17,9 @@ const WHOLE_PROJECT = [
 
 /** One known mistake, or a part of it, as a change of text. */
 export interface Mutation {
-  /** Path within the project. */
+  /** The path of the file, relative to the root of the project. */
   readonly file: string;
-  /** Stands in the file exactly once, so that a mutation cannot rot unseen. */
+  /** The text to replace, which must occur exactly once. test/tooling/planted-mistakes.test.ts checks that. */
   readonly find: string;
   readonly replace: string;
 }
@@ -30,10 +30,10 @@ export interface Mutant extends AsyncDisposable {
 }
 
 /**
- * Puts mistakes back into a copy of the sources, so that a test can see that it would be found. What runs in
- * `folder`, as a child process or by dynamic import, runs wholly on mutated code; the product knows nothing of it.
- * Rejects when a text to find is missing or stands there more than once. `parts` are the files and folders to copy,
- * fewer than all where many mutants are made.
+ * Plants mistakes in a copy of the sources, so that a test can check that they are detected. A child process or a
+ * dynamic import from `folder` uses only the copy, so the product needs no hooks for this.
+ * @param parts the files and folders to copy. A test that makes many mutants saves time by naming only what it needs.
+ * @throws if a text to find is missing or occurs more than once
  */
 export async function makeMutant(mutations: readonly Mutation[], parts = WHOLE_PROJECT): Promise<Mutant> {
   const { path, remove } = await makeTempFolder('mutant');
@@ -48,9 +48,17 @@ export async function makeMutant(mutations: readonly Mutation[], parts = WHOLE_P
   return { folder: path, [Symbol.asyncDispose]: remove };
 }
 
-async function mutate(folder: string, { file, find, replace }: Mutation): Promise<void> {
-  const path = join(folder, file);
-  const parts = (await readFile(path, 'utf8')).split(find);
+async function mutate(folder: string, mutation: Mutation): Promise<void> {
+  const path = join(folder, mutation.file);
+  await writeFile(path, applyMutation(await readFile(path, 'utf8'), mutation));
+}
+
+/**
+ * Returns the text of a file with the mutation applied.
+ * @throws if the text to find is missing or occurs more than once
+ */
+export function applyMutation(text: string, { file, find, replace }: Mutation): string {
+  const parts = text.split(find);
   if (parts.length !== 2) throw new Error(`${file} holds ${parts.length - 1} times, not once: ${find}`);
-  await writeFile(path, parts.join(replace));
+  return parts.join(replace);
 }

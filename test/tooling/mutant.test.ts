@@ -5,13 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { makeMutant } from '../support/mutant.ts';
+import { ASCENDING_QUORUM, HALF_IS_ENOUGH } from '../support/mutations.ts';
 
 const ORIGINAL = join(import.meta.dirname, '../../raft/quorum.ts');
-const HALF_IS_ENOUGH = {
-  file: 'raft/quorum.ts',
-  find: 'values[Math.floor(values.length / 2)]',
-  replace: 'values[Math.floor((values.length - 1) / 2)]',
-};
 
 describe('a mutant', () => {
   it('contains the mistake, while the original is unchanged', async () => {
@@ -24,10 +20,7 @@ describe('a mutant', () => {
   });
 
   it('accepts several changes, also in one file', async () => {
-    await using mutant = await makeMutant([
-      { file: 'raft/quorum.ts', find: 'right - left', replace: 'left - right' },
-      HALF_IS_ENOUGH,
-    ]);
+    await using mutant = await makeMutant([ASCENDING_QUORUM, HALF_IS_ENOUGH]);
 
     expect(await reachedByTwoOfFour(mutant.folder)).toBe('1');
   });

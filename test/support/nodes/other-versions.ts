@@ -45,7 +45,8 @@ function addAfter(file: string, find: string, line: string): Mutation {
   return { file, find, replace: `${find}\n${line}` };
 }
 
-const NEXT_CHANGES: readonly Mutation[] = [
+/** The changes that turn the current sources into those of the next version. */
+export const NEXT_CHANGES: readonly Mutation[] = [
   { file: 'package.json', find: `"version": "${packageJson.version}"`, replace: `"version": "${NEXT_VERSION}"` },
   addAfter(
     'src/state/tables/cluster-level.ts',

@@ -7,6 +7,7 @@ import * as store from '../../../../node/server/storage/state-store.ts';
 import { encodeRecord } from '../../../../src/state/codec.ts';
 import type { StateRecord, StateTable } from '../../../../src/state/tables/tables.ts';
 import { makeMutant } from '../../../support/mutant.ts';
+import { TWO_MORE_TABLES } from '../../../support/mutations.ts';
 import { collect, contents, jobId, jobRecord, nodeRecord, sorted } from './state-builders.ts';
 import { tempFolder } from './temp-folder.ts';
 
@@ -24,10 +25,8 @@ const current: Storage = { ...store, ...inbox };
 let extended: Storage;
 
 beforeAll(async () => {
-  const find = 'const NAMED = {';
-  const replace = `${find} note: 'namedTables', noteLink: 'namedTables',`;
-  const mutation = { file: 'src/state/tables/table-names.ts', find, replace };
-  const mutant = await makeMutant([mutation], ['raft', 'src', 'node/platform', 'node/server/storage', 'package.json']);
+  const parts = ['raft', 'src', 'node/platform', 'node/server/storage', 'package.json'];
+  const mutant = await makeMutant([TWO_MORE_TABLES], parts);
   // oxlint-disable-next-line import/no-dynamic-require -- the copy is in a temporary folder
   const load = (file: string) => import(join(mutant.folder, 'node/server/storage', file)) as Promise<Storage>;
   extended = { ...(await load('state-store.ts')), ...(await load('snapshot-inbox.ts')) };
