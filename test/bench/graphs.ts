@@ -19,7 +19,7 @@ const PLACE = { runner: 'runner' as NodeId, incarnation: 'incarnation' as Incarn
 
 interface Shape {
   readonly name: string;
-  /** Of the whole count. */
+  /** The number of jobs in this graph, as a fraction of the benchmark's job count. */
   readonly share: number;
   /** The jobs that this one depends on, by their numbers. */
   readonly dependsOn: (n: number) => readonly number[];

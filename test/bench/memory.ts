@@ -22,10 +22,10 @@ export interface MemoryPlan {
 
 export interface MemorySample {
   readonly applied: number;
-  /** Of entries since the last sample. */
+  /** The number of entries applied per second since the last sample. */
   readonly perSecond: number;
   readonly residentBytes: number;
-  /** After a garbage collection. */
+  /** The size of the heap after a garbage collection. */
   readonly heapBytes: number;
   readonly outsideBytes: number;
   readonly logEntries: number;

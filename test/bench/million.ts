@@ -134,7 +134,7 @@ class MillionBench {
     this.#row(`${items.length} cancelled, each`, ms(took / items.length), await this.#cost());
   }
 
-  /** Of a follower where there is one. */
+  /** Measures the restart of a follower, or of the only node. */
   async restart(): Promise<void> {
     const [follower] = this.#cluster.nodes.length === 1 ? [this.node] : await this.#cluster.followers();
     const node = follower ?? this.node;
@@ -256,7 +256,7 @@ class MillionBench {
     return performance.now() - began;
   }
 
-  /** Of all nodes, since it was asked before or since they began. */
+  /** Returns the cost on all nodes since the previous call, or since the nodes started. */
   async #cost(): Promise<Cost> {
     const { nodes } = this.#cluster;
     const delays = await Promise.all(nodes.map(({ api }) => longestDelayMs(api)));

@@ -29,7 +29,7 @@ interface Tab {
   hasEnded: boolean;
 }
 
-/** Its own stream has one item, and then stays open. */
+/** Opens a tab whose own stream yields one item and then stays open. */
 async function openTab(name: string, item: string): Promise<Tab> {
   const tab: Tab = { seen: [], hasStream: true, hasEnded: false };
   async function* open(signal: AbortSignal): AsyncGenerator<string> {

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { readJunit } from '../../layers/test-runs/run/results/read-junit.ts';
 import type { PlantedSuite } from './compare-with-framework.ts';
 
-/** It is kept between runs, so that the plugins are downloaded only once. */
+/** Maven's local repository is kept between runs, so that the plugins are downloaded only once. */
 const REPOSITORY = join(import.meta.dirname, '../../node_modules/.cache/maven');
 const MAVEN = ['mvn', '-q', `-Dmaven.repo.local=${REPOSITORY}`];
 /** Each JVM lives for seconds, so the optimizing compiler and parallel collectors would double its processor time. */
 const env = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
-/** So short a suite would be one batch. */
+/** Without a batch size, such a short suite would run as one batch. */
 const flags = ['--batch-size', '3', '--retries', '0'];
 const POM = `<project>
   <modelVersion>4.0.0</modelVersion><groupId>g</groupId><artifactId>a</artifactId><version>1</version>
@@ -21,7 +21,7 @@ const POM = `<project>
     <systemPropertyVariables><database>db\${surefire.forkNumber}</database></systemPropertyVariables>
   </configuration></plugin></plugins></build>
 </project>`;
-/** It uses what Maven has downloaded. */
+/** A Gradle build that uses the libraries that Maven has downloaded. */
 const BUILD_GRADLE = `plugins { id 'java' }
 dependencies { testImplementation fileTree(${JSON.stringify(REPOSITORY)}) {
   include 'org/junit/**/*11.4.jar', 'org/opentest4j/**/1.3.0/*.jar', 'org/apiguardian/**/*.jar'
@@ -60,7 +60,7 @@ export const MAVEN_SUITE: PlantedSuite = {
   ends: 'failed',
 };
 
-/** It runs whole, in a folder that has the report of an earlier run. */
+/** A suite that runs undivided, in a folder that contains the report of an earlier run. */
 export const MAVEN_DEFAULT_GOAL: PlantedSuite = {
   files: {
     'pom.xml': POM.replace('<build>', '<build><defaultGoal>test</defaultGoal>').replace(

@@ -219,7 +219,8 @@ describe('the package', () => {
     };
     const client = async (): Promise<void> => {
       while (succeeded.size < 12) {
-        const [id] = [await submit(), await submit()];
+        const id = await submit();
+        await submit();
         succeeded.set(id, await node.get(`/jobs/${id}/wait?timeout=60s`));
       }
     };

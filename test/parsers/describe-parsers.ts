@@ -17,7 +17,7 @@ export interface Parser {
   repair?(input: Buffer): Uint8Array;
   /** The limit that all callers apply first, if it is below `LARGE_BYTES`. */
   readonly maxBytes?: number;
-  /** Its own class of refusals, which all callers handle. */
+  /** The parser's own class of errors for refused input, which all callers handle. */
   readonly refusal?: abstract new (...args: never[]) => Error;
 }
 

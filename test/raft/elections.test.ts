@@ -219,7 +219,8 @@ describe('pre-vote (dissertation §9.6)', () => {
 
   test('a refusal contains the higher term, and the candidate adopts it so that it can win (openraft 1796)', () => {
     const cluster = new Cluster({ members: ['a', 'b', 'c'], random: seeded(1) });
-    // Of the two that are up `a` has the only log that can win but an old term, `b` a newer term and a shorter log.
+    // Only `a` and `b` are up. `a` has the only log that can win but an old term; `b` has a newer term and a shorter
+    // log.
     const log = entries([1, 1, 1]);
     cluster.begin('a', { hardState: { term: 1, vote: null, commit: 0 }, snapshot: null, entries: log, applied: 0 });
     const short = log.slice(0, 1);

@@ -6,7 +6,7 @@ import { BUCKET_MISTAKES, CUT_OFF_ACKNOWLEDGES, LEAVER_ACKNOWLEDGES } from './co
 import { findMistake } from './find-mistakes.ts';
 import { MISTAKES } from './mistakes.ts';
 
-/** Those that the first seeds show; `scripts/sim --mutants` takes them all. */
+/** The mistakes that the first seeds reveal. `scripts/sim --mutants` searches for all mistakes. */
 const QUICK = ['vote sent before it is durable', 'a read before a commit in the term'];
 /** The search ends at the first seed that shows the mistake, so this only has to be enough for a slow machine. */
 const MINUTES = 5;

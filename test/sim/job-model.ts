@@ -4,7 +4,7 @@ import { IMPOSSIBLE, type Model, type Operation as Observed } from '../support/l
 import type { Answer, History, Question } from './support/history.ts';
 import { Violation } from './support/violation.ts';
 
-/** Of one idempotency key: the job that it stands for, and whether that is known to be final. */
+/** The state of one idempotency key: the job that it stands for, and whether that job is known to be final. */
 interface KeyState {
   readonly job: JobId | null;
   readonly life: 'live' | 'final';

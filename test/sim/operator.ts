@@ -30,12 +30,12 @@ export class Operator {
     return leaders.toSorted((left, right) => termOf(right) - termOf(left))[0] ?? null;
   }
 
-  /** Of the leader. */
+  /** Returns the leader's configuration, or null if there is no leader. */
   get configuration(): Configuration | null {
     return this.leader?.replica?.consensus.configuration ?? null;
   }
 
-  /** Until there are so many voters and everyone knows it. */
+  /** Waits until the cluster has this many voters and every member knows it. */
   async reach(voters: number): Promise<void> {
     const deadline = this.#simulation.loop.now + 60_000;
     while (this.#simulation.loop.now < deadline) {

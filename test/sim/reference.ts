@@ -12,17 +12,17 @@ import { ensure, Violation } from './support/violation.ts';
 
 interface Committed {
   readonly term: Term;
-  /** The term of who took it for committed first. */
+  /** The term of the first member that considered the entry committed. */
   readonly committedIn: Term;
   readonly print: number;
-  /** Of the state behind it. */
+  /** The hash of the state after the entry was applied. */
   readonly hash: number;
 }
 
-/** Entries between two looks at everything that the state derives. */
+/** The number of entries between two checks of everything that the state derives. */
 const CHECK_ENTRIES = 16;
 
-/** What is committed, in its order, and a state machine of its own that has applied it: nobody may ever differ. */
+/** The committed entries in order, and a separate state machine that has applied them. No member may ever differ. */
 export class Reference {
   readonly state = new ClusterState(STATE_LAYERS);
   readonly image = new StateImage();

@@ -49,7 +49,7 @@ export class WrongReturn {
     network.faults = this.#simulation.phase === 'storm' ? before : network.faults;
   }
 
-  /** Its acknowledgements arrive once the leader has heard of its new start. */
+  /** Wipes and restarts the machine, and delivers its old acknowledgements once the leader has heard of the restart. */
   async #loseDisk(leader: Machine, late: readonly (() => void)[]): Promise<void> {
     const { faults, trace, loop } = this.#simulation;
     faults.add('lostDiskSameId');
@@ -63,7 +63,7 @@ export class WrongReturn {
       const { last, hardState } = this.#machine.disk.log;
       if (hardState.term > term) return;
       if (last === 0) continue;
-      // It takes appends for this start of it only: this leader knows of it.
+      // The machine accepts only appends that are meant for its current start, so this leader knows of the restart.
       for (const arrive of late) arrive();
       await loop.sleep(5);
       return;

@@ -2,7 +2,7 @@ import type { TestRunProgressUpdate } from '../../layers/test-runs/state/command
 import type { Command } from '../../src/state/proposal.ts';
 import { NO_PROGRESS, type TestRunOrigin } from '../../layers/test-runs/rules/test-run.ts';
 
-/** Its key is its id. */
+/** Returns the command that creates a test run. By default, the run's key is its id. */
 export function createTestRun(
   id: string,
   some: Partial<TestRunOrigin> = {},

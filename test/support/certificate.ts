@@ -8,12 +8,12 @@ export interface CertificateOptions {
   /** Names and IPv4 addresses that it is valid for. */
   readonly hosts?: readonly string[];
   readonly validity?: 'valid' | 'expired';
-  /** It is not valid before this many days have passed. */
+  /** The number of days before the certificate becomes valid. */
   readonly startsInDays?: number;
   readonly usage?: 'serverAuth' | 'clientAuth';
   /** The common name of its subject. */
   readonly name?: string;
-  /** Signs it. Absent: it signs itself. */
+  /** The issuer that signs the certificate. By default, the certificate is self-signed. */
   readonly issuer?: Pick<TlsConfig, 'certificateFile' | 'keyFile'>;
 }
 

@@ -105,7 +105,7 @@ export class GitlabServer {
     response.setHeader('job-status', job.status);
     if (rest === '/trace') return takeLog(job, request, response, body);
     if (rest === '/artifacts' && mayRead) {
-      // Those of a job that has none never arrive.
+      // If the job has no artifacts, the request is never answered.
       if (job.artifacts.length > 0) response.end(job.artifacts[0]?.file);
       return;
     }
@@ -182,7 +182,7 @@ function takeLog(job: ServedJob, { headers }: IncomingMessage, response: ServerR
 function takeReport(job: ServedJob, response: ServerResponse, report: Fields): void {
   if (report['state'] === 'running') return void response.writeHead(200).end();
   const refusal = job.refusals.shift();
-  // It has lost the log.
+  // The status 412 means that the server has lost the log.
   if (refusal === 412) job.log = Buffer.alloc(0);
   if (refusal !== undefined) return void response.writeHead(refusal).end();
   const sum = `crc32:${crc32(job.log).toString(16).padStart(8, '0')}`;

@@ -13,7 +13,7 @@ export function copyPrograms(programs: readonly string[], root: string): void {
   }
 }
 
-/** Those that Bazel calls. The linker is gold where there is one. */
+/** The programs of the toolchain that Bazel calls. The linker is gold where that is installed. */
 const COMPILER = ['gcc', 'ar', 'as', 'ld', 'ld.gold']
   .map((name) => `/usr/bin/${name}`)
   .filter((path) => existsSync(path));

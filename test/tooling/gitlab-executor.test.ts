@@ -7,7 +7,9 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 
 const EXECUTOR = join(import.meta.dirname, '../../deploy/gitlab-runner/quorate-executor');
 
-/** Its job starts once `wait` has reported a reason. `wait` itself lasts as long as the folder. */
+/**
+ * A fake `quorate` whose job starts once `wait` has reported a reason. `wait` runs for as long as the folder exists.
+ */
 const QUORATE = `#!/bin/sh
 case $1 in
 submit) echo id ;;

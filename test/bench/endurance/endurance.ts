@@ -15,10 +15,10 @@ import { type Activity, mixedWork } from './mixed-work.ts';
 type Sample = Readonly<Record<string, number>>;
 
 const SAMPLES = 60;
-/** From the third quarter of the run to the last. Steady growth from nothing would be 40 %. */
+/** The allowed growth from the third quarter of the run to the last. Steady growth from nothing would be 40 %. */
 const LEVEL_GROWTH = 0.05;
 const smallStore = (run: BenchRun): string[] => ['--blob-space', `${Math.ceil(32 * run.size('pace', 1))}MiB`];
-/** Their size is fixed, and large enough to hide the growth of the rest. */
+/** The excluded files have a fixed size, which is large enough to hide the growth of the rest. */
 const WITHOUT_FIXED_FILES = ['--exclude=reserve', '--exclude=command-line'];
 const MB_PER_KIB = 1024 / 1e6;
 
@@ -80,7 +80,7 @@ async function collectSamples(run: BenchRun, cluster: TestCluster, worker: Worke
   return samples;
 }
 
-/** Of these data folders and all processes that use them. The process of a job may end meanwhile. */
+/** Measures these data folders and all processes that use them. The process of a job may end meanwhile. */
 async function sampleOf(folders: readonly string[]): Promise<Sample> {
   const pids = folders.flatMap(processesOf);
   const ofProcesses = async (read: (pid: number) => Promise<number>): Promise<number> =>

@@ -75,7 +75,7 @@ export async function mixedWork(cluster: TestCluster): Promise<readonly Activity
       name: 'a worker that leaves or is killed',
       everySeconds: 90,
       async run(turn) {
-        // It has no room for the jobs of pipelines.
+        // The worker is too small for the jobs of pipelines.
         const worker = await cluster.launchWorker({ flags: ['--cpu', '0.1'] });
         try {
           await runWithFiles({ constraints: [`host == ${worker.name}`] });

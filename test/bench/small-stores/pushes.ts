@@ -9,7 +9,7 @@ const LAYER = 'application/vnd.oci.image.layer.v1.tar';
 
 interface Image {
   readonly manifest: Buffer<ArrayBuffer>;
-  /** Its config and layers. */
+  /** The config and the layers of the image. */
   readonly blobs: readonly Buffer<ArrayBuffer>[];
 }
 

@@ -8,11 +8,11 @@ export const PATIENCE_MS = 300_000;
 
 export interface Team {
   readonly project: string;
-  /** Valid only in its project. */
+  /** A token that is valid only in the team's project. */
   readonly token: string;
-  /** Of all members, beginning with the one that this team prefers. */
+  /** The URLs of all members, beginning with the member that this team prefers. */
   readonly urls: readonly string[];
-  /** `HOST:PORT` of the gRPC service of that member. */
+  /** The `HOST:PORT` of the gRPC service of the preferred member. */
   readonly grpc: string;
   readonly folder: string;
 }

@@ -11,9 +11,9 @@ export interface Workload {
   readonly peers: Readonly<Record<string, Contender>>;
   /** False if the first round counts too. */
   readonly warmUp: boolean;
-  /** For work that is too long to repeat. */
+  /** Limits the rounds of a workload that takes too long to repeat often. */
   readonly maxRounds?: number;
-  /** It ignores the scale, so its growth is not measured. */
+  /** Whether the workload ignores the scale, in which case its growth is not measured. */
   readonly hasFixedSize?: true;
 }
 
@@ -40,9 +40,9 @@ export interface Setting {
   readonly program: string;
   /** An empty folder of its own. */
   readonly folder: string;
-  /** Disposed after the last round. */
+  /** The resources that are disposed of after the last round. */
   readonly resources: AsyncDisposableStack;
   readonly scaled: BenchRun['scaled'];
-  /** It ends after the last round. */
+  /** Starts a cluster that runs until the last round has ended. */
   startCluster(size: number, flags?: readonly string[], site?: NodeSite): Promise<TestCluster>;
 }

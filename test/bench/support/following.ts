@@ -15,9 +15,9 @@ export interface Crowd {
   readonly targets: readonly Target[];
   readonly job: string;
   readonly count: number;
-  /** Made once each follower has the first bytes: the job writes the rest then. */
+  /** The file that is created once each follower has the first bytes. The job then writes the rest. */
   readonly go: string;
-  /** Of all that the job writes. */
+  /** The checksum of everything that the job writes. */
   readonly checksum: number;
 }
 

@@ -112,7 +112,7 @@ async function submitBatch(target: Target, count: number, spec: string): Promise
   return resultOf(count, performance.now() - began, [], []);
 }
 
-/** Of what began together. */
+/** Summarizes the durations of operations that all began at the same time. */
 function resultOfEach(ms: readonly number[]): LoadResult {
   return resultOf(ms.length, Math.max(...ms), ms, []);
 }

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 
 export interface ProcessorTime {
-  /** Of all its threads, user and system. */
+  /** The user and system time of all threads of the process. */
   readonly ownMs: number;
-  /** Of the children that it has reaped. */
+  /** The time of the children that the process has reaped. */
   readonly childrenMs: number;
 }
 
 /** Linux counts in hundredths of a second, whatever the kernel's tick is. */
 const TICK_MS = 10;
-/** Where `utime` stands, counted from behind the name: fields 14 to 17 of proc(5). */
+/** The position of `utime`, counted from after the name. The times are fields 14 to 17 of proc(5). */
 const USER_TIME = 11;
 
 /** What a process has used since it began. Linux only. */

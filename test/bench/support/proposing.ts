@@ -6,7 +6,7 @@ import { quantileOf } from './statistics.ts';
 
 export interface ProposingOrder {
   readonly clients: number;
-  /** Of one proposal. */
+  /** The number of commands in each proposal. */
   readonly commands: number;
   readonly ms: number;
 }

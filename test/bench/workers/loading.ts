@@ -27,7 +27,7 @@ interface Content {
   readonly name: string;
   readonly title: string;
   readonly folders: number;
-  /** Of the files in each folder. */
+  /** The sizes of the files in each folder, in bytes. */
   readonly sizes: readonly number[];
 }
 

@@ -9,11 +9,11 @@ export interface FleetSize {
   /** The value of the label `fleet` of its workers. */
   readonly name: string;
   readonly workers: number;
-  /** Of each worker. */
+  /** The number of processors of each worker. */
   readonly cpu: number;
   /** How long each job takes. */
   readonly jobMs: number;
-  /** Default: those of all members. */
+  /** The URLs that the workers connect to. The default is the URLs of all members. */
   readonly urls?: readonly string[];
 }
 

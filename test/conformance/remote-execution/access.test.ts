@@ -69,8 +69,7 @@ it('each method requires its own scope, and no other', async () => {
       const registration = SERVICES.find(({ service }) => service.typeName === method.slice(0, at));
       const needed = registration?.scopes[method.slice(at + 1)];
       expect(SCOPES).toContain(needed);
-      expect(method).toEqual(method);
-      expect(code === status.PERMISSION_DENIED).toEqual(needed !== scope);
+      expect(code === status.PERMISSION_DENIED, `for ${method}`).toEqual(needed !== scope);
     }
   }
 });

@@ -40,7 +40,7 @@ async function read(client: GrpcClient, resourceName: string, range: { readOffse
 describe('the output of an action', () => {
   it('can be followed at any node and from any offset while the action runs, and read afterwards', async () => {
     const [first, ...others] = clients as readonly [GrpcClient, ...GrpcClient[]];
-    // It ends only when the test has seen its first line.
+    // The action ends only after the test has seen its first line.
     const gate = `${cluster().folder}/gate`;
     const script = `echo one; echo why >&2; while [ ! -e ${gate} ]; do sleep 0.1; done; echo two`;
     const actionDigest = await uploadAction(first, { command: sh(script) });

@@ -7,7 +7,7 @@ import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { WITH_PATHS } from './crates.ts';
 
-/** It fails if it finds its own output or the program of an earlier run. */
+/** A build script that fails if it finds its own output or the program of an earlier run. */
 const ONCE = `fn main() {
   let out = std::path::PathBuf::from(std::env::var("OUT_DIR").unwrap());
   assert!(!out.join("../../../two").exists());

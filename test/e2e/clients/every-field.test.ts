@@ -15,11 +15,11 @@ import { useCluster } from '../../support/nodes/use-cluster.ts';
 /** Each follows a valid value, so that a node which cut it off would accept the rest. */
 const NEVER_VALID = { NUL: '\0x', 'an unpaired surrogate': '\ud800' };
 const SUFFIXES = { ...NEVER_VALID, 'a long text': 'x'.repeat(5000), 'a way out': '/../..', 'a line': '\r\nÿ' };
-/** Their many fields are those of `POST /v1/jobs`, so fewer values save time. */
+/** These routes have the many fields of `POST /v1/jobs`, so they are tested with fewer values to save time. */
 const REPEATS_SPEC = /\/batch$|\/groups\/:id\/jobs$|\/schedules$/;
 /** These are data and not names, so they keep NUL. */
 const WITH_NUL = /(^|\.)(labels|attributes|stdin|label)$/;
-/** No response shows them, or only in another form. */
+/** No response shows these fields, or only in another form. */
 const NOT_SHOWN = /^(value|token|signature|passphrase|removeVariables\..*)$/;
 /** This route needs a label, and its response is only a count. */
 const CANCEL_BY_LABEL = '/v1/jobs/cancel';
@@ -41,7 +41,8 @@ let examples: Examples = {};
 beforeAll(async () => {
   const node = cluster().node(0);
   const { http } = node.api;
-  [url, token] = [http.url, await node.readSecret('admin.token')];
+  url = http.url;
+  token = await node.readSecret('admin.token');
   const runners = { name: 'fleet', runners: { protocol: 'gitlab', waitMs: 0 } };
   runnerToken = (await http.post('/v1/tokens', runners)).json<{ token: string }>().token;
   const { id } = await node.api.submit({ command: ['true'] });
@@ -216,8 +217,7 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
         { subject: wrong },
       ];
       for (const fields of all) {
-        expect(fields).toEqual(fields);
-        expect(await push(fields)).toBe(400);
+        expect(await push(fields), `for ${JSON.stringify(fields)}`).toBe(400);
       }
     }
     expect(await push({ annotations: { a: '\ud800' } })).toBe(400);

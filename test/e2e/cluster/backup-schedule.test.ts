@@ -22,7 +22,7 @@ const YEARLY = ['--cron', '@yearly'];
 
 describe('backups in S3', needs('s3'), () => {
   let s3: Promise<S3Server>;
-  // It starts beside the cluster.
+  // The S3 server starts at the same time as the cluster.
   beforeAll(() => void (s3 = startS3Server()).catch(() => {}));
   afterAll(async () => (await s3)[Symbol.asyncDispose]());
   const cluster = useCluster({ size: 3, flags: STEADY_LEADER });

@@ -26,7 +26,7 @@ const READERS = ['node-1', 'worker-1'];
 const FILES = ['blob', 'output', 'log', 'layer'] as const;
 const BYTES = { 'content-type': 'application/octet-stream' };
 
-/** It is too long to stay in the state as a log, or in a result of Bazel. */
+/** Returns a text that by default is too long to be kept inline, as a log in the state or in a result of Bazel. */
 const newText = (bytes = 100_000): string => randomBytes(bytes / 2).toString('hex');
 
 describe("a team's content that has left the disks, after a restart", needs('s3'), () => {

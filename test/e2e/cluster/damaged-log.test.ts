@@ -52,7 +52,7 @@ describe('a node of three whose data is damaged', () => {
   it('stops when its state differs from that of the others, and rejoins with theirs', async () => {
     const witness = cluster().node(0);
     const victim = cluster().node(2);
-    // It compares the members more often than nodes that were restarted since.
+    // The witness still runs with `--compare-state`, so it compares states more often than the restarted nodes.
     await cluster().transferTo(witness);
     const { id } = await witness.api.submit({ command: ['echo', 'right'] });
     await victim.api.waitFinal(id);

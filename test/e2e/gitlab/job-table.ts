@@ -41,13 +41,13 @@ export interface Row extends Job {
   readonly id?: string;
   /** Replaces fields of what the server sends. Such a row is not part of the pipeline. */
   readonly sent?: object;
-  /** It is cancelled when it has printed this line. */
+  /** The job is cancelled once it has printed this line. */
   readonly cancelAt?: string;
   readonly expected: {
-    /** Default: success. */
+    /** The job's final status. The default is success. */
     readonly status?: 'failed' | 'canceled';
     readonly exitCode?: number;
-    /** Only a server receives it. */
+    /** The reason for the failure, which only a server receives. */
     readonly reason?: string;
     /** All lines of the log that begin with `= `, without that. Default: none. */
     readonly prints?: Texts;

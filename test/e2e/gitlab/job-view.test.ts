@@ -18,11 +18,11 @@ import { projectFolder } from '../../support/workloads/project-folder.ts';
 const temp = await makeTempFolder('job-view');
 afterAll(() => temp.remove());
 
-/** It has a shell and no other program. */
+/** An image that contains a shell and no other program. */
 const IMAGE = 'shop/shell:1';
 const PROJECT = '/builds/acme/web/app';
 const SECRET = 'a "secret" value';
-/** So many files are mounted instead of copied. */
+/** Enough files to be mounted instead of copied. */
 const MANY_FILES = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`src/${at}`, '']));
 
 describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'), () => {

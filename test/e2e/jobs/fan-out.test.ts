@@ -15,9 +15,12 @@ const PATIENCE_MS = 400_000;
 const cluster = useCluster({ size: 3 });
 
 const CHILDREN = 500;
-/** Of them one in ten fails once and then succeeds, and one in ten fails at each of its two attempts. */
+/** One child in ten fails at both of its attempts. Another one in ten fails once and then succeeds. */
 const FAILED = CHILDREN / 10;
-/** So many have ended when the machine goes: with those that run then, about a third of all were there. */
+/**
+ * The number of children that have ended when the machine is lost. Including those that are running then, about a third
+ * of all children were placed on it.
+ */
 const ENDED_BEFORE = 380;
 
 const CHILD = `

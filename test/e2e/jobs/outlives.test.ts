@@ -77,7 +77,7 @@ describe('a machine that is lost with its disk', () => {
       const same = (what: string, read: Buffer, bytes: Buffer): void => {
         if (!read.equals(bytes)) expect.fail(`${what} of job ${n} came back as ${read.length} other bytes`);
       };
-      // Of the jobs of one machine every other at the same node, so that each node reads what only the other has.
+      // The jobs of each machine are read at alternating nodes, so that each node reads what only the other has.
       const { jobs } = at(Math.floor(n / 3));
       for (const [path, bytes] of left) same(path, await whole(jobs.output(id, path)), bytes);
       for (const stream of ['stdout', 'stderr'] as const) {

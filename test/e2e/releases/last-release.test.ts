@@ -67,7 +67,7 @@ async function startOnRecordedData(stoppedAt: number): Promise<NodeProcess> {
   const input = gunzipSync(await readFile(join(FOLDER, LAST_RELEASE.commit, 'data.tar.gz')));
   execFileSync('tar', ['-xf', '-', '-C', folder.path, 'one'], { input });
   await rename(join(folder.path, 'one'), node.dataDir);
-  // It names the ports and processes of the recording.
+  // The file names the ports and processes of the recording.
   await rm(join(node.dataDir, 'node.json'), { force: true });
   await node.start('dev', ANY_PORTS);
   return node;

@@ -23,7 +23,7 @@ export class TestGroup {
     return readdirSync(join(this.folder, 'created'));
   }
 
-  /** Of the plugin that was started last. */
+  /** Returns the process id of the plugin that was started last. */
   pluginPid(): number {
     return Number(readFileSync(join(this.folder, 'plugin-pid'), 'utf8'));
   }

@@ -10,7 +10,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 import type { Release } from './release.ts';
 
 const STEP = { timeoutMs: 420_000, everyMs: 1000 };
-/** Of the node of `with-cluster`. */
+/** The address of the Kubernetes node that `with-cluster` starts. */
 const ADDRESS = '198.18.0.1';
 
 /** With the worker's reserve, a Pod has less than 1 GiB of memory and of disk. */

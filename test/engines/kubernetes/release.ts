@@ -30,7 +30,7 @@ export async function podsIn(namespace: readonly string[], field = 'metadata.nam
 /** The chart, installed in the cluster of `with-cluster`. */
 export class Release {
   readonly token: string;
-  /** Of the first example of the guide, which has installed it. */
+  /** The output of the guide's first example, which installed the chart. */
   readonly output: string;
 
   private constructor(token: string, output: string) {

@@ -284,7 +284,10 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-/** Those that no fake node can answer, with where they are seen to; and those without --json, with the reason. */
+/**
+ * The commands that are not tested here. A command that no fake node can answer maps to the file that tests it, and a
+ * command without --json maps to the reason.
+ */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'build show': 'test/layers/bazel/cli/builds.test.ts',
   'pipeline check': 'test/layers/gitlab/cli/pipeline.test.ts',

@@ -307,7 +307,9 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   describe('with a grace period of their own', () => {
     const HOUR_MS = 3_600_000;
     const LOOP = 'echo up; while :; do sleep 0.01; done';
-    /** It starts no process: forks may be refused just before the kill, and a shell would then exit by itself. */
+    /**
+     * This script starts no process: forks may be refused just before the kill, and a shell would then exit by itself.
+     */
     const STUBBORN = `trap '' TERM; echo up; exec sleep 1000`;
 
     async function cancel(script: string, timeoutMs: number | null = null): Promise<AttemptKey> {

@@ -373,7 +373,7 @@ describe('the runner process', () => {
     const dataDir = tempDataDir();
     const nodes = await Promise.all([1, 2, 3].map(() => connectNode(dataDir)));
     expect(new Set(nodes.map((node) => node.incarnation)).size).toBe(1);
-    // Its trials of isolation come and go in the same folder.
+    // The runner's isolation probes are short-lived processes in the same folder.
     await expect.poll(() => processesOf(layoutOf(dataDir).root)).toEqual([nodes[0]?.pid]);
   });
 

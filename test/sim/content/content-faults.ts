@@ -136,7 +136,7 @@ export class ContentFaults {
     return true;
   }
 
-  /** It is removed without a hand-over. */
+  /** Removes and crashes a member without a hand-over. Returns false if that is not allowed now. */
   #loseMachine(member: ContentMember): boolean {
     const cluster = this.#cluster;
     if (!this.#mayLeave(member) || !cluster.hearsLeader(member) || !cluster.ledger.admitLoss()) return false;

@@ -10,13 +10,13 @@ export interface Content {
   readonly bytes: Uint8Array;
 }
 
-/** It begins with the first upload, so nothing may be evicted between an acknowledgement and its job. */
+/** A reference begins with the first upload, so nothing may be evicted between an acknowledgement and its job. */
 export interface Reference extends Content {
   /** The index of the membership that the acknowledging member knew; null until one has acknowledged. */
   acknowledgedIn: number | null;
   /** The latest `keepUntil` that was acknowledged after all members had learned of the bucket, or 0. */
   keptUntil: number;
-  /** When its job is submitted, by the clock of the loop. Null: the job has ended, and only the retention is left. */
+  /** When the job is submitted, by the loop's clock, or null if the job has ended and only the retention is left. */
   neededFrom: number | null;
 }
 

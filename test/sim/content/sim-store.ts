@@ -215,7 +215,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     return this.#blobs.get(name.hash)?.lastUse === lastUse ? this.#remove(name) : this.#io(() => false);
   }
 
-  /** It takes effect at once, because the real store locks the blob. */
+  /** Removes the blob at once, before the simulated I/O completes, because the real store locks the blob. */
   #remove(name: BlobName): Promise<boolean> {
     const { world, disk, process, onRemoved } = this.#parts;
     const isRemoved = process.life === 'up' && this.#blobs.delete(name.hash);

@@ -103,7 +103,7 @@ export class SimMember {
     });
   }
 
-  /** It decides nothing from now on, so that the logs come to rest. */
+  /** Stops the member from making decisions, so that the logs stop growing. */
   retire(): void {
     this.#isRetired = true;
     this.#stopLeading();

@@ -201,7 +201,7 @@ export class SimWorker {
     }
   }
 
-  /** It never resolves once the process is dead. */
+  /** Waits for `ms`. The promise never resolves if the process dies. */
   #sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.process.after(ms, resolve));
   }

@@ -12,9 +12,9 @@ export interface Scene {
 }
 
 export interface Disturbance {
-  /** What it needs in the files of the pools. */
+  /** The settings that the disturbance needs in the files of the pools. */
   readonly settings?: object;
-  /** It is repeated some minutes after it has ended. */
+  /** Causes the disturbance, and is called again some minutes after it has ended. */
   readonly act: (scene: Scene) => unknown;
 }
 

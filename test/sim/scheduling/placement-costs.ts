@@ -70,9 +70,9 @@ const PLACEMENTS_PER_ROUND = 512;
 /** Processor time in milliseconds. */
 export interface Costs {
   placements: number;
-  /** Of the leader's rounds, and of the placements that are proposed with submissions and ends. */
+  /** The time of the leader's rounds, and of the placements that are proposed with submissions and ends. */
   decidingMs: number;
-  /** Of the submissions, assignments and ends. */
+  /** The time spent applying submissions, assignments and ends. */
   applyingMs: number;
   readonly roundsMs: number[];
 }

@@ -21,9 +21,9 @@ import type { Workload } from './workload.ts';
 
 export const EPOCH_MS = Date.UTC(2030, 0, 1);
 const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
-/** Of the leader, in one call. */
+/** The most placements that the leader makes in one round. */
 const PLACEMENTS_PER_ROUND = 512;
-/** A job that is lost is tried again until it is done: how often is no question of the scheduler. */
+/** A lost job is retried until it is done, because the number of retries does not concern the scheduler. */
 const LOST_MOST = 100;
 const BACKOFF = `${BACKOFF_MS}ms`;
 const SUCCEEDED = { outcome: 'succeeded', exitCode: 0, signal: null, reason: null, usage: null } as const;
@@ -181,7 +181,7 @@ export class QuoratePolicy implements Policy {
     this.#letViewFollow(entry);
   }
 
-  /** Of what is proposed only placements may be refused: they are guesses. */
+  /** Checks the results of an entry. Only placements may be refused, because they are optimistic. */
   #check({ proposals }: EntryPayload, answers: ReturnType<typeof apply>['results']): void {
     for (const [i, { commands }] of proposals.entries()) {
       for (const [j, command] of commands.entries()) {

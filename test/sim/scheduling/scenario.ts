@@ -13,7 +13,7 @@ export interface Scenario {
   readonly arrivals: Arrivals;
   readonly faults: Faults;
   readonly fanOut: FanOut | null;
-  /** Of all queues; one run of Quorate for each. */
+  /** The strategies to compare. Quorate runs once for each, with that strategy in all queues. */
   readonly strategies: readonly QueueSettings['strategy'][];
   /** What the nodes that take submissions know. */
   readonly view: View;
@@ -41,14 +41,17 @@ export interface Owner {
   readonly weight: number;
   /** `project`: nothing is set for the queue. */
   readonly weightOf?: 'queue' | 'project';
-  /** Of the submissions. */
+  /** The owner's share of the submissions. */
   readonly part: number;
 }
 
 export interface Arrivals {
-  /** Part of the jobs that is there from the start. */
+  /** The fraction of the jobs that is submitted at the start. */
   readonly atOnce: number;
-  /** Over how long the rest comes, in times of what the whole cluster needs for all of them at the least. */
+  /**
+   * The period over which the other jobs arrive, as a multiple of the least time that the cluster needs for all of
+   * them.
+   */
   readonly span: number;
   /** How likely it is that a submission is the first of a burst, and how large bursts are. */
   readonly burst: { readonly probability: number; readonly jobs: number };

@@ -8,7 +8,7 @@ const MACHINE: RunnerKind = {
   resources: { cpu: 16, memory: '64GiB', disk: '1TiB' },
   labels: { pool: 'plain' },
 };
-/** Of the mixed cluster: seven of ten plain, two large, one with graphics cards. */
+/** The runners of the mixed cluster: of every ten, seven are plain, two are large and one has graphics cards. */
 const MIXED_RUNNERS: readonly RunnerKind[] = [
   { part: 7, resources: { cpu: 8, memory: '32GiB', disk: '1TiB' }, labels: { pool: 'plain' } },
   {

@@ -24,11 +24,11 @@ export interface Workload extends Sizing {
   readonly scenario: Scenario;
   readonly machines: readonly SimRunner[];
   readonly stragglers: Faults['stragglers'];
-  /** Of each size class. */
+  /** The demand of each size class. */
   readonly demands: readonly Amounts[];
   readonly sizeOf: Uint8Array;
   readonly ownerOf: Uint8Array;
-  /** When it is submitted; ascending. NaN for children. */
+  /** When each job is submitted, in ascending order, or NaN for a child. */
   readonly arrivalMs: Float64Array;
   readonly durationMs: Float64Array;
   /** How many attempts fail before one succeeds. */
@@ -85,12 +85,12 @@ export function uptimeMs({ scenario, seed }: Workload, runner: number, nth: numb
   return runnerMtbfMs === null ? null : new Chance(seed ^ (runner * 7919 + nth + 1)).exponential(runnerMtbfMs);
 }
 
-/** Those that die at one moment. */
+/** Returns whether the runner is among those that all die at the same moment. */
 export function diesAtOnce({ scenario, seed }: Workload, runner: number): boolean {
   return unitOf(seed + 1, runner) < scenario.faults.lostAtOnce;
 }
 
-/** How long the whole cluster, never idle, needs for these jobs: by the scarcest resource. */
+/** Returns how long the whole cluster needs for these jobs if its scarcest resource is never idle. */
 function areaMs(machines: readonly SimRunner[], work: Work): number {
   const volume = new Float64Array(WIDTH);
   for (let job = 0; job < work.sizeOf.length; job += 1) addVolume(volume, work, job);

@@ -47,7 +47,9 @@ export class Chance {
     const shuffled = [...items];
     for (let i = shuffled.length - 1; i > 0; i -= 1) {
       const j = this.below(i + 1);
-      [shuffled[i], shuffled[j]] = [shuffled[j] as Item, shuffled[i] as Item];
+      const displaced = shuffled[i] as Item;
+      shuffled[i] = shuffled[j] as Item;
+      shuffled[j] = displaced;
     }
     return shuffled;
   }

@@ -22,7 +22,7 @@ export interface NetworkFaults {
   readonly delayMs: number;
   readonly requestLost: number;
   readonly answerLost: number;
-  /** Of one chunk of a stream. */
+  /** The probability that a stream is cut at any one chunk. */
   readonly streamCut: number;
 }
 

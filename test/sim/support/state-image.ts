@@ -14,12 +14,12 @@ interface Undo {
 export class StateImage {
   readonly rows = new Map<string, Uint8Array>();
   applied: Index = 0;
-  /** Of all rows, whatever their order: equal states have equal hashes. */
+  /** The hash of all rows. It does not depend on their order, so equal states have equal hashes. */
   hash = 0;
   /** Batches that no flush has made durable, oldest first. */
   #undo: Undo[] = [];
 
-  /** Applied index of what would survive the loss of power for certain. */
+  /** Returns the applied index of the state that is certain to survive a loss of power. */
   get durable(): Index {
     return this.#undo[0]?.applied ?? this.applied;
   }

@@ -1,6 +1,6 @@
 import type { EventLoop, Owner } from './event-loop.ts';
 
-/** It owns its event, so that the loop skips the event of a timer that was cleared. */
+/** A timer is the owner of its event, so that the loop skips the event once the timer is cleared. */
 class VirtualTimer implements Owner {
   life: Owner['life'] = 'up';
 

@@ -34,7 +34,7 @@ export interface History {
   readonly createdAt: number;
   readonly jobs: number;
   readonly testRun: string;
-  /** Its plan, its logs and the results of its tests. */
+  /** The pipeline's plan, logs and test results. */
   readonly records: readonly Content[];
 }
 

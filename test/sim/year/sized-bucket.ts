@@ -4,7 +4,7 @@ import { MemoryBucket } from '../../support/bucket/memory-target.ts';
 /** A bucket in memory that keeps only the sizes of the objects with content, because their files have no bytes. */
 export class SizedBucket {
   readonly memory = new MemoryBucket();
-  /** Of all objects, by key. */
+  /** The sizes of all objects, by key. */
   readonly sizes = new Map<string, number>();
 
   target(): StorageTarget {

@@ -33,7 +33,7 @@ interface Program {
   readonly priority: number;
   readonly isInGroup: boolean;
   readonly link: 'parent' | 'awaitedBy';
-  /** It ends without waiting for its last stage. */
+  /** Whether the program ends without waiting for its last stage. */
   readonly leaves: boolean;
   readonly holds: Partial<JobSpec> & { readonly memory?: number };
   readonly stages: readonly (readonly Program[])[];

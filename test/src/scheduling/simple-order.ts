@@ -37,7 +37,9 @@ export function simpleOrder(
   const shareOf = (use: ResourceUse) => (use.running === 0 ? 0 : dominantShare(use, state.use.capacity));
 
   const paths = new Map<JobPlan, readonly string[]>();
-  /** Those that share the cluster, from the queue to the project in its queue, by which the job has its turn. */
+  /**
+   * Returns the levels of fair sharing that decide the job's turn, from its queue down to its project in that queue.
+   */
   const pathOf = (plan: JobPlan): readonly string[] => {
     const known = paths.get(plan);
     if (known !== undefined) return known;

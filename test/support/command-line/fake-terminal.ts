@@ -60,8 +60,11 @@ export class FakeTerminal extends PassThrough {
     else if (sequence === '2J') this.#lines = [];
     else if (sequence === 'J') this.#lines.length = Math.min(this.#lines.length, this.#row);
     else if (sequence === 'K') this.#lines[this.#row] = (this.#lines[this.#row] ?? '').slice(0, this.#column);
-    else if (sequence.endsWith('H')) [this.#row, this.#column] = [Number(row) - 1, Number(column) - 1];
-    else if (!sequence.endsWith('m') && !sequence.startsWith('?2026')) throw new Error(`unknown sequence ${sequence}`);
+    else if (sequence.endsWith('H')) {
+      this.#row = Number(row) - 1;
+      this.#column = Number(column) - 1;
+    } else if (!sequence.endsWith('m') && !sequence.startsWith('?2026'))
+      throw new Error(`unknown sequence ${sequence}`);
   }
 
   #put(character: string): void {

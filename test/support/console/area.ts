@@ -11,7 +11,7 @@ export const HOSTILE = '<img src=x onerror=alert(1)><script>alert(2)</script>';
 /** A cluster with a worker, and a team that maintains the project `shop`. */
 export interface Site {
   readonly cluster: TestCluster;
-  /** Of the node that serves the pages. */
+  /** The URL of the node that serves the pages. */
   readonly url: string;
   readonly grpc: string;
   readonly tokens: Readonly<Record<Role, string>>;
@@ -20,11 +20,11 @@ export interface Site {
 }
 
 export interface PageCase {
-  /** Of its screenshots. */
+  /** The name of the page's screenshots. */
   readonly name: string;
-  /** After `/ui/`. */
+  /** The part of the path after `/ui/`. */
   readonly path: string;
-  /** It appears once the page has loaded. */
+  /** A text that appears once the page has loaded. */
   readonly text: string | RegExp;
   readonly isForAdmins?: true;
 }
@@ -58,7 +58,9 @@ export interface Area<Data = unknown> {
   /** Jobs that stay running should ask for little: all areas share the cluster. */
   seed(site: Site): Promise<Data>;
   pages(data: Data): readonly PageCase[];
-  /** They run after all pages were looked at: once for each role, or only for administrators. */
+  /**
+   * The tests run after all pages were visited: `tests` once for each role, and `adminTests` only for administrators.
+   */
   readonly tests?: Readonly<Record<string, { run(visit: Visit<Data>): Promise<void> }['run']>>;
   readonly adminTests?: Area<Data>['tests'];
 }

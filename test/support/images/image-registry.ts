@@ -11,13 +11,13 @@ const CONFIG = 'application/vnd.oci.image.config.v1+json';
 export interface RegistryOptions {
   /** `USER:PASSWORD` that it asks for; left out: none. */
   readonly credentials?: string;
-  /** Changes what it sends of a layer. */
+  /** Changes the bytes that the registry sends for a layer. */
   readonly layer?: (bytes: Buffer) => Buffer;
-  /** It asks for a token, which everybody gets here: the path of this registry, or a whole URL. */
+  /** Makes the registry require a token, which anybody can get at this path of the registry or at this whole URL. */
   readonly tokensAt?: string;
-  /** Left out: any free one. */
+  /** The port to listen on. The default is any free port. */
   readonly port?: number;
-  /** It sends clients to this registry for blobs. */
+  /** Another registry, to which requests for blobs are redirected. */
   readonly blobsAt?: Pick<ImageRegistry, 'host'>;
 }
 

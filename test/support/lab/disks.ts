@@ -65,7 +65,7 @@ export interface Disk {
   readonly path: string;
 }
 
-/** Those in memory, named after the process that made them. */
+/** Lists the disks in memory, each of which is named after the process that made it. */
 export function listDisks(): readonly Disk[] {
   return readMounts()
     .filter(({ type }) => type === 'tmpfs')

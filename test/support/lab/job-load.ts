@@ -30,7 +30,7 @@ interface Story {
 
 type Result =
   | { readonly kind: 'answered'; readonly output: JobOutput }
-  /** It was never sent, or it changes nothing. */
+  /** The request was never sent, or it changes nothing. */
   | { readonly kind: 'void' }
   | { readonly kind: 'unknown' };
 
@@ -42,7 +42,7 @@ const ROUND = { everyMs: 100, spreadMs: 10 };
 const TIMEOUT_MS = 4_000;
 const NOT_SENT = 502;
 
-/** Of the operations: a job that runs, beside the history. */
+/** The fraction of operations that submit a job which really runs. Such jobs are not part of the history. */
 const RUN_SHARE = 0.05;
 
 /** A job that stays as it is until somebody cancels it. */

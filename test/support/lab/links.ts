@@ -33,8 +33,8 @@ export function narrow({ namespace }: Pick<Host, 'namespace'>): void {
 }
 
 /**
- * Of what the host sends, every twentieth packet never comes. In classic BPF: load a random number (ancillary data at
- * 0xfffff038), drop (2) those below a twentieth of 2³², and leave the others to themselves (-1).
+ * Drops one in twenty of the packets that the host sends. The classic BPF program loads a random number (ancillary data
+ * at 0xfffff038), drops the packet (2) if the number is below a twentieth of 2³², and otherwise lets it pass (-1).
  */
 export function lose({ namespace }: Pick<Host, 'namespace'>): void {
   const program = '4,32 0 0 4294963256,37 1 0 214748364,6 0 0 2,6 0 0 4294967295';

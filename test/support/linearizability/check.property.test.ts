@@ -15,7 +15,7 @@ interface Shape {
   readonly operations: number;
   readonly keys: number;
   readonly values: number;
-  /** Of the operations whose answer never comes. */
+  /** The fraction of operations whose answer never comes. */
   readonly unknown: number;
 }
 

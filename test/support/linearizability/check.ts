@@ -2,10 +2,10 @@ import type { History, Model, Operation } from './history.ts';
 import { search, type Budget, type Stuck } from './search.ts';
 
 export interface CheckOptions {
-  /** Of the model, over all partitions. */
+  /** The most steps of the model, summed over all partitions. */
   readonly maxSteps?: number;
   readonly maxMs?: number;
-  /** In milliseconds. */
+  /** Returns the current time in milliseconds. */
   readonly now?: () => number;
 }
 

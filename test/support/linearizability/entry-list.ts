@@ -3,13 +3,13 @@ import type { History, Operation } from './history.ts';
 /** A call or a return in the order of their times, in a list from which operations are lifted and put back. */
 export interface Entry<Input, Output> {
   readonly kind: 'head' | 'call' | 'return';
-  /** Of the operation in the history; its bit in the set of those linearized. */
+  /** The index of the operation in the history, which is also its bit in the set of linearized operations. */
   readonly index: number;
-  /** Place in the whole list. */
+  /** The entry's position in the whole list. */
   readonly position: number;
-  /** Null for the head only. */
+  /** The operation, which is null only for the head. */
   readonly operation: Operation<Input, Output> | null;
-  /** Of a call whose operation returned. */
+  /** The matching return, if this entry is a call whose operation returned. */
   match: Entry<Input, Output> | null;
   previous: Entry<Input, Output> | null;
   next: Entry<Input, Output> | null;

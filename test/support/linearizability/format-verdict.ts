@@ -2,10 +2,12 @@ import type { Verdict } from './check.ts';
 import type { Model, Operation } from './history.ts';
 import type { Stuck } from './search.ts';
 
-/** Of an account; what led to the end is what matters. */
+/**
+ * The number of operations shown from the end of an order, because the last ones explain where the search got stuck.
+ */
 const LAST_SHOWN = 20;
 
-/** For people: what can have happened in which order, and which answer nothing explains. */
+/** Describes for a reader what can have happened in which order, and which answer no order explains. */
 export function formatVerdict<State, Input, Output>(
   model: Model<State, Input, Output>,
   verdict: Verdict<State, Input, Output>,

@@ -15,7 +15,7 @@ export async function blobsOn({ dataDir }: NodeProcess): Promise<ReadonlySet<str
   return new Set([...files.filter((entry) => entry.isFile()).map(({ name }) => name), ...small]);
 }
 
-/** Of a copy, since the node has the index open. */
+/** Lists the blobs that have no file. It reads a copy of the index, because the node has the index open. */
 async function blobsWithoutFile(location: string): Promise<readonly string[]> {
   const temp = await makeTempFolder('index');
   try {

@@ -264,7 +264,7 @@ export class TestCluster {
     return [...listen, ...grpc, ...flags];
   }
 
-  /** It shares the folder of the node, so `killMachine` ends both. */
+  /** Starts a worker beside the node if the tests run on workers. Both share a folder, so `killMachine` ends both. */
   async #startWorkerOf(node: NodeProcess): Promise<void> {
     if (!ON_WORKERS || this.#flags.includes('--no-runner')) return;
     const folder = join(this.folder, node.name);

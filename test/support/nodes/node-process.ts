@@ -49,7 +49,7 @@ export function logTailOf(name: string, path: string): string {
   return `--- the end of ${name}'s log\n${text.trimEnd().split('\n').slice(-LOG_TAIL_LINES).join('\n')}\n---`;
 }
 
-/** Those that have been ready, and still run. */
+/** The nodes that have become ready and are still running. */
 export const readyNodes = new Set<NodeProcess>();
 
 /** One node of a test: started through the command line as a user would, found through its `node.json`. */

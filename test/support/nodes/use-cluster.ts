@@ -65,7 +65,7 @@ export function useSharedCluster({ size }: { readonly size: 1 | 3 }): () => Test
   };
 }
 
-/** They would keep processors from the jobs of the next file. */
+/** Cancels the jobs that are left, which would otherwise take processors from the jobs of the next test file. */
 async function cancelUnfinishedJobs(cluster: TestCluster): Promise<void> {
   const client = await cluster.client(...cluster.nodes);
   for (const state of ['waiting', 'queued', 'assigned', 'running'] as const)

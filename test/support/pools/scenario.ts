@@ -28,11 +28,11 @@ const PROJECT = {
 export interface Stage {
   readonly pool: string;
   readonly adminToken: string;
-  /** Of the members that run. */
+  /** Returns the URLs of the running members. */
   urls(): Promise<readonly string[]>;
-  /** Of all members. */
+  /** Returns the logs of all members. */
   logs(): Promise<string>;
-  /** Sends it KILL. It stays away until the returned function is called. */
+  /** Sends KILL to a member, which stays down until the returned function is called. */
   killMember(id: string): Promise<() => Promise<void>>;
   /** Takes the machine away as the engine or its administrator would. */
   reclaim(machine: MachineView): Promise<unknown> | void;

@@ -23,10 +23,12 @@ import type { Canaries } from './canaries.ts';
 export interface Site {
   readonly cluster: TestCluster;
   readonly canaries: Canaries;
-  /** Of the first node, with the admin token. */
+  /** The API of the first node, with the admin token. */
   readonly api: NodeApi;
   readonly env: { readonly QUORATE_URL: string; readonly QUORATE_TOKEN: string };
-  /** No secret. It is printed beside them, so a search that does not find it has missed the place. */
+  /**
+   * A text that is no secret. It is printed beside the secrets, so a search that does not find it has missed the place.
+   */
   readonly control: string;
 }
 

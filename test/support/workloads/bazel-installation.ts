@@ -29,14 +29,14 @@ const DEBIAN: BazelInstallation = {
 
 /** Bazel 9 in an environment of conda-forge. */
 function condaForge(prefix: string): BazelInstallation {
-  // Its tools find their libraries only where the package has unpacked them.
+  // Bazel's tools find their libraries only where the package has unpacked them.
   const installBase = (): string => {
     const [key] = globSync(join(prefix, 'share/bazel/install/*/install_base_key'));
     if (key === undefined) throw new Error(`TEST_BAZEL: there is no Bazel of conda-forge in ${prefix}`);
     return dirname(key);
   };
   return {
-    // The script `bazel` beside it splits arguments at blanks.
+    // The script `bazel` beside this program splits arguments at blanks.
     program: join(prefix, 'bin/bazel-real'),
     hasModules: true,
     startupFlags: () => ['--nosystem_rc', `--server_javabase=${prefix}/lib/jvm`, `--install_base=${installBase()}`],

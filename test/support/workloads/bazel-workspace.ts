@@ -7,7 +7,7 @@ import { makeTempFolder, type TempFolder } from '../temp-folder.ts';
 import { BAZEL } from './bazel-installation.ts';
 import { describeNeed, isMet } from '../needs/requirements.ts';
 
-/** Its server keeps to this, and ends soon when nobody ends it. */
+/** The startup options limit the memory of Bazel's server, and make it exit soon if nobody stops it. */
 const STARTUP = [
   '--nohome_rc',
   '--max_idle_secs=15',

@@ -14,7 +14,7 @@ export interface CProgram {
   readonly folder: string;
   readonly headers: readonly string[];
   readonly sources: readonly string[];
-  /** Of the compiler. */
+  /** The flags of the compiler. */
   readonly flags: readonly string[];
 }
 

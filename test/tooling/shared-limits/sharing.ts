@@ -5,13 +5,13 @@ import type { LimitName } from '../../../src/base/limits.ts';
  * shared-limits.test.ts exhausts the shared ones. docs/reference/limits.md is generated from this.
  */
 export type Sharing =
-  /** It limits one object, request or client, or it is a time: what one project does takes nothing from another. */
+  /** The limit is a time, or applies to one object, request or client, so no project takes anything from another. */
   | { readonly kind: 'separate' }
-  /** It has a reserve for projects that hold less. */
+  /** The limit has a reserve for projects that hold less. */
   | { readonly kind: 'refusing' }
   /** The projects that hold most lose their oldest records. */
   | { readonly kind: 'removing' }
-  /** There is one for the cluster or the node, but it needs neither of the two, for this reason. */
+  /** The limit applies to the whole cluster or node, but needs neither a reserve nor removal, for the given reason. */
   | { readonly kind: 'explained'; readonly reason: string };
 
 export const REFUSING = [

@@ -27,7 +27,7 @@ const BACKGROUND: NodePlace = { prefix: ['nice', '-n', '19'], env: {}, socketPat
 
 interface Watched {
   readonly seconds: number;
-  /** Of the submissions, in milliseconds. */
+  /** The 99th percentile of the latency of submissions, in milliseconds. */
   readonly p99: number;
   readonly elections: number;
   /** The processor time of all members. */

@@ -9,7 +9,7 @@ import { runQuorate } from '../../../support/command-line/command-line.ts';
 import type { Contender, Setting, Workload } from '../workload.ts';
 import { secondsWhenSettled } from './files.ts';
 
-/** Its package has sources and tests but no lock file, so a date fixes the versions of its dependencies. */
+/** The project's package has sources and tests but no lock file, so a date fixes the versions of its dependencies. */
 const PROJECT = { name: 'fastq', version: '1.19.1', before: '2025-03-01' } as const;
 const TARBALL = `${PROJECT.name}-${PROJECT.version}.tgz`;
 const SCRIPTS = {

@@ -9,7 +9,7 @@ import { startEtcd } from './etcd.ts';
 const ONE_BY_ONE = 1000;
 const TOGETHER = 12_000;
 const START_MS = 60_000;
-/** It never starts, so only the submission is measured. */
+/** A job that never starts, so that only its submission is measured. */
 const JOB = JSON.stringify({ command: ['true'], notBefore: '2099-01-01T00:00:00Z' });
 
 /** Durable writes at a follower of three. The clients are the usual ones of Node: node:http and grpc-js. */

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { type Area, HOSTILE, type Site } from '../../../support/console/area.ts';
 import { NARROW } from '../../../support/console/browser.ts';
 
-/** Their rows are higher than the viewer lets an element be. */
+/** The rows of this many lines exceed the greatest height that the viewer gives an element. */
 const LONG_LINES = 400_000;
 
 const FAILING = String.raw`

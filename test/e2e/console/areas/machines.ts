@@ -14,7 +14,7 @@ const SETTINGS = {
 
 export const area: Area<{ readonly runner: string }> = {
   async seed({ admin, team }) {
-    // It is paused before it may have machines, so that it starts none for the jobs of other areas.
+    // The pool is paused before it may have machines, so that it starts none for the jobs of other areas.
     await admin.pools.set(POOL, { ...SETTINGS, projects: ['shop/packaging'] });
     await admin.pools.pause(POOL);
     await admin.pools.set(POOL, SETTINGS);

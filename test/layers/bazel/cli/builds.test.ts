@@ -25,7 +25,7 @@ const BUILD: InvocationView = {
   events: { count: 30, bytes: 2048, blobs: [] },
 };
 
-/** It waited a second for room and one for its files. */
+/** Returns a job that waited one second for a runner and one for its files before it ran. */
 function ran(id: string, from: number, seconds: number) {
   const times = { assignedAt: at(from - 1), startedAt: at(from), endedAt: at(from + seconds) };
   const spec = { command: ['true'], name: `Genrule //:${id}` };

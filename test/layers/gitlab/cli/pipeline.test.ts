@@ -15,7 +15,7 @@ describe('a dry run', () => {
   it.each(EXAMPLES)('predicts $project after $event', async ({ project, flags, pipeline: expected }) => {
     const actual = await planOf(...flags);
     expect(namesOf(actual)).toEqual(namesOf(expected));
-    // It knows neither which scripts fail nor what they generate.
+    // The prediction knows neither which scripts fail nor what they generate.
     if (project === 'child-pipelines' || (expected && flattenJobs(expected).some(({ ends }) => ends === 'failed')))
       return;
     expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
@@ -131,7 +131,9 @@ describe('a dry run', () => {
     const base = commit();
     const none = '0'.repeat(40);
     git('switch', '--create', 'work');
-    const [pushed, parent] = [commit(), commit(), commit()];
+    const pushed = commit();
+    const parent = commit();
+    commit();
     expect(await seen()).toBe(`${none}/`);
     git('update-ref', 'refs/remotes/origin/work', pushed);
     expect(await seen()).toBe(`${pushed}/`);

@@ -9,7 +9,7 @@ import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { needs } from '../../../support/needs/needs.ts';
 import { JOB } from './ci-job.ts';
 
-/** It only ends a script that hangs. */
+/** A time limit whose only purpose is to end a script that hangs. */
 const HANGS_MS = 20_000;
 const SHELLS = ['bash', 'dash', 'busybox'];
 

@@ -15,8 +15,7 @@ describe('a runner', () => {
     const { ask } = await serveRunners();
     for (const token of ['admin', 'glrt-unknown', RUNNER_TOKEN.replace('glrt-', 'qt_'), '']) {
       const answer = await ask('POST', '/api/v4/jobs/request', { json: { token } });
-      expect(token).toEqual(token);
-      expect(answer.status).toBe(403);
+      expect(answer.status, `for ${token}`).toBe(403);
     }
   });
 

@@ -36,8 +36,7 @@ describe('a recorded runner', () => {
     expect(exchanges.length).toBeGreaterThan(0);
     for (const exchange of exchanges) {
       const answer = await resend(served, exchange, null);
-      expect(scenario).toEqual(scenario);
-      expect(answer.status).toEqual(exchange.response.status);
+      expect(answer.status, `for ${scenario}`).toEqual(exchange.response.status);
       if (answer.status === 200 || answer.status === 201) {
         expect(answer.json()).toMatchObject({ id: expect.any(Number) as number, token: RUNNER_TOKEN });
       }

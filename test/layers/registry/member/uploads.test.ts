@@ -95,8 +95,7 @@ describe('a blob is pushed to the registry', () => {
     for (const method of ['GET', 'PATCH', 'PUT', 'DELETE']) {
       const path = method === 'PUT' ? `${location}?digest=${digestOf(BYTES)}` : String(location);
       const answer = await ask(method, path);
-      expect(method).toEqual(method);
-      expect(answer.status).toBe(404);
+      expect(answer.status, `for ${method}`).toBe(404);
       expect(codesOf(answer)).toEqual(['BLOB_UPLOAD_UNKNOWN']);
     }
   });

@@ -43,7 +43,7 @@ async function setUp() {
   return { cluster, target, top, deep, single, folder, quorate, restore, expectNoFolder };
 }
 
-/** Those of the blobs that a restore has written, all of which must be intact. */
+/** Restores the backup and returns the given digests whose blobs were written. These blobs must be intact. */
 async function restored(cluster: BackedUpCluster, backup: Backup, digests: readonly Digest[]): Promise<Digest[]> {
   const folder = join(cluster.folder, `blobs-${backup.id}`);
   const { writeContent } = backupSource(cluster.target, backup, { keys: null });
@@ -269,7 +269,8 @@ describe('a damaged backup', () => {
     await cluster.backUp();
     for await (const { key } of target.list(prefix)) await truncate(join(target.name, key), 1);
     const failed = { code: 1, stderr: expect.stringMatching(/backup list.*--backup ID/) };
-    expect([await quorate(['backup', 'verify', target.name]), await restore()]).toMatchObject([failed, failed]);
+    expect(await quorate(['backup', 'verify', target.name])).toMatchObject(failed);
+    expect(await restore()).toMatchObject(failed);
   });
 
   test('does not hide the others in the list', async () => {

@@ -70,7 +70,8 @@ describe('a backup that reuses packs', () => {
     const backUp = () => cluster.backUp({ checkBytes: 1 });
     const partly = { damagedPacks: [], reused: { bytes: 18, checkedBytes: 6 } };
     await alterPack(2);
-    expect([await backUp(), await backUp()]).toMatchObject([partly, partly]);
+    expect(await backUp()).toMatchObject(partly);
+    expect(await backUp()).toMatchObject(partly);
     expect(await backUp()).toMatchObject({ damagedPacks: [ids[2]] });
   });
 

@@ -258,7 +258,10 @@ describe('the locks of a target', () => {
     const { target } = await setUp();
     let now = 0;
     let writes = 0;
-    const slow = hooked(target, () => ([now, writes] = [now + times.expiryMs / 10, writes + 1]));
+    const slow = hooked(target, () => {
+      now += times.expiryMs / 10;
+      writes += 1;
+    });
     await using lock = await Lock.announce(slow, 'backup', { ...times, renewMs: 1, now: () => now }, signal);
     await waitUntil('renewals', () => (writes > 10 || lock.signal.aborted ? true : null), { everyMs: 1 });
     expect(lock.isHeld()).toBe(true);

@@ -19,7 +19,7 @@ test('no blob leaves the disk while the bucket is emptied', async () => {
     objects,
     local: { removeUnused, index: { bytes: 5, leastUsed: async () => ({ blobs: [blob], last: null }) } },
     journal: { settledPosition: 1, findCurrent: async () => [entry] },
-    observations: { used() {} },
+    observations: { recordUse() {} },
     hurryUploads() {},
     sweepAll() {},
     uploadFailure: () => ({ since: 0, message: 'the prefix is empty' }),

@@ -142,7 +142,7 @@ test('groups are removed whose runner process and data folder are gone', needs('
 
 describe.each(['groups', 'search'] as const)('daemons of jobs, found by %s', (processes) => {
   const shared = useSharedNode({ graceMs: 60_000, processes });
-  /** It leaves its session and its parent, and optionally ignores TERM. */
+  /** Returns the command of a daemon that leaves its session and its parent, and optionally ignores TERM. */
   const daemon = (rest = '') =>
     `setsid -f sh -c '${rest} echo $$ > $QUORATE_OUTPUTS/pid; while :; do sleep 0.01; done' > /dev/null 2>&1`;
 

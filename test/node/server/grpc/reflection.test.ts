@@ -73,7 +73,7 @@ it('a file is found by the names of everything that it declares', async () => {
   };
   for (const [name, symbols] of Object.entries(declared)) {
     for (const value of symbols)
-      expect([value, await ask({ case: 'fileContainingSymbol', value })]).toMatchObject([value, { 0: name }]);
+      expect(await ask({ case: 'fileContainingSymbol', value }), `for ${value}`).toMatchObject({ 0: name });
   }
   for (const value of ['', 'shop', 'shop.Orders.Remove', 'Orders']) {
     expect(await ask({ case: 'fileContainingSymbol', value })).toEqual(notFound(`Symbol not found: ${value}`));

@@ -118,8 +118,7 @@ it('a request without a project defaults to the only project of its token', asyn
     const field = registration.projects?.[method.localName];
     if (typeof field !== 'string') continue;
     const ask = async (role: string) => (await call(registration, method, role, ''))[field];
-    expect(method.name).toEqual(method.name);
-    expect(await ask('maintainer')).toBe('own');
+    expect(await ask('maintainer'), `for ${method.name}`).toBe('own');
     expect(await ask('admin')).toBe('');
   }
 });

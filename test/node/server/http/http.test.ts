@@ -101,8 +101,7 @@ describe('a body of an unexpected type', () => {
     for (const { method, path, body } of ENDPOINTS) {
       if (body?.kind !== 'json') continue;
       const answer = await ask(method, path.replaceAll(/:\w+/g, '01890000-0000-7000-8000-000000000001'), { json });
-      expect(path).toEqual(path);
-      expect(answer.status).toBe(400);
+      expect(answer.status, `for ${path}`).toBe(400);
       expect(answer.problem().code).toBe('invalidRequest');
     }
   });

@@ -55,8 +55,7 @@ it('no list depends on the order in which a member has loaded or received its re
   const readAll = async (): Promise<Record<string, { readonly items?: readonly unknown[] }>> => {
     const answers = LISTS.map(async ({ path }) => {
       const answer = await ask('GET', path === '/v1/names' ? `${path}?space=files` : path);
-      expect(path).toEqual(path);
-      expect(answer.status).toBe(200);
+      expect(answer.status, `for ${path}`).toBe(200);
       return [path, answer.json()] as const;
     });
     return Object.fromEntries(await Promise.all(answers)) as never;

@@ -22,7 +22,7 @@ const blobs = new FakeBlobs();
 const HASH = blobs.add(Buffer.from('x'));
 blobs.add(Buffer.from('{}'));
 const layerRoutes = httpRoutes({ core, blobs: blobs as never, mirror: NO_MIRROR, logger: { debug() {} } });
-/** It is for jobs alone, whatever a token may do: see job-identities.test.ts. */
+/** This route is only for jobs, whatever a token may do. See job-identities.test.ts. */
 const FOR_JOBS = 'POST /v1/identity-tokens';
 const routes = [...routesOfApp(), ...layerRoutes].filter((route) => nameOf(route) !== FOR_JOBS);
 
@@ -119,7 +119,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'GET /v1/tokens/can-i': () => ({ query: 'scope=jobs:read' }),
 };
 
-/** Those that take a project, and have nothing for callers who may not see it. */
+/** The routes that take a project, and list nothing for callers who may not see that project. */
 const LISTS = ['GET /v1/jobs', 'GET /v1/job-times', 'GET /v1/events', 'GET /v1/names', 'GET /v1/test-runs/history'];
 
 async function ask(served: Served, route: HttpRoute, project: Project, role: string): Promise<Reply> {
@@ -162,7 +162,7 @@ function isAllowed(route: HttpRoute, role: string, project: Project): boolean {
   if (role === 'projectJob' && own === undefined) return false;
   // A job cancels only its own test runs.
   if (role === 'projectJob' && nameOf(route) === 'POST /v1/test-runs/:id/cancel') return false;
-  // It names the job whose children it wants.
+  // A job's request names the job whose children it wants.
   if (role === 'projectJob' && ['GET /v1/jobs', 'GET /v1/job-times'].includes(nameOf(route))) return project === 'own';
   if (hasScope(role, scope, 'cluster')) return true;
   if (rule === undefined && own === undefined) return false;
@@ -188,7 +188,8 @@ it('every route allows each role what its definition says, in its own project an
   const expected = new Map<string, string>();
   const actual = new Map<string, string>();
   for (const route of routes) {
-    // Its answer depends on the token itself, not on its rights: test/src/state/access/permissions.test.ts.
+    // This route's answer depends on the token itself, not on its rights. See
+    // test/src/state/access/permissions.test.ts.
     if (nameOf(route) === 'DELETE /v1/tokens/self') continue;
     for (const project of PROJECTS) {
       const reference = await ask(served, route, project, 'admin');

@@ -31,7 +31,7 @@ const PUBLIC: Readonly<Record<string, number>> = {
   'DELETE /v1/session': 204,
   '/v1/session/sso': 415,
   '/v1/session/sso/finish': 415,
-  // Its handler requires the token of a pool: worker-credentials.test.ts.
+  // The handler of this route requires the token of a pool. See worker-credentials.test.ts.
   '/v1/workers': 415,
   '/.well-known/jwks.json': 200,
   // The cluster has no issuer URL.

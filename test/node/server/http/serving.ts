@@ -90,7 +90,7 @@ export async function serve(
   };
 }
 
-/** Those that this machine has. */
+/** Returns the addresses of `localhost` that are assigned to an interface of this machine. */
 export async function addressesOfLocalhost(): Promise<readonly string[]> {
   const own = new Set(Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)));
   const named = (await lookup('localhost', { all: true })).map(({ address }) => address);

@@ -59,7 +59,7 @@ test('twelve nodes that start together connect at the first dial, exchange gossi
 
 test('two nodes that dial each other at the same time agree on one connection without a disconnect', async () => {
   const sockets = (): number => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
-  // Those of the test before may still be closing.
+  // The sockets of the previous test may still be closing.
   await eventually(() => sockets() === 0);
   for (let round = 0; round < 10; round += 1) {
     const networks = await Promise.all([1, 2].map(() => cluster.start({ limits: { politeDialMs: 0 } })));

@@ -71,7 +71,7 @@ describe('a member that moved', () => {
     const stale = before.addresses();
     await before.close();
     const moved = await cluster.start({ key });
-    // It knows an address of the first alone, so the third has to find it.
+    // The moved node knows only the address of the first node, so the third has to find the moved node.
     moved.setMembers(
       new Map([
         [first.self, first.addresses()],

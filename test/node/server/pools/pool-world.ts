@@ -37,7 +37,7 @@ export class PoolWorld {
   /** The machines that were stopped while they had a job. */
   readonly stoppedBusy: string[] = [];
   readonly secrets = new Map<string, string>();
-  /** Of the members that start from now on. */
+  /** The logger of the members that start from now on. */
   logger = pino({ level: 'silent' });
   bootMs = 2000;
   /** Labels that workers have instead of the declared ones. */
@@ -89,7 +89,7 @@ export class PoolWorld {
     return this.engine(name);
   }
 
-  /** It needs a whole machine. */
+  /** Submits a job that needs a whole machine. */
   submit(ms = 1000, spec: object = {}): number {
     const n = this.replica.index;
     this.admin(submit(n, { spec: { resources: { cpu: 4 }, ...spec } }));
@@ -152,7 +152,7 @@ export class PoolWorld {
     const state = (): ClusterState => this.#cut.get(self) ?? this.state;
     const travel = async (): Promise<void> => {
       await new Promise((resolve) => setTimeout(resolve, 2));
-      // It is delivered late, which is the worst case.
+      // A message of a member that is cut off is delivered late, which is the worst case.
       while (this.#cut.has(self)) await new Promise((resolve) => setTimeout(resolve, STEP_MS));
     };
     const propose = async (_: unknown, commands: readonly Command[]) => {

@@ -74,7 +74,7 @@ class Member {
     this.#applier = this.#start(...(await load(await openStateStore(this.#folder))));
   }
 
-  /** Its state is replaced by a snapshot of itself. */
+  /** Replaces the state with a snapshot of itself. */
   async installSnapshot(): Promise<void> {
     await this.#settled();
     const dump = await this.#applier.store.dump();

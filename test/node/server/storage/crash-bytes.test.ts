@@ -29,7 +29,7 @@ const flip: Damage = (bytes, at) => {
 /** What was durable after a step. */
 interface Past {
   readonly content: unknown;
-  /** Of the write-ahead log. */
+  /** The length of the write-ahead log. */
   readonly bytes: number;
   readonly vote: Buffer;
 }

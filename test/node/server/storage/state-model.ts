@@ -26,7 +26,7 @@ const jobChange = fc
     value: job(jobId(n), state as 'queued', index, 1),
   }));
 const jobGone = fc.nat(8).map((job): StateRecord => ({ table: 'job', key: jobId(job), value: null }));
-/** It has the key of a job. */
+/** A record of another table that has the same key as a job. */
 const jobRevived = fc.record({ job: fc.nat(8), index: fc.nat(1000) }).map(({ job: n, index }): StateRecord => ({
   table: 'revived',
   key: jobId(n),

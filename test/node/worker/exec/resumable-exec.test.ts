@@ -17,7 +17,7 @@ import { serve } from '../../server/http/serving.ts';
 const REQUEST = { by: 'ann', job: jobId(1), attempt: 1, command: ['cat'], terminal: null };
 const EXIT = { exitCode: 7, signal: null };
 
-/** Its processes copy their input, as `cat` does. */
+/** Creates a machine whose processes copy their input, as `cat` does. */
 function machine() {
   const processes: Duplex[] = [];
   const openExec = (): Duplex => {

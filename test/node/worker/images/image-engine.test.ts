@@ -16,7 +16,7 @@ const pull = { credentials: null, signal: new AbortController().signal };
 
 interface SetUp {
   readonly engine: ImageEngine;
-  /** Its folder. */
+  /** The engine's folder. */
   readonly images: string;
   /** Makes a folder with a file of this name, for a layer. */
   readonly layer: (name: string, bytes?: number) => string;

@@ -8,7 +8,7 @@ import { openJobApiRelay } from '../../../../node/worker/remote/job-api-relay.ts
 import { MemberAddresses } from '../../../../node/worker/remote/link/member-addresses.ts';
 import { listen } from './listen.ts';
 
-/** Its first address leads to a member that cuts every request, and the second to one that echoes. */
+/** Sets up a relay with two addresses. The first member cuts off every request, and the second echoes it. */
 async function bed() {
   const broken = await listen(createServer((request) => request.socket.destroy()));
   const server = createServer((request, response) => {

@@ -23,10 +23,9 @@ function setUp() {
 it('refuses grants for names that differ only in case from a known project', () => {
   const { grantTo } = setUp();
   for (const name of ['web', 'web/*', 'Web/Shop', 'WEB/other'])
-    expect([name, grantTo(name)]).toMatchObject([name, REFUSED]);
+    expect(grantTo(name), `for ${name}`).toMatchObject(REFUSED);
   for (const name of ['Web', 'Web/*', 'Web/shop', 'Web/other', 'weba']) {
-    expect(name).toEqual(name);
-    expect(grantTo(name)).toEqual({ ok: true });
+    expect(grantTo(name), `for ${name}`).toEqual({ ok: true });
   }
   expect(grantTo('WebA')).toMatchObject({
     message: 'WebA differs only in case from the existing project weba',

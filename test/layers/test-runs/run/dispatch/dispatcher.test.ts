@@ -29,7 +29,7 @@ const UNSUITED = { exitCode: 0, output: 'unsuited' };
 const GONE = () => Promise.reject(new WorkerLost('gone', 'giveUp'));
 const LOST = () => Promise.reject(new WorkerLost('lost'));
 
-/** Its tests are files, whose results follow from the exit code. */
+/** Returns a framework whose tests are files, and whose results follow from the exit code. */
 const frameworkOf = (length: number): Framework => ({
   name: 'fake',
   startupMs: 0,
@@ -48,7 +48,7 @@ const frameworkOf = (length: number): Framework => ({
   },
 });
 
-/** Its workers give these answers to their steps, and repeat the last one. Listing always works. */
+/** Returns a slot whose workers give these answers to their steps and repeat the last one. Listing always works. */
 function slotOf(machine: string, ...answers: readonly Answer[]): Slot {
   let at = 0;
   return {

@@ -11,7 +11,7 @@ const PRELUDE = `maven=\${MAVEN_OPTS#*=}; maven=\${maven% }
 add() { for file; do mkdir -p "\${file%/*}" && touch -t 203701010000 "$file"; done; }
 list() { (cd "$1" && find -L . -type f | sort); }`;
 
-/** Its jobs share one cache, and start with the same home folder. */
+/** Creates a machine whose jobs share one cache and start with the same home folder. */
 async function openMachine() {
   const root = await tempFolder();
   const cache = join(root, 'cache');

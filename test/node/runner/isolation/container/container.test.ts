@@ -210,7 +210,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     const db = serving('data', 5432);
     const cache = serving('fast', 6379);
     const services = [
-      // Its higher port is open first.
+      // This service opens its higher port first.
       { image: 'postgres:16', ...db, command: ['sh', '-c', 'sleep 0.5; exec "$@"', 'sh', ...db.command] },
       { image: 'x/redis', alias: 'cache', aliases: ['my_cache'] },
     ];
@@ -379,7 +379,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     await until(() => shell.text().includes('vt100\r\ncat: '));
     shell.type('exit 5\n');
     expect(await shell.end()).toEqual({ kind: 'exited', exitCode: 5, signal: null });
-    // It ignores TERM.
+    // The job ignores TERM.
     node.supervisor.stop(key, 'cancelled');
     await node.ended(key);
     await until(() => processesOf(`sleep\0${seconds}\0`).length === 0);

@@ -364,7 +364,7 @@ describe('a batch whose client reads nothing before it has sent everything', () 
     for await (const piece of run) pieces.push(piece);
     return Buffer.concat(pieces).toString().trimEnd().split('\n');
   }
-  /** Their answers take more than a batch may always keep. */
+  /** The answers to this many blocks need more memory than a batch is guaranteed. */
   const BLOCKS = 40;
 
   it('is answered completely', async () => {

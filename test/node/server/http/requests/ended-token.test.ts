@@ -186,8 +186,7 @@ describe('a member that has lost the quorum', () => {
       '/readyz': 503,
     };
     for (const [path, status] of Object.entries(expected)) {
-      expect(path).toEqual(path);
-      expect((await ask('GET', path)).status).toEqual(status);
+      expect((await ask('GET', path)).status, `for ${path}`).toEqual(status);
     }
   });
 

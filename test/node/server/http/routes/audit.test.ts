@@ -80,8 +80,7 @@ it('accepts every action and kind that an entry can have', async () => {
   expect(written.length).toBeGreaterThan(30);
   for (const entry of entries) {
     const query = new URLSearchParams({ action: entry?.action ?? '', kind: entry?.kind || 'job' }).toString();
-    expect(query).toEqual(query);
-    expect((await ask('GET', `/v1/audit?${query}`)).status).toBe(200);
+    expect((await ask('GET', `/v1/audit?${query}`)).status, `for ${query}`).toBe(200);
   }
 });
 

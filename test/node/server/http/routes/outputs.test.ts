@@ -65,7 +65,7 @@ describe('the output of a job', () => {
 
   it('is listed without blocking other requests, however large it is', async () => {
     const names = Array.from({ length: 200 }, (_, n) => `${n}`);
-    // Of these folders three are different, so that nothing is waited for but these.
+    // The folders have only three distinct contents, so the listing waits for only three reads.
     const files = names.flatMap((above) => names.map((folder) => [`${above}/${folder}/file`, '']));
     const { ask, path } = await serveOutputs(Object.fromEntries(files));
     const turnsOf = async (query: string): Promise<number> => {
