@@ -10,9 +10,14 @@ import {
 import { formatMark } from '../../platform/attempts/output-times.ts';
 import type { LogOffsets, LogPiece } from '../../runner/index.ts';
 
-/** The least gap between two recorded times, as a fraction of the time since the first. It keeps their number small. */
+/**
+ * The minimum gap between two recorded timestamps, as a fraction of the time since the first one. The gap grows with
+ * the age of the log, which keeps the number of timestamps small.
+ */
 const TIMES_APART = 1 / 2048;
-/** The most times that are recorded. Real times never reach this limit, but a sender can claim any times. */
+/**
+ * The maximum number of recorded timestamps. Genuine ones never reach this limit, but a sender can forge timestamps.
+ */
 const TIMES_MAX = 65_536;
 
 /** A partial or complete copy of a log from another machine, in the same file layout. */

@@ -42,7 +42,7 @@ export class DurableEnds {
     this.#folder = folder;
   }
 
-  /** Stores a long log ahead of `withLogs`, where it would delay other ends. The promise never rejects. */
+  /** Archives a long log in advance, so that it does not delay other ends in `withLogs`. The promise never rejects. */
   prepare(ending: Ending): Promise<unknown> | undefined {
     // A failure is not cached, so `withLogs` tries again and reports it.
     return isLong(ending) ? this.#archiveAlone(ending).catch(() => {}) : undefined;

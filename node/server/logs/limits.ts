@@ -37,7 +37,9 @@ export const LOG_ARCHIVE_LIMITS = {
   ownMachineMs: 60_000,
   retryMs: 1000,
   retryMsMax: 60_000,
-  /** How often a log is tried again after a refusal, as opposed to a temporary failure. */
+  /**
+   * The maximum number of tries to archive a log after errors other than a `Fault`. Faults are retried without limit.
+   */
   tries: 5,
 } as const;
 

@@ -35,8 +35,8 @@ export interface LogArchiverOptions {
 }
 
 /**
- * Logs that wait to be archived, one archive at a time. An archive holds many logs, or a single one that is large or
- * has failed before.
+ * A queue of logs that writes one archive at a time. The small lane puts many logs into an archive. The large lane
+ * archives logs singly, because they are large or have failed before.
  */
 interface Lane {
   readonly waiting: Map<string, AttemptKey>;
@@ -136,7 +136,7 @@ export class LogArchiver {
     const lacking = await Promise.all(waiting.map(lacksLog));
     const attempts = waiting.filter((_, at) => lacking[at]);
     const owned = await Promise.all(attempts.map(async (attempt) => ({ attempt, owner: await ownerOf(attempt) })));
-    // An archive gives way as a whole, so it has only logs that are charged to one project and kept equally long.
+    // An archive can only be evicted as a whole, so we group the logs by project and retention.
     const groups = Map.groupBy(owned, ({ owner }) => `${owner?.retentionMs} ${owner?.project}`);
     const later = new Set<string>();
     for (const group of groups.values()) {
@@ -196,7 +196,7 @@ export class LogArchiver {
     this.#missed = false;
     try {
       await this.#member.replica.barrier();
-      // The folder does not exist if the runner has never run a job.
+      // Create the folder, because it does not exist if the runner has never run a job.
       const { folder } = this.#options;
       await mkdir(folder, { recursive: true, mode: OWN_FOLDER_MODE });
       for (const name of await readdir(folder)) {

@@ -43,10 +43,10 @@ export interface LogMirrorOptions {
 type RemoteAttempt = AttemptKey & { readonly runner: NodeId };
 
 /**
- * Copies the logs of jobs that run on other machines and are assigned to this node, so that they can be read if the
- * machine fails. About once a second it asks every machine for new output. A copy is deleted once the log is archived;
- * if its machine is lost, the copy is archived instead. Members do not push as workers do, because those of versions up
- * to 0.3 only pull.
+ * Copies the logs of jobs that run on other members, so that they can be read if such a member fails. `chooseKeeper`
+ * decides which logs this node copies. About once a second it asks the members for new output. A copy is deleted once
+ * the log is archived; if the job's machine is lost, the copy is archived instead. Members do not push their logs as
+ * workers do, because versions up to 0.3 only pull.
  */
 export class LogMirror {
   readonly #member: Member;
@@ -120,7 +120,7 @@ export class LogMirror {
     let scanned = 0;
     const candidates = [...nodes.keys()].filter((id) => id === self || runners.get(id)?.state !== 'lost');
     for (const { record, jobs: ids } of allocationList) {
-      // A worker sends its logs to a member itself.
+      // Workers are skipped too, because they push their logs to a member themselves.
       if (record.id === self || record.state === 'lost' || record.worker !== undefined) continue;
       const others = candidates.filter((id) => id !== record.id);
       for (const id of ids) {
@@ -160,7 +160,7 @@ export class LogMirror {
     const { jobs, archiver } = this.#dependencies;
     const job = await jobs.find(copy.job);
     const attempt = job?.past.find((past) => past.attempt === copy.attempt);
-    // The attempt still runs, but another node copies it now or its machine is unreachable.
+    // Keep the copy while the attempt runs, even if another node copies the log now or its machine is unreachable.
     if (job !== null && attempt === undefined) return;
     if (attempt === undefined || copy.bytes === 0 || (await jobs.findLog(copy.job, copy.attempt)) !== null) {
       this.#copies.delete(name);
@@ -180,8 +180,8 @@ export class LogMirror {
 }
 
 /**
- * Returns the member that copies a job's logs, which is the same on every node. The end of a job ID is as random as a
- * hash.
+ * Returns the member that copies a job's logs. Every node computes the same result. The end of a job ID is random, so
+ * it can serve as the hash.
  */
 function chooseKeeper(job: JobId, members: readonly NodeId[]): NodeId | undefined {
   return rankHolders({ function: 'sha256', hash: job.replaceAll('-', '').slice(16) }, members)[0];
@@ -204,7 +204,7 @@ export async function* readGrowth(
 ): AsyncGenerator<Uint8Array, void> {
   let bytesLeft = maxBytes;
   for (const [position, { job, attempt, from }] of logs.entries()) {
-    // Most logs have not grown, but checking that needs the disk.
+    // Even a log that has not grown costs a synchronous disk access, so we yield to the event loop regularly.
     if ((position + 1) % LOG_ARCHIVE_LIMITS.jobsPerTurn === 0) await nextTurn();
     const sizes = reader.sizes({ job, attempt });
     if (sizes.stdout === from.stdout && sizes.stderr === from.stderr) continue;

@@ -6,8 +6,8 @@ import type { LogTerms } from '../../blobs/index.ts';
 export type LogOwner = Pick<JobPlan, 'project' | 'retentionMs'> | undefined;
 
 /**
- * Returns the terms on which an archive is stored. It is kept for the longest retention of its jobs, and is charged to
- * their project if they all have the same one.
+ * Returns the retention and the project of an archive. The archive is kept for the longest retention of its jobs, and
+ * is charged to their project if they all have the same one.
  */
 export function logTermsOf(owners: readonly LogOwner[]): LogTerms {
   const known = owners.filter((owner) => owner !== undefined);

@@ -32,7 +32,7 @@ const SWEEP_MS = 10 * 60 * 1000;
 /** How often a reader checks whether a runner has resent the output that another node had. */
 const POLL_MS = 200;
 
-/** The outputs whose rest was dropped, each with the reason that users see. */
+/** Maps each truncated output to the reason that users see. */
 export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
 
 const NO_CUTS: Cuts = new Map();
@@ -118,7 +118,7 @@ export class PushedLogs {
 
   async #append(log: CopiedLog, pieces: readonly LogPiece[], before: LogOffsets): Promise<'stored' | 'gap'> {
     const name = attemptName(log);
-    // The runner sends the whole log again, for which there may be space now.
+    // The runner is resending the log from the start, and there may be space now, so we forget earlier truncations.
     if (before.stdout + before.stderr === 0) this.#cuts.delete(name);
     const cuts = this.#cuts.get(name) ?? new Map<keyof LogOffsets, string>();
     const isMissing = (stream: keyof LogOffsets): boolean =>
@@ -163,13 +163,13 @@ export class PushedLogs {
       if (isLive(job) && job.current.via !== undefined && job.current.via !== this.self)
         this.#release({ job: job.id, attempt: job.current.attempt }, 'moved');
       if (event.before === 'assigned' && !isLive(job)) {
-        // The attempt of a job that was handed back keeps its number, and its next runner must find no log.
+        // A job that was handed back reuses its attempt number, so we remove the log before the next runner finds it.
         const key = { job: job.id, attempt: job.past.length + 1 };
         if (job.state === 'queued' || this.#isInUse(key)) this.#release(key, 'moved');
       }
       for (const { attempt, via } of job.past) {
         const key = { job: job.id, attempt };
-        // A log from before a restart of this node is not open.
+        // A log from before a restart of this node is not open, so `#isInUse` alone would miss its end.
         const hasJustEnded = via !== undefined && attempt === job.past.length && WAS_LIVE.has(event.before);
         if (hasJustEnded || this.#isInUse(key)) this.#release(key, via === this.self ? 'ended' : 'moved');
       }
@@ -288,7 +288,7 @@ export class PushedLogs {
   }
 }
 
-/** Adds the cuts to an end, with their reasons. */
+/** Returns the end with the truncated outputs and the reasons for their truncation added. */
 export function withCuts(end: AttemptEnd, cuts: Cuts): AttemptEnd {
   if (cuts.size === 0) return end;
   const reasons = [...cuts].map(([stream, why]) => `${stream} cut ${why}`);

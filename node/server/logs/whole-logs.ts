@@ -14,8 +14,8 @@ export function isWhole({ outcome, logBytes = 0 }: RecordedEnd, { stdout, stderr
 }
 
 /**
- * Returns a reader that refuses files which are shorter than the end of their attempt has recorded, so that the archive
- * is read instead. Log files are not synced, so a power failure can leave recent ones empty or truncated.
+ * Returns a reader that refuses log files which are shorter than the size recorded at the end of their attempt, so that
+ * the archive is read instead. Log files are not synced, so a power failure can leave recent ones empty or truncated.
  */
 export function wholeLogs(
   reader: LogReader,

@@ -19,7 +19,10 @@ import {
 const POSITION = answerCodec(logPositionSchema);
 const VERDICT = answerCodec(z.object({ copy: copyKindSchema.nullable() }));
 
-/** What the network needs to distinguish members from their copies. */
+/**
+ * Supplies what the network needs to tell members from their copies. A copy is a process that was started from a
+ * duplicate or an old image of a member's data folder.
+ */
 export interface Witness {
   /** Returns the position of this node. */
   position(): RaftPosition;
@@ -42,9 +45,9 @@ export interface CopyCheckDependencies {
 }
 
 /**
- * Keeps copies of members out of consensus. Before a connection is used, the process at its other end shows its
- * position. The process is refused if an earlier one with its id still answers, or if it lacks what the member has
- * promised. Members of version 0.4 show no position, and are accepted.
+ * Keeps copies of members out of consensus. Before a connection is used, the process at its other end sends its
+ * `RaftPosition`. The process is refused if an earlier process with the same id still answers, or if its position is
+ * behind the member's known `Promises`. Members of version 0.4 send no position, and are accepted.
  */
 export class CopyCheck {
   readonly #dependencies: CopyCheckDependencies;

@@ -4,8 +4,8 @@ import { asError, Fault } from '../../../src/base/errors.ts';
 import type { ClusterHost } from '../../platform/libp2p/libp2p-host.ts';
 
 /**
- * The likely cause of a failed handshake. Nothing authenticates such a failure, so it is a reason to warn, and never to
- * stop or to change data.
+ * The message for a failed handshake, which names its likely cause. Anybody can fake this failure, so a node may warn
+ * about it, but must never stop or change data because of it.
  */
 export const KEY_MISMATCH = 'the cluster key does not match, or another program is listening at this address';
 export const CLOSED_EARLY = 'the remote end closed the connection';

@@ -1,7 +1,10 @@
 import { z } from 'zod';
 import { count, nodeId, text } from '../../platform/messages/declarations.ts';
 
-/** What a member has on its disk and can never lose, because consensus relies on it. */
+/**
+ * A member's durable Raft state: its term, its vote and its committed entries. They are called promises because
+ * consensus relies on the member never losing them.
+ */
 export const promisesSchema = z.object({
   term: count,
   vote: nodeId.nullable(),
@@ -23,7 +26,8 @@ export const copyKindSchema = z.enum(['twin', 'outdated']);
 export type CopyKind = z.output<typeof copyKindSchema>;
 
 /**
- * Whether a process lacks what its member has promised. No restart or crash leads to this.
+ * Whether a process is behind what its member has promised. A restart or crash cannot cause this, so the process must
+ * run on an outdated copy of the data folder.
  * @param promises must have been known before the position was requested
  */
 export function breaksPromises({ term, vote, lastIndex }: RaftPosition, promises: Promises): boolean {

@@ -24,6 +24,7 @@ export interface PeerNetwork {
   foreign(): readonly NodeId[];
   /** Returns the members that seem to have another cluster key. Any program at their address can cause this. */
   refusingKey(): readonly NodeId[];
+  /** Adds a listener that is called whenever a member connects or disconnects. */
   onConnectivity(listener: (peer: NodeId, state: 'up' | 'down') => void): void;
 
   /**

@@ -44,7 +44,7 @@ export const OPEN = new MemberProtocol([
   ),
 ]);
 
-/** The limit on a frame, which is more than a piece of a log and its fields ever need. */
+/** The maximum size of a frame in bytes. A piece of a log and its fields always fit. */
 const LOG_PIECE_BYTES_MAX = 1024 * 1024;
 
 const logPiece = z.tuple([z.enum(['stdout', 'stderr']), z.string(), bytes, count]);

@@ -169,7 +169,8 @@ export class PeerSession {
     if (channel !== 'control' || this.#ended) return;
     this.#unanswered = 0;
     this.#dependencies.onPong?.(body);
-    // A refused Raft stream causes no error here. The answer to a ping proves that the peer accepts this node.
+    // The peer never answers on the Raft stream, so we reset its backoff here: a pong proves that the peer accepts this
+    // node.
     if (this.#raft.current !== null) this.#raft.resetBackoff();
     if (this.#ready) return;
     this.#ready = true;
@@ -184,10 +185,12 @@ export class PeerSession {
   }
 }
 
+/** Returns the frame and buffer size limits of a Raft stream. */
 export function raftBuffers(limits: NetworkLimits) {
   return { maxFrameBytes: limits.raftFrameBytes, maxBufferedBytes: limits.raftBufferBytes };
 }
 
+/** Returns the frame and buffer size limits of a control or dispatch stream. */
 export function rpcBuffers(limits: NetworkLimits) {
   return { maxFrameBytes: limits.rpcFrameBytes, maxBufferedBytes: limits.rpcBufferBytes };
 }

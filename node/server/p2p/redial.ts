@@ -99,8 +99,9 @@ export class Redial {
   }
 
   /**
-   * Returns the addresses of the membership, then those that the peer or others have announced. libp2p tries them in
-   * order. Each attempt starts with another one, so that addresses that drop every packet do not block the others.
+   * Returns the addresses to dial: those in the member's record, then those in libp2p's peer store. libp2p tries them
+   * in order, so the list is rotated after each failure. Otherwise an address that drops every packet would block the
+   * rest.
    */
   async #candidates(): Promise<Multiaddr[]> {
     const { host, peer } = this.#dependencies;

@@ -16,8 +16,9 @@ export interface SeedDialerDependencies {
 }
 
 /**
- * Dials the addresses that the operator has given, for members that are not where the log says. The handshake shows
- * which member listens there. One connection is enough, because the DHT and the log then lead to the others.
+ * Dials the seed addresses that the operator has given, to find members whose addresses in the Raft log are outdated.
+ * The handshake shows which member listens at a seed. One connection is enough, because the DHT and the log then lead
+ * to the other members.
  */
 export class SeedDialer {
   readonly #dependencies: SeedDialerDependencies;
@@ -68,7 +69,7 @@ export class SeedDialer {
     }
   }
 
-  /** Whether there is no session with this member or, for null, with at least one member. */
+  /** Whether this member is disconnected. With null, whether any member is. */
   #isMissing(member: NodeId | null): boolean {
     const { links } = this.#dependencies;
     if (member !== null) return links.get(member)?.session === null;

@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { count, text } from '../../platform/messages/declarations.ts';
 
-/** A member reports only the largest parts of its store. */
+/** The maximum number of entries in `usage.parts`. A member reports only the largest ones. */
 export const REPORTED_PARTS_MAX = 10_000;
+/** The maximum number of characters in the message of a bucket failure. */
 export const REPORTED_FAILURE_LENGTH = 1000;
 
 /** What only a member itself knows about its space and limits. A later version may add kinds and limits. */

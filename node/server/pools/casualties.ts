@@ -6,11 +6,14 @@ import { DEADLINE_MARGIN_MS } from '../../worker/remote/worker-config.ts';
 import type { PoolFailure, WatchedMachine } from './compare-machines.ts';
 import { MANAGER_LIMITS } from './limits.ts';
 
-/** The machines that have ended under their first jobs since any job finished. */
+/**
+ * A run of machines that died while running their first jobs. The run ends when a job finishes or the pool's settings
+ * change.
+ */
 interface Series {
   readonly revision: number;
   readonly since: Timestamp;
-  /** Disjoint sets of jobs. If jobs are to blame, each set contains a guilty job. */
+  /** Disjoint sets of interrupted jobs. If bad jobs killed the machines, each set contains at least one bad job. */
   readonly suspects: Set<JobId>[];
   /** The engine's latest message about one of the machines. */
   said: string | undefined;
@@ -18,14 +21,14 @@ interface Series {
 }
 
 /**
- * Distinguishes a pool whose machines end under every job from a pool that has a bad job. The count is not stored, so a
- * new manager starts again.
+ * Tracks machines that die while running their first jobs, to tell a broken pool from a job that kills its machines.
+ * The count is not stored, so a new manager starts from zero.
  */
 export class Casualties {
   #series: Series | null = null;
   #counted = new Set<string>();
 
-  /** Whether only a finished job can show that the pool works. */
+  /** Whether the pool has been blamed for its dying machines. Only a finished job can then show that it works again. */
   get hasFailed(): boolean {
     return this.#series?.hasFailed === true;
   }
@@ -52,7 +55,7 @@ export class Casualties {
     const known = suspects.find((earlier) => !earlier.isDisjointFrom(jobs));
     if (known !== undefined) suspects[suspects.indexOf(known)] = known.intersection(jobs);
     else if (suspects.length < MANAGER_LIMITS.badJobs) suspects.push(jobs);
-    // One reclaim can take many machines, but not those that replace them.
+    // A provider can reclaim many machines at once, so the pool is blamed only when a replacement machine dies too.
     if (suspects.length < MANAGER_LIMITS.badJobs || requestedAt < series.since) return null;
     series.hasFailed = true;
     const message = `machines such as ${name} keep ending under different jobs, and none finishes a job`;
@@ -61,8 +64,8 @@ export class Casualties {
 }
 
 /**
- * Whether the machine ended unexpectedly under its first jobs. An end in the second half of the lifetime does not
- * count: it may be the planned one, because the time to boot is unknown.
+ * Whether the machine died while running its first jobs. An end in the second half of the lifetime does not count: it
+ * may be the planned end, because the boot time is unknown.
  */
 function isCasualty({ settings: { lifetimeMs = Infinity } }: Pool, machine: PoolMachine): boolean {
   const { interrupted, hasWorked, joinedAt = 0, lostAt, leftAt } = machine;

@@ -14,7 +14,10 @@ import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 
 const HAS_LEFT = 'its worker has left: ';
 
-/** What a manager has observed of a machine. A successor begins without it, which only makes it wait longer. */
+/**
+ * What a manager has observed of a machine, kept only in memory. A new manager starts without these notes, which only
+ * makes it wait longer.
+ */
 export interface MachineNotes {
   /**
    * When the last request for the machine ended, or when this manager first saw its record. Infinite during a request.
@@ -63,15 +66,15 @@ export interface ComparisonInput {
 }
 
 /**
- * Why a machine is removed. `failed` and `refused` pause the pool. `suspect`: a job may have broken the machine.
- * `ended`: nothing has failed.
+ * Why a machine is removed. `failed` and `refused` make the pool back off from requesting machines. `suspect`: a job
+ * may have broken the machine. `ended`: nothing has failed.
  */
 type Outcome = 'failed' | 'refused' | 'suspect' | 'ended';
 
 export interface PoolFailure extends Pick<PoolProblem, 'kind' | 'message'> {
   /**
-   * Where the failure comes from. `list`: it is over when a list no longer shows it. `job`: a job may have caused it,
-   * so it must not delay other jobs.
+   * Where the failure comes from. `list`: from listing the engine's machines, so a later successful listing can clear
+   * it. `job`: a job may have caused it, so it must not delay other jobs.
    */
   readonly source: 'list' | 'job' | 'other';
 }
@@ -113,9 +116,9 @@ export function compareMachines(input: ComparisonInput): readonly MachineStep[] 
 }
 
 /**
- * Orders records by their claim to a new anonymous machine. Requests that the engine has accepted come first: they are
- * not repeated, so they must not be left without a machine. The others follow with the latest first, because its answer
- * may be under way.
+ * Orders the records that compete for a new anonymous machine. Requests that the engine has accepted come first: they
+ * are not repeated, so they must not be left without a machine. The other requests follow newest first, because the
+ * engine's answer to the newest may still be in flight.
  */
 function compareClaims(a: WatchedMachine, b: WatchedMachine): number {
   const rankOf = ({ machine }: WatchedMachine): number =>
@@ -176,14 +179,14 @@ function startingSteps(
       : [];
     return [...changesFromListing(input, machine, alive).map(record), ...start, ...report];
   }
-  // A group without capacity lists nothing, and keeps trying.
+  // An engine with anonymous machines lists nothing while it lacks capacity, but keeps trying, so we wait.
   if (input.driver.isAnonymous === true && machine.id === undefined && machine.state === 'starting') return [];
   if (machine.state === 'starting' || notes.listedAt !== undefined) {
     const isGone = missingMs(input, notes) >= MANAGER_TIMES.listLagMs;
     return isGone ? remove('failed', withEngineMessage('disappeared before it joined', [machine])) : [];
   }
   if (missingMs(input, notes) < MANAGER_TIMES.repeatMs || now < (pool.problem?.retryAt ?? 0)) return [];
-  // Engines recognise a repeated request only if it is the same.
+  // An engine recognises a retry only if the request is identical, so we cannot retry after the settings changed.
   if (machine.revision !== pool.revision) return remove('ended', 'was requested with earlier settings');
   return pool.state === 'active' ? [{ kind: 'start', name }] : remove('ended', 'is no longer needed');
 }
@@ -246,7 +249,8 @@ function findDefect(
   // that none of its machines accepts.
   if (machine.lacks !== undefined) return describeLack(machine.lacks, runner?.labels);
   const { paused } = runner ?? {};
-  // A short idle time drains the machine before `pausedMs` has passed, and that must not hide the failure.
+  // Do not wait for `pausedMs` on a draining machine, because a short idle time would remove it first and hide the
+  // failure.
   const patienceMs = machine.state === 'draining' ? 0 : MANAGER_TIMES.pausedMs;
   if (paused !== undefined && now - paused.since >= patienceMs) return `cannot run jobs: ${paused.reason}`;
   const recent = pauses.filter(({ since }) => now - since < MANAGER_TIMES.pausesWithinMs);
@@ -294,14 +298,17 @@ function unexpectedEnd(input: ComparisonInput, { machine, notes }: WatchedMachin
 }
 
 /**
- * Returns the outcome of an early end. A job that ends its machine has only a few attempts, so that loop ends without a
- * pause of the pool.
+ * Returns the outcome of an early end. If the machine ran a job, that job is suspected and the pool need not back off:
+ * a job that kills its machines soon runs out of attempts.
  */
 function earlyOutcome({ attempts = 0 }: PoolMachine): Outcome {
   return attempts > 0 ? 'suspect' : 'failed';
 }
 
-/** Whether an end at this time is a failure, and neither a later reclaim nor what the settings ask for. */
+/**
+ * Whether a machine that ends at this time counts as failed. It does not if it has proved to work, or has reached the
+ * job count or lifetime in the pool's settings.
+ */
 function isEarly(
   { pool }: ComparisonInput,
   { joinedAt, hasWorked, attempts = 0 }: PoolMachine,
@@ -337,7 +344,8 @@ function stoppingSteps(
   const { machine, notes } = watched;
   const { name, id } = machine;
   if (input.driver.isAnonymous === true && id === undefined) {
-    // A request to a group cannot be withdrawn, so it keeps its place until there is a machine to stop.
+    // A request for an anonymous machine cannot be withdrawn, so we keep its record until there is a machine to stop,
+    // or the wait times out.
     if (entries[0] !== undefined) return [record({ kind: 'bind', name, id: entries[0].id, addresses: [] })];
     const owedMs = machine.acceptedAt === undefined ? input.pool.settings.startTimeoutMs : MANAGER_TIMES.owedMs;
     if (input.now - machine.requestedAt < owedMs) return [];

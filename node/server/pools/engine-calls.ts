@@ -20,7 +20,7 @@ export interface EngineCallsDependencies {
   readonly wake: () => void;
 }
 
-/** What calls have found out since the last round. */
+/** The results of the engine calls that have ended since the manager's last round. */
 export interface Outcomes {
   readonly changes: MachineChange[];
   readonly failures: PoolFailure[];
@@ -163,8 +163,8 @@ export class EngineCalls {
   }
 
   /**
-   * Stops a machine in the background, if a try is due. A failed stop is shown at its machine. It is no failure of the
-   * pool, because it must not delay starts.
+   * Stops a machine in the background, if a try is due. A failed stop is recorded as the machine's message. It does not
+   * count as a failure of the pool, because that would delay starts.
    */
   stop({ target, machine: name }: Extract<MachineStep, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#dependencies;
@@ -234,7 +234,8 @@ export class EngineCalls {
     this.#running[kind] += 1;
     const ended = call().finally(this.#dependencies.wake);
     try {
-      // Hanging starts and lists are problems of the pool. The other calls concern one machine, and must not block more.
+      // A hanging start or list is a problem of the whole pool, so it keeps its concurrency slot. Other calls concern
+      // one machine, so they free their slot after `slowCallMs`.
       await (kind === 'starts' || kind === 'lists' ? ended : withTimeout(ended, MANAGER_TIMES.slowCallMs));
     } finally {
       this.#running[kind] -= 1;

@@ -2,7 +2,10 @@ import type { BackoffLimits } from '../../../src/base/backoff.ts';
 import type { PoolProblem } from '../../../src/pools/pool.ts';
 
 export const MANAGER_LIMITS = {
-  /** The most concurrent calls of one pool. Each kind has its own limit, so that none waits for another. */
+  /**
+   * The maximum number of concurrent engine calls of one pool. Each kind of call has its own limit, so that no kind
+   * blocks another.
+   */
   starts: 16,
   stops: 8,
   /** The most commands of one pool in one proposal. */
@@ -13,11 +16,11 @@ export const MANAGER_LIMITS = {
   messageLength: 500,
   /** The number of pauses of a worker within `pausesWithinMs` after which its machine is replaced. */
   pauses: 3,
-  /** If it takes this many bad jobs to explain why machines end, their pool is blamed instead. */
+  /** If dying machines could only be explained by this many different bad jobs, the pool is blamed instead. */
   badJobs: 3,
   /** The number of random bytes in a machine's name. */
   nameBytes: 10,
-  /** After a round the next one waits this many times as long as it took. */
+  /** The pause after a round, as a multiple of the round's duration. It is capped at `tickMs`. */
   restPerWork: 20,
 } as const;
 
@@ -46,7 +49,9 @@ export const MANAGER_TIMES = {
   repeatMs: 10_000,
   /** How long a machine may be missing from the list of its engine although it exists. */
   listLagMs: 60_000,
-  /** How long a process that another member started has to join: its engine cannot be asked. */
+  /**
+   * How long a `local` machine that another member started has to join. This manager cannot ask that member's engine.
+   */
   foreignStartMs: 15_000,
   /** How long a lost worker has to return while its machine runs. */
   lostMs: 60_000,
@@ -57,9 +62,9 @@ export const MANAGER_TIMES = {
   lastWordsMs: 10_000,
   /** How long lists are frequent after a worker has begun to leave. */
   leavingMs: 2 * 60_000,
-  /** How long a group of anonymous machines is expected to fulfil a request that the pool has given up. */
+  /** How long an engine with anonymous machines may still deliver one for a request that the pool has given up. */
   owedMs: 24 * 3_600_000,
-  /** A problem ends this long after its pause if nothing has failed again. */
+  /** A pool's problem is cleared this long after its backoff has ended, if nothing has failed again. */
   problemKeptMs: 10 * 60_000,
   /**
    * The value of a worker's `--unreachable-exit`, and the margin that its `--idle-exit` adds to twice the pool's idle
@@ -68,7 +73,7 @@ export const MANAGER_TIMES = {
   selfExitMs: 5 * 60_000,
 } as const;
 
-/** How long a pool requests nothing after failures in a row. */
+/** The backoff during which a pool requests no machines after consecutive failures, by the kind of problem. */
 export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
   shortage: { minMs: 10_000, maxMs: 3 * 60_000 },
   refused: { minMs: 5_000, maxMs: 5 * 60_000 },
@@ -76,5 +81,5 @@ export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
   machine: { minMs: 5_000, maxMs: 10 * 60_000 },
 };
 
-/** The delays between two stops of a machine that is still listed, and between two tries to start its worker. */
+/** The backoff for retrying the stop of a machine that is still listed, and for retrying the start of its worker. */
 export const REPEATS: BackoffLimits = { minMs: 500, maxMs: 15_000 };

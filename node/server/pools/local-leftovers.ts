@@ -11,7 +11,7 @@ export interface LocalLeftoversDependencies {
 
 /**
  * Removes the files of the `local` machines that this member started for pools which it no longer manages. Their
- * workers exit when the successor removes them, but only this member can reach their folders.
+ * workers exit when the new manager removes the machines, but only this member can reach their folders.
  */
 export class LocalLeftovers {
   readonly #dependencies: LocalLeftoversDependencies;

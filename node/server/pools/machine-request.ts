@@ -25,7 +25,7 @@ export function machineRequest(settings: PoolSettings, { name, token, urls }: Id
     gpu: [total.gpu > 0 && total.gpu],
     resource: pairsOf(declared.resources),
     device: declared.devices ?? [],
-    // The worker reports its real platform, which is then compared with the declared one.
+    // Platform labels are left out, so that the worker reports its real platform for comparison with the declared one.
     label: pairsOf(declared.labels).filter((pair) => !PLATFORM_LABELS.some((label) => pair.startsWith(`${label}=`))),
     isolation: declared.isolation ?? [],
     deadline: [lifetimeMs !== undefined && formatDuration(lifetimeMs)],

@@ -48,7 +48,8 @@ export class PoolChecks {
     if (member === undefined) {
       throw new Fault('peerUnreachable', `no member with the engine ${settings.driver.engine} can be reached`);
     }
-    // A second plugin can replace the SSH key of the one that the manager runs.
+    // Only the manager may check a `fleeting` pool, because a second instance of the plugin can replace the SSH key of
+    // the manager's instance.
     if (settings.driver.kind === 'fleeting' && member !== manager && able.includes(manager)) {
       throw new Fault('peerUnreachable', `the member ${manager}, which runs the pool's plugin, cannot be reached`);
     }
@@ -71,10 +72,10 @@ export class PoolChecks {
     readonly file: string;
   }): Promise<DispatchAnswer<'checkPool'>> {
     const { replica } = this.#member;
-    // A secret may have been set a moment ago.
+    // Catch up first, because the driver may need a secret that was set a moment ago.
     await replica.barrier();
     const draft = { name, settings: withPlatform(replica.state, toPoolSettings(checkPoolFile(parseJson(file)))) };
-    // The token in the request admits nothing, because the machine has no record.
+    // No worker can join with the token in this request, because the machine has no record.
     const request = this.#requestOf(draft, machineName(name, randomBytes(MANAGER_LIMITS.nameBytes)));
     const link = this.#openLink(draft, MANAGER_TIMES.checkMs);
     try {

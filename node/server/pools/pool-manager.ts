@@ -28,7 +28,7 @@ export interface PoolManagerDependencies {
   readonly wake: () => void;
 }
 
-/** Manages one pool during one epoch. */
+/** Manages one pool for as long as it is assigned to this member. Each assignment has its own epoch and instance. */
 export class PoolManager {
   readonly tenure: NonNullable<Pool['manager']>;
   readonly #dependencies: PoolManagerDependencies;
@@ -138,7 +138,8 @@ export class PoolManager {
     if (outcome !== 'ended' && this.#calls.notesOf(name).isCounted !== true) {
       this.#calls.note(name, { isCounted: true });
       const kind = outcome === 'refused' ? outcome : 'machine';
-      // At lower levels only the pause slows down a job that keeps ending its machines.
+      // Without the feature `interruptions` we blame the pool, because only its backoff slows down a job that keeps
+      // killing its machines.
       const blamesJob = outcome === 'suspect' && clusterHas(this.#dependencies.replica.state, 'interruptions');
       this.#calls.fail({
         kind,
@@ -171,8 +172,8 @@ export class PoolManager {
   }
 
   /**
-   * Returns how many more machines the pool may have. Machines without a record count for the maximum too, and are
-   * reported as a problem if they fill it and outlast their stops.
+   * Returns how many more machines the pool may have. Listed machines without a record count towards the maximum too.
+   * They are reported as a problem if the pool is full and they survive repeated stops.
    */
   #vacancies(records: readonly PoolMachine[], steps: readonly MachineStep[]): number {
     const calls = this.#calls;
@@ -206,7 +207,7 @@ export class PoolManager {
     const isFirst = (problem?.failures ?? 0) === 0;
     if (failure.source !== 'job' || isFirst)
       this.#hasListProblem = failure.source === 'list' && (isFirst || this.#hasListProblem);
-    // An idle pool writes nothing to the log, even while its engine is down.
+    // Keep the problem unchanged, so that an idle pool writes nothing to the log while its engine is down.
     if (failure.source === 'list' && listedAt === null && machines.length === 0 && problem?.kind === failure.kind)
       return problem;
     return afterFailure(problem, failure, now);
@@ -244,7 +245,7 @@ export class PoolManager {
     const requestOf = (name: string): MachineRequest => this.#dependencies.requestOf(this.#pool, name);
     const reserved = changes.filter(({ kind }) => kind === 'request').length;
     const stops = steps.filter((step) => step.kind === 'stop');
-    // Stops that keep failing come last.
+    // Stops that keep failing come last, so that they do not use up the limit of concurrent stops.
     for (const step of stops.sort((a, b) => calls.stopsOf(a.target.id) - calls.stopsOf(b.target.id)))
       if (!this.#runsJobs(step.target.id)) calls.stop(step);
     for (const step of steps) {
@@ -255,7 +256,8 @@ export class PoolManager {
       );
       if (!isChanging) calls.start(requestOf(step.name), 'repeated');
     }
-    // An engine may forget a machine, and the reason for its end, as soon as its worker has left.
+    // We list often while a worker is leaving, because the engine may forget the machine, and the reason for its end,
+    // as soon as the worker has left.
     const isLeaving = ({ name }: PoolMachine): boolean =>
       this.#dependencies.now() - (calls.notesOf(name).leavingAt ?? -Infinity) < MANAGER_TIMES.leavingMs;
     const isBusy = steps.length > 0 || records.some((machine) => isUnsettled(machine) || isLeaving(machine));

@@ -10,15 +10,15 @@ export interface Evidence {
   readonly now: Timestamp;
   readonly machines: readonly WatchedMachine[];
   readonly jobsPerMachine: number | undefined;
-  /** Whether machines have been ending under their jobs, so that an idle machine that lasts proves nothing. */
+  /** Whether machines have been dying while running jobs, so that an idle machine that survives proves nothing. */
   readonly needsJob: boolean;
   /** When the engine was last asked for a list, if it answered. */
   readonly listedAt: Timestamp | null;
 }
 
 /**
- * Returns the pool's problem after a failure. A failure during a pause began before the pause and changes nothing, so
- * ten machines that fail together count once.
+ * Returns the pool's problem after a failure. A failure during the backoff stems from an earlier request and changes
+ * nothing, so ten machines that fail together count once.
  */
 export function afterFailure(
   problem: PoolProblem | null,
@@ -35,7 +35,9 @@ export function afterFailure(
   return { kind, message, since: problem?.since ?? now, failures: before + 1, retryAt };
 }
 
-/** Whether the pool has shown since its last failure that it works, or has had no reason to fail for a long time. */
+/**
+ * Whether the problem can be cleared: the pool has worked since its last failure, or has been quiet for a long time.
+ */
 export function isSolved(
   problem: PoolProblem,
   { now, machines, listedAt, needsJob, jobsPerMachine = Infinity }: Evidence,

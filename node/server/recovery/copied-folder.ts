@@ -6,6 +6,7 @@ import { nodeId } from '../../platform/messages/declarations.ts';
 import { copyKindSchema } from '../p2p/log-position.ts';
 import type { DataFolder } from '../storage/data-folder.ts';
 
+/** The name of the marker file that `stopAsCopy` leaves in the data folder. */
 export const COPIED_FILE = 'copied.json';
 
 /** The record that the member `witness` has refused this node, because its data folder is a copy. */
@@ -19,8 +20,8 @@ export async function expectNotCopied(folder: DataFolder): Promise<void> {
 }
 
 /**
- * Stops a copy, and leaves a file in its data folder. Without the file, a later start could pass while the original
- * or the witness is away.
+ * Stops a node whose data folder is a copy, and leaves a marker file there. Without the file, a later start could
+ * succeed while the original node, or the member that detected the copy, is down.
  * @throws Rejection always
  */
 export async function stopAsCopy(

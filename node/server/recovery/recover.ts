@@ -10,7 +10,7 @@ import type { LogStore } from '../storage/ports.ts';
 import { openStateStore } from '../storage/state-store.ts';
 import { onlyVoter, forkCluster } from './cluster-fork.ts';
 
-/** The data of a cluster that one data folder contains. */
+/** A summary of what the data folder of one surviving member holds, for choosing the member to recover from. */
 export interface Survivor {
   readonly nodeId: NodeId;
   readonly clusterId: string;
@@ -138,7 +138,7 @@ async function recover(folder: DataFolder, log: LogStore, survivor: Survivor): P
   const { nodeId, lastIndex, commitIndex } = survivor;
   const clusterId = newId();
   await folder.rebind(clusterId, nodeId);
-  // These files describe the old cluster.
+  // Remove the files that describe the old cluster.
   await folder.removeSecret('join.token');
   await folder.removeSecret('introduction.json');
   await folder.removeSecret('removed.json');

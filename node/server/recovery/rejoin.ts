@@ -99,7 +99,8 @@ export interface PendingRejoin {
 }
 
 /**
- * Returns how the node joins at its start, or null if it need not. Completes a preparation that a crash interrupted.
+ * Returns the token and the signed succession with which the node must join at its start, or null if no rejoin is
+ * pending. Completes a preparation that a crash interrupted.
  */
 export async function pendingRejoin(folder: DataFolder): Promise<PendingRejoin | null> {
   const rejoining = await readRejoining(folder);

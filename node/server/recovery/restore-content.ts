@@ -26,7 +26,7 @@ export type WriteContent = (put: PutBlob) => Promise<ContentSource>;
 
 /** The bucket that a restored cluster gets. */
 export interface NewStorage extends Pick<BucketRecord, 'address' | 'spaceBytes'> {
-  /** The prefix, as this process reaches it. */
+  /** The bucket and key prefix, with the settings that this process uses to access them. */
   readonly target: StorageTarget;
   /** The credentials for the bucket. If they are absent, each member uses those of its machine. */
   readonly credentials: StoredCredentials | undefined;

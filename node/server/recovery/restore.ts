@@ -118,7 +118,8 @@ function expectLevelOfBuckets({ level }: BackupHead): void {
 }
 
 /**
- * Whether the folder is the root of a file system, which cannot be replaced.
+ * Whether the folder must be filled in place instead of being replaced: it is a mount point, or contains `lost+found`
+ * or an unfinished restore.
  * @throws as `expectNoData`
  */
 async function isEmptyVolume(dataDir: string): Promise<boolean> {

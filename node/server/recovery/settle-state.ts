@@ -49,7 +49,8 @@ export async function settleState(
   const lost = new LostContent(content);
   const { outputs, logs, freed } = await settleAttempts(store, lost);
   const state = await loadState(store, layers);
-  // The fork removes all nodes before the level is raised, so `raiseLevel` takes this for a new cluster.
+  // `forkCluster` removes all node records before the level is raised, so `raiseLevel` will treat the cluster as new.
+  // We therefore apply `memoryAfterRaise` here, while the state still has its nodes.
   if (state.cluster !== null && level > levelOf(state))
     state.cluster = { ...state.cluster, ...memoryAfterRaise(state) };
   // Jobs that end here must not be purged at once, however old the backup is. The clock of the cluster stays as it

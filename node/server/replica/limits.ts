@@ -1,9 +1,9 @@
 import type { RaftOptions } from '../../../raft/index.ts';
 import type { TimingConfig } from '../config/config.ts';
 
-/** Internal limits of the replica. Clients notice them only as `overloaded`. */
+/** Internal limits of the replica. Exceeding `proposalBytes` gives `tooLarge`; a full backlog gives `overloaded`. */
 export const REPLICA_LIMITS = {
-  /** The most bytes and the most proposals in one log entry. */
+  /** The limits for packing proposals into one log entry. A larger proposal gets an entry of its own. */
   entryBytes: 256 * 1024,
   entryProposals: 4096,
   /**
@@ -19,7 +19,7 @@ export const REPLICA_LIMITS = {
   /** The number and total size of entries that may be applied in memory but not yet written to the state's database. */
   unwrittenEntries: 4096,
   unwrittenBytes: 16 * 1024 * 1024,
-  /** The log is compacted when it has this much, including what the last compaction kept. */
+  /** The log is compacted when it exceeds this many entries or bytes, including what the last compaction kept. */
   compactEntries: 10_000,
   compactBytes: 64 * 1024 * 1024,
   /** A compaction keeps this many entries for slow followers. */
@@ -67,8 +67,8 @@ export type ReplicaLimits = Readonly<Record<keyof typeof REPLICA_LIMITS, number>
 export type ReplicaTimes = Readonly<Record<keyof typeof REPLICA_TIMES, number>>;
 
 /**
- * Returns the options of the Raft core, with times converted to ticks. The sizes suit one sync of the log and one frame
- * between members.
+ * Returns the options of the Raft core, with times converted to ticks. An append is small enough for one disk sync and
+ * one network frame.
  */
 export function raftOptions(timing: TimingConfig): RaftOptions {
   return {
@@ -78,7 +78,7 @@ export function raftOptions(timing: TimingConfig): RaftOptions {
     maxAppendBytes: 1024 * 1024,
     maxInflightAppends: 64,
     maxInflightBytes: 16 * 1024 * 1024,
-    // This equals the limit of one entry of commands. The event loop is blocked while these entries are applied.
+    // Applying blocks the event loop, so one batch is limited to the same size as `entryBytes`.
     maxApplyBytes: 256 * 1024,
     reads: 'readIndex',
   };

@@ -10,7 +10,7 @@ export const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
 
 type DebugLogger = { debug(fields: object, message: string): void };
 
-/** Records that names are used, so that they expire later. */
+/** Records uses of named content, such as caches and images, to postpone its expiry. */
 export class NameUses {
   readonly #state: Pick<StateAccess, 'propose'>;
   readonly #logger: DebugLogger;

@@ -9,7 +9,10 @@ const REVIEW_MS = 1_000;
 /** The number of election timeouts that a member may be without contact. It allows an election to be repeated twice. */
 const ELECTION_TIMEOUTS = 5;
 
-/** A request with this fault has had no effect. Clients recognise it by its limit, and try another member. */
+/**
+ * The fault with which a member without a quorum refuses requests. The request has had no effect. Clients recognise the
+ * fault by `limit.name`, and try another member.
+ */
 export class QuorumLost extends Fault {
   readonly limit: { readonly name: 'quorumLossMs'; readonly value: number };
 
@@ -21,14 +24,17 @@ export class QuorumLost extends Fault {
 
 type Consensus = Pick<Replica['consensus'], 'role' | 'leader' | 'electionElapsed'>;
 
-/** Decides when this member sends its clients away, because it may be missing changes and revocations. */
+/**
+ * Decides when this member refuses clients because it has lost contact with the quorum, and so may be missing changes
+ * and revocations.
+ */
 export class QuorumContact {
   readonly #consensus: Consensus;
   readonly #limitMs: number;
   readonly #silentTicks: number;
   /**
-   * The reviews in a row without contact. They are counted instead of time, because a suspended process could not hear
-   * the leader.
+   * The number of consecutive periodic checks that found no contact. We count checks instead of elapsed time, because a
+   * process cannot hear the leader while it is suspended.
    */
   #missedReviews = 0;
   #timer: Repeating | null = null;

@@ -25,7 +25,7 @@ import type { LogStore } from '../storage/ports.ts';
 import type { Runtime } from './runtime.ts';
 import { TickClock, TickWatch } from './ticks.ts';
 
-/** The part of the election timeout that may pass after a message of the leader before a follower wakes up. */
+/** The fraction of the election timeout for which a follower may sleep after a message from the leader. */
 const UNWATCHED_SHARE = 0.6;
 
 /** Receives the core's effects for the rest of the replica, in the order in which they happened. */
@@ -65,7 +65,7 @@ export class RaftLoop {
   readonly #raft: Raft;
   readonly #listener: RaftListener;
   readonly #clock: TickClock;
-  /** The watch for lost time, or null when reads do not depend on a lease. */
+  /** Detects timer delays that would make a read lease unsafe. Null when reads do not depend on a lease. */
   readonly #watch: TickWatch | null;
   #ballot: Pick<HardState, 'term' | 'vote'>;
   #persisting: { readonly since: number; reportedAt: number | null }[] = [];
@@ -164,10 +164,10 @@ export class RaftLoop {
   }
 
   /**
-   * Returns how many ticks may pass before the timer must go off. If the machine is so busy that a follower does not
-   * wake up as planned, the time beyond the plan is not counted, because the leader may be as slow. So a follower plans
-   * one heartbeat interval ahead. Just after it has heard from the leader it plans a little further, so that the next
-   * heartbeats postpone the timer before it goes off.
+   * Returns how many ticks may pass before the timer must fire. If a follower's timer fires late, the delay does not
+   * count towards the election timeout, because the leader may be just as overloaded. A follower therefore sleeps for
+   * only one heartbeat interval. Just after a message from the leader it sleeps a little longer, so that the next
+   * heartbeat postpones the timer before it fires.
    */
   #quietTicks(): number {
     const { heartbeatMs, electionMs, tickMs } = this.#timing;

@@ -68,7 +68,7 @@ export interface ReplicaListener {
   fatal(error: unknown): void;
 }
 
-/** Decides which commands of this node are proposed, by what only this node knows. */
+/** Filters this node's commands before they are proposed, using information that is not in the replicated state. */
 export interface ProposalGate {
   /** @returns a result for each command: its own refusal, or what `propose` returned for it */
   pass(
@@ -206,8 +206,8 @@ export class Replica {
   }
 
   /**
-   * The position that this node shows to other members. The applied index counts as a promise, because a node applies
-   * only entries that are committed and on its own disk.
+   * The position that this node reports to other members for `CopyCheck`. The applied index serves as `Promises.index`,
+   * because a node applies only entries that are committed and on its own disk.
    */
   get position(): RaftPosition {
     const { ballot, core } = this.#loop;

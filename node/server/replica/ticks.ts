@@ -5,8 +5,8 @@ import type { Runtime, Timer } from './runtime.ts';
 const POSTPONING_FACTOR = 1.5;
 
 /**
- * A safety margin for leases. Clocks of different nodes run at different speeds, and a voter's promise may begin just
- * before one of its ticks.
+ * A safety margin for read leases, as a fraction. Clocks of different nodes run at different speeds, and a voter may
+ * have granted the lease just before one of its ticks.
  */
 const DRIFT_MARGIN = 0.07;
 
@@ -117,9 +117,9 @@ export class TickClock {
 }
 
 /**
- * Detects delays that ticks do not show. The core measures time only in ticks, and timers fire late: slightly each
- * time, or by much when the process was suspended. A lease that is young in ticks may then have expired for the voters
- * that granted it. Any such delay is detected before the next read is answered.
+ * Detects when real time has run ahead of the tick count. The core measures time only in ticks, and timers fire late:
+ * slightly each time, or by much when the process was suspended. A lease that is still valid by the tick count may then
+ * have expired for the voters that granted it. The check runs before each read is answered.
  */
 export class TickWatch {
   readonly #limitMs: number;

@@ -107,7 +107,8 @@ export class KeyRotator {
     this.#tidyAt = performance.now() + TIDY_MS;
     const before = keysOf(replica.state);
     const keyIds = before.retired.filter((key) => !isKeyNeeded(replica.state, key, clock.now())).map(({ id }) => id);
-    // A text that a member encrypted just before the switch may have reached the log after the rotation.
+    // Re-encrypt before keys are dropped, because a text that a member encrypted just before the switch may have
+    // reached the log after the rotation.
     if (keyIds.length > 0 || keys.otherKeys?.some(({ use }) => use === 'restored')) await resealAll(replica, keys);
     if (keyIds.length > 0) await this.#propose(before, { kind: 'forget', keyIds });
     const record = keysOf(replica.state);
@@ -120,7 +121,7 @@ export class KeyRotator {
   /**
    * Sends the request to all these members.
    * @param answered receives the members that have answered
-   * @throws Fault `peerUnreachable` that names the other members
+   * @throws Fault `peerUnreachable` that names the members whose request failed
    */
   async #askAll(members: readonly NodeId[], request: Omit<KeyRequest, 'kind'>, answered = new Set<NodeId>()) {
     const failures = await Promise.all(

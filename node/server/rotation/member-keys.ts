@@ -40,7 +40,7 @@ export class MemberKeys {
       const held = { clusterKey: ring.clusterKey, otherKeys: ring.otherKeys };
       const desired = request.key === undefined ? desiredKeys(held, record) : withKey(held, request.key);
       if (!isSame(held, desired)) await ring.replace(desired);
-      // The host for blobs learns who is a member before it answers.
+      // Drop non-members before `connectWithRing`, so that the blob thread knows the current members when we answer.
       if (record.phase === 'closing') dropStrangers();
       await connectWithRing();
     });
@@ -56,7 +56,7 @@ function desiredKeys(keys: Keys, { phase, keyId, retired }: KeysRecord): Keys {
   if (phase === 'distributing') return keys;
   const held: OtherKey = { use: 'accepted', key: keys.clusterKey };
   const all = [held, ...keys.otherKeys];
-  // After a restore, the record names a key of the original cluster.
+  // After a restore, the record names a key of the original cluster, so we fall back to the member's current key.
   const current = all.find(({ key }) => keyIdOf(key) === keyId) ?? (phase === 'done' ? held : null);
   if (current === null) throw new Fault('corrupt', 'the new cluster key is missing from the data folder');
   const isKept = ({ key }: OtherKey): boolean => phase !== 'done' || retired.some(({ id }) => id === keyIdOf(key));

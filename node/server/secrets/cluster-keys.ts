@@ -46,8 +46,8 @@ export function perKey<T>(derive: (key: Uint8Array) => T): (key: Uint8Array) => 
 }
 
 /**
- * Returns the key for what belongs to an attempt or a machine that began at this time. The log decides which key that
- * is, so it is the same at every member and stays the same through a rotation.
+ * Returns the cluster key that was current when an attempt or a machine began, from which its tokens are derived. The
+ * replicated state decides which key that is, so every member gets the same one, even after a rotation.
  */
 export function keyAt(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = Infinity): Uint8Array {
   const record = keys.state?.cluster?.keys;
@@ -57,7 +57,7 @@ export function keyAt(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = I
 }
 
 /**
- * Returns the keys that verify what belongs to an attempt or a machine. A retired key is included only if the attempt
+ * Returns the keys that may verify the tokens of an attempt or a machine. A retired key is included only if the attempt
  * or machine began before the key was retired.
  */
 export function keysSince(keys: Omit<IssuingKeys, 'clusterId'>, began: Timestamp = Infinity): Uint8Array[] {

@@ -56,7 +56,8 @@ export class KeyRing implements Keys {
   /** Stores the keys, and then uses them. Calls must not overlap. */
   async replace(keys: Keys): Promise<void> {
     const { clusterKey, otherKeys } = keys;
-    // Both current keys are among the others while `cluster.key` changes, so a crash loses neither.
+    // Write the old and the new key to the file of other keys first, so that a crash while `cluster.key` changes loses
+    // neither.
     if (Buffer.compare(clusterKey, this.clusterKey) !== 0)
       await writeOthers(this.#folder, [...otherKeys, { use: 'accepted', key: clusterKey }]);
     await this.#folder.writeSecret(CLUSTER_KEY, encodeKey(clusterKey));

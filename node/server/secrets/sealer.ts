@@ -53,8 +53,8 @@ export class SecretSealer {
 }
 
 /**
- * Returns the value of a secret for a job. A job never gets a secret of pools, even if it named the secret before that
- * was set.
+ * Returns the value of a secret for a job. A job never gets a secret that is reserved for pools, even if the job was
+ * submitted before the secret was set.
  */
 export function revealSecret(dependencies: RevealDependencies, secret: NamedSecret): RevealedSecret {
   return reveal(dependencies, secret, 'jobs');

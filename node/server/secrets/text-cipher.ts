@@ -38,7 +38,7 @@ export class TextCipher {
 
   /**
    * Encrypts a text with the current key.
-   * @param label what the text is, so that nobody can pass it off as another one
+   * @param label authenticated as associated data, so that the ciphertext cannot be decrypted under another label
    */
   encrypt(label: string, text: string): string {
     const nonce = randomBytes(NONCE_BYTES);

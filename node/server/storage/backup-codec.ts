@@ -75,7 +75,8 @@ export async function readBackup(chunks: AsyncIterable<Uint8Array>): Promise<Bac
   const version = front.readUInt8(4);
   if (version > LATEST_LEVEL) {
     const known = `this program supports up to ${LATEST_LEVEL}: install the version that created it, or a newer one`;
-    // The checksum cannot distinguish damage from a later version, which may compute it differently.
+    // The message names both causes, because a later version may compute the checksum differently, so we cannot check
+    // for damage.
     const otherwise = 'If there is no such version, this backup is damaged: use another backup';
     throw new Rejection('wrongVersion', `the backup has cluster level ${version}, and ${known}. ${otherwise}`);
   }

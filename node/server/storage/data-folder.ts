@@ -19,7 +19,10 @@ export const FORMAT_VERSION = LATEST_LEVEL;
 /** The version of a new folder, which every program can open until the cluster has a higher level. */
 const FIRST_VERSION = 1;
 const FORMAT_FILE = 'format.json';
-/** Where a restore builds a data folder inside a volume. While it exists, the rest of the volume is incomplete. */
+/**
+ * The name of the folder in which a restore builds a data folder inside a volume. While it exists, the rest of the
+ * volume is incomplete.
+ */
 export const RESTORING = '.restoring';
 
 export interface FolderFormat {
@@ -46,8 +49,9 @@ export interface DataFolder {
    */
   bindCluster(clusterId: string): Promise<void>;
   /**
-   * Accepts data of a level, durably and permanently: programs that do not support it refuse the folder from now on.
-   * @returns false when this program does not support it either
+   * Raises the folder's format version to this level, durably and permanently. Programs that do not support the level
+   * refuse the folder from now on.
+   * @returns false if this program does not support the level either
    */
   prepareLevel(level: number): Promise<boolean>;
   /** Assigns the folder to another cluster after a recovery, or to a new node (`nodeId` null) that joins again. */

@@ -11,28 +11,29 @@ export type IdSet =
 
 export interface WalkedId {
   readonly id: JobId;
-  /** False if the walk has only passed this id. A caller that has no time left can continue below it. */
+  /** False if the walk visited this id without finding it in the set. The id can still serve as a cursor. */
   readonly isInSet: boolean;
 }
 
 /** A string that sorts after every id. */
 const AFTER_IDS = '~';
 /**
- * The number of keys in one read. It grows while most of them are used, and is small for a set that is skipped through.
+ * The bounds on the number of keys in one read. Reads grow while most of their keys are used, and stay small when most
+ * are skipped.
  */
 const READ_KEYS = { min: 8, max: 512 } as const;
 
 /**
- * Returns an id that is at most `bound`, such that the set has no higher one up to `bound`; null if it has none at
- * all. The result equals `bound` only if that is in the set. Ids above an earlier bound are not considered again.
- * A promise means that keys must be read first, and that the call must be repeated after it.
+ * Moves a descending cursor over a set down to `bound`. Returns an id of at most `bound` such that the set has no id
+ * between the two, or null if the set has no id up to `bound`. The result equals `bound` only if `bound` is in the set.
+ * The cursor never moves back up. A promise means that keys must be read first: await it and call again.
  */
 type Descend = (bound: string) => string | null | Promise<void>;
 
 /**
  * Yields the ids of a set that are below `before`, newest first. In an intersection, each set skips to the position of
- * the previous one (a leapfrog join), so the walk has at most as many steps as the smallest set has ids. An id that is
- * only passed belongs to the last set of an intersection.
+ * the previous one (a leapfrog join), so the walk has at most as many steps as the smallest set has ids. An id with
+ * `isInSet: false` always belongs to the last set of an intersection.
  */
 export async function* walkIds(
   { database, snapshot }: { readonly database: StateDatabase; readonly snapshot: DatabaseSnapshot },

@@ -17,8 +17,8 @@ const LABELS_MAX = 8;
 const PROJECTS_MAX = 64;
 
 /**
- * Up to this many live jobs are sorted in memory for each search. Their keys in the database lie between those of
- * many jobs that have ended, and LevelDB must skip these until it has compacted them.
+ * Up to this many live jobs are sorted in memory for each search instead of read from the database. There, their keys
+ * lie between the tombstones of many ended jobs, which LevelDB must skip until it has compacted them.
  */
 const SORTED_JOBS_MAX = 10_000;
 
@@ -56,7 +56,8 @@ export function candidatesOf({ filter, projects, live }: StoredJobSearch, contex
     ...propertiesOf(filter).map(ofProperty),
     states === undefined ? null : union(includesLive ? [liveJobs, ...inFinalStates] : inFinalStates),
     terms.length === 0 ? null : withTerms(intersection(terms)),
-    // The projects come last, so that the cursor of a page does not reveal which jobs of others match the filter.
+    // The projects come last, so that the cursor of a page does not reveal which jobs of other projects match the
+    // filter.
     filter.project === undefined ? null : inProjects([filter.project], withTerms),
     projects === undefined ? null : inProjects(projects, withTerms),
   ].filter((set) => set !== null);

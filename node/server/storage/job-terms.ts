@@ -17,6 +17,7 @@ export const TERM_ROWS = { gte: '#t', lt: '#u' } as const;
 /** Deeper projects share the term of their ancestor at this depth, which limits the rows of a job. */
 const PROJECT_DEPTH = 4;
 
+/** The texts of the search terms, by the property that they index. */
 export const TERMS = {
   defaultProject: 'default project',
   defaultQueue: 'default queue',
@@ -45,7 +46,7 @@ function termsOf({ id, spec, plan, past }: FinalJob): string[] {
   if (plan.queue === DEFAULT_NAME) terms.push(TERMS.defaultQueue);
   if (spec.name !== undefined) terms.push(TERMS.name(spec.name));
   for (const [name, value] of Object.entries(spec.labels ?? {})) {
-    // This label has rows in state-index.ts.
+    // `BUILD_LABEL` needs no term, because it has rows in state-index.ts.
     if (name !== BUILD_LABEL) terms.push(TERMS.label(name, value));
   }
   const runner = past.at(-1)?.runner;

@@ -12,9 +12,12 @@ const MIB = 1024 * 1024;
 /** Free space that the databases of the log and the state may need for a write and the compaction that it causes. */
 const NEEDED: DiskShare = { part: 0.01, bytes: 32 * MIB };
 const RESERVED: DiskShare = { part: 0.02, bytes: 64 * MIB };
-/** No reserve is made when less is free. It is more than the space below which the runner process ends jobs. */
+/**
+ * The reserve file is written only while at least this much is free. This is above the threshold at which the runner
+ * process ends jobs for lack of space.
+ */
 const AMPLE: DiskShare = { part: 0.05, bytes: 512 * MIB };
-/** A job that fills the disk is ended, and its files are removed, within this time. */
+/** How long a write waits for space. Within this time, a job that fills the disk is ended and its files are removed. */
 const WAIT_MS = 5_000;
 const POLL_MS = 20;
 /** How often the reserve is checked. It is also the delay after a start, so that short-lived nodes do not write one. */
@@ -23,6 +26,7 @@ const RESERVE_EVERY_MS = 30_000;
 /** Resolves when a write to the log or the state may begin. */
 export type EnsureRoom = () => Promise<void>;
 
+/** An `EnsureRoom` that never waits for disk space. */
 export const ANY_ROOM: EnsureRoom = async () => {};
 
 export interface LogRoomDependencies {
@@ -42,7 +46,8 @@ export interface LogRoomOptions {
 
 /**
  * Keeps disk space for the log and the state, because a node exits when it cannot write them. A file in the data folder
- * reserves the space. The file is removed only when the disk stays full although the jobs that fill it are ended.
+ * reserves the space. The file is removed only if the disk is still full after the jobs that fill it have had time to
+ * be ended.
  */
 export class LogRoom {
   readonly #dependencies: LogRoomDependencies;
@@ -70,7 +75,7 @@ export class LogRoom {
     if (this.#isBelow(NEEDED)) this.#release();
   }
 
-  /** Makes the reserve later, and again after it was used. */
+  /** Starts a timer that writes the reserve file whenever it is missing. */
   keepReserve(): void {
     this.#timer = setInterval(() => {
       this.#making ??= this.makeReserve().finally(() => (this.#making = null));

@@ -9,7 +9,7 @@ import { storageError } from '../../platform/fs/storage-error.ts';
 export const NODE_FILE = 'node.json';
 /** The settings of the last start, in the format of a configuration file. */
 export const SETTINGS_FILE = 'settings.json';
-/** The settings that those of the last start replaced, in the same format. */
+/** The settings that were in effect before those in `SETTINGS_FILE`, in the same format. */
 export const PREVIOUS_SETTINGS_FILE = 'previous-settings.json';
 
 /**

@@ -103,9 +103,9 @@ export interface StateStore {
   dump(): Promise<{ readonly applied: Index; readonly chunks: AsyncIterable<Uint8Array>; close(): Promise<void> }>;
   /**
    * Computes a digest of the records as they are after the writes requested so far, without later ones. It takes
-   * seconds, and leaves most of the time to others.
-   * @param from the key from which on records are included; see `StateDigest.next`
-   * @param signal ends it early; then it rejects
+   * seconds, and pauses often so that it does not block the event loop.
+   * @param from the first key to include; see `StateDigest.next`
+   * @param signal aborts the computation, which then rejects
    */
   digest(from: string, signal: AbortSignal): Promise<StateDigest>;
   close(): Promise<void>;

@@ -93,11 +93,11 @@ export async function* readJobRows(database: StateDatabase): AsyncGenerator<Data
 }
 
 /**
- * Makes all that was written to a database durable, without a sync in its write path. LevelDB 1.20's CompactRange calls
- * TEST_CompactMemTable before it looks at the range (db_impl.cc): it waits until the memtable is a synced table that
- * the synced manifest names. It reports no error, but after a failure every later write fails, so one write is made to
- * detect it. It also skips the flush if a concurrent write takes the request into its own batch. Only a flush removes
- * the write-ahead log, so it is repeated until that is gone.
+ * Makes everything that was written to a database durable, although ordinary writes are not synced. We use
+ * CompactRange, which in LevelDB 1.20 first calls TEST_CompactMemTable (db_impl.cc) and so waits until the memtable is
+ * a synced table named by the synced manifest. CompactRange reports no errors, but after a failure every later write
+ * fails, so we make one write to detect that. It also skips the flush if a concurrent write merges the request into its
+ * own batch, so we repeat it until the old write-ahead log is gone, which only a flush removes.
  */
 export async function flushDatabase(database: StateDatabase): Promise<void> {
   const unflushed = await logNames(database.location);
@@ -142,7 +142,7 @@ export async function* readParts(
   const iterator = database.iterator({ ...range, fillCache: false, highWaterMarkBytes: READ_BYTES });
   const read = (): Promise<DatabaseRow[]> => {
     const rows = iterator.nextv(READ_ROWS);
-    // The read may fail before anyone awaits it.
+    // The read may fail before anyone awaits it, which must not count as an unhandled rejection.
     rows.catch(() => undefined);
     return rows;
   };
@@ -210,7 +210,7 @@ export function addOperations(
   format: RecordFormat,
 ): void {
   const place = recordLocationOf(record);
-  // Records of other tables, such as `revived`, can have the key of a job.
+  // Check the table, because records of other tables, such as `revived`, can have the key of a job.
   const former = record.table === 'job' ? formerJobs.get(record.key) : undefined;
   if (former !== undefined) for (const { key } of indexRowsOf(former)) operations.push({ type: 'del', key });
   operations.push(
@@ -228,8 +228,9 @@ export function addOperations(
 }
 
 /**
- * Returns the records to write, without the log locations of jobs that are no longer kept. `apply` cannot detect those.
- * @param changed by table and key, all that changes at once
+ * Returns the records to write, without the log locations of jobs that have been purged. `apply` cannot filter them,
+ * because it cannot read final jobs.
+ * @param changed all records of the batch, by their key in the database
  */
 export async function withoutOrphans(
   database: StateDatabase,
@@ -246,7 +247,7 @@ export async function withoutOrphans(
     else if (changedJob.value === null) gone.add(job);
   }
   const jobs = [...unsure];
-  // Nearly all of these jobs are final by now.
+  // Nearly all of these jobs are final by now, so we look among the final jobs first.
   const final = jobs.length === 0 ? [] : await database.getMany(jobs.map((job) => FINAL_JOB_PREFIX + job));
   const others = jobs.filter((_, i) => final[i] === undefined);
   const live = others.length === 0 ? [] : await database.getMany(others.map((job) => TABLE_PREFIXES.job + job));

@@ -4,7 +4,10 @@ import type { StateDigest } from './ports.ts';
 import type { DatabaseRow } from './state-database.ts';
 import { tableOf } from './state-keys.ts';
 
-/** Enough for about fifty thousand jobs, which take less than two seconds of processor time. */
+/**
+ * The number of characters that one digest covers. That is about fifty thousand jobs, and takes less than two seconds
+ * of processor time.
+ */
 const DIGEST_CHARACTERS = 32 * 1024 * 1024;
 /** Records are hashed in steps of this size. Between two of them, the caller may let the event loop run. */
 const STEP_CHARACTERS = 64 * 1024;

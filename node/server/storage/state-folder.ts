@@ -10,8 +10,8 @@ import { readIfPresent, removeTemporaryFiles, syncFolder, writeDurably } from '.
  */
 const POINTER = 'state.current';
 /**
- * Names a received state that is complete but not live yet. The log decides whether it becomes live: once the log
- * begins after that snapshot, the old state can no longer be used.
+ * The file that names a received state which is complete but not live yet. The log decides whether that state becomes
+ * live: once the log begins after its snapshot, the old state can no longer be used.
  */
 const NEXT = 'state.next';
 const FIRST = 'state-1';

@@ -267,7 +267,7 @@ function createStateStore(
    */
   async function* verifiedRows(snapshot: DatabaseSnapshot): AsyncGenerator<DatabaseRow> {
     const verified = watch.checkAll();
-    // The check may fail before anyone awaits it.
+    // The check may fail before anyone awaits it, which must not count as an unhandled rejection.
     verified.catch(() => undefined);
     yield* readRows(database, { ...ALL_RECORDS, snapshot });
     await verified;

@@ -10,7 +10,10 @@ import { seal, unseal } from './sealed.ts';
 import { type StateOperation, readApplied, type DatabaseRow, type StateDatabase } from './state-database.ts';
 import { JOB_RECORDS } from './state-keys.ts';
 
-/** This key is the first of the index, so a program that clears the index removes it before any term. */
+/**
+ * The key of the build's progress. It sorts first in the index, so a program that clears the index removes it before
+ * any term.
+ */
 const PROGRESS_KEY = '#!terms';
 const [FINAL_JOBS] = JOB_RECORDS;
 const NOTHING = new Uint8Array(0);
@@ -40,9 +43,8 @@ interface TermIndexDependencies {
 /**
  * Keeps the rows of job-terms.ts in step with the final jobs. Version 0.4.0 ignores these rows, and snapshots lack
  * them, so they are built in the background while the node works.
- *
- * Each batch stores the progress of the build together with the applied index. If that differs from the applied index
- * of the database, an earlier version has written since, and the build starts again.
+ * Each batch stores the progress of the build together with the applied index. If that index differs from the
+ * database's, an earlier version has written since, and the build starts again.
  */
 export class TermIndex {
   readonly #dependencies: TermIndexDependencies;
@@ -82,7 +84,7 @@ export class TermIndex {
   }
 
   /**
-   * Adds the operations that belong into the batch of these records.
+   * Adds the term changes of these records, and the build's progress, to a batch.
    * @param formerJobs the result of `readFormer`
    */
   addOperations(

@@ -4,9 +4,9 @@ import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { seal, unseal } from './sealed.ts';
 
 /**
- * A second copy of term and vote. LevelDB skips damaged records of its write-ahead log without an error, and voting
- * twice in one term breaks consensus. The file is written after the database, so it is never newer than an undamaged
- * one.
+ * A second copy of the term and vote. It is needed because LevelDB skips damaged records of its write-ahead log without
+ * an error, and voting twice in one term breaks consensus. The file is written after the database, so a file that is
+ * newer proves that the database is damaged.
  */
 export interface VoteFile {
   read(): Promise<Ballot | null>;

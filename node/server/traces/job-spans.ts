@@ -4,11 +4,11 @@ import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 import type { SpanAttributes, TraceSpan } from './span.ts';
 import { type AttemptPart, type JobSpanContext, partSpanId } from './trace-ids.ts';
 
-/** What a member has seen of a job that its record does not keep. The member knows it only if it was running then. */
+/** Facts about a job that its record does not keep. A member knows them only if it was running when they happened. */
 export interface ObservedJob {
   /** When a client retried the job. */
   readonly retriedAt?: Timestamp;
-  /** When the attempt ended for which the job had waited at its runner. */
+  /** For a successor, when its predecessor ended and freed the resources. */
   readonly roomAt?: Timestamp;
   /** How many attempts had ended when the job was last assigned to wait at a runner. */
   readonly attemptsBefore?: number;

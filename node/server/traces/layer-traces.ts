@@ -5,9 +5,12 @@ import type { SpanContext } from '../../../src/jobs/traceparent.ts';
 import type { ChangeEvent, ClusterState } from '../../../src/state/index.ts';
 import type { TraceSpan } from './span.ts';
 
-/** Makes the spans of the work of a layer that consists of several jobs. */
+/** Makes the spans of a layer's units of work that consist of several jobs, such as pipelines and builds. */
 export interface LayerTraces {
-  /** How a job belongs to that work. If a job belongs to two, the span of its group is its parent. */
+  /**
+   * Whether jobs belong to a unit of work by group or by label. If a job belongs to one of each, the group's span is
+   * its parent.
+   */
   readonly membership: 'group' | 'label';
   /** Returns the span of the work that a job belongs to, or null. */
   wholeOf(job: Job): SpanContext | null;
@@ -23,7 +26,7 @@ export interface TraceContext {
   readonly replica: { readonly state: ClusterState };
   /** Derives the ids of a root span from a text that all members agree on. */
   readonly rootOf: (subject: string) => SpanContext;
-  /** Returns the span in which the program of an unfinished job runs now, or none. */
+  /** Returns the current span of an unfinished job as a list of one, or an empty list for any other job. */
   readonly within: (job: JobId | null) => readonly SpanContext[];
 }
 

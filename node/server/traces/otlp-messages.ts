@@ -138,8 +138,8 @@ function* fieldsAt(message: Uint8Array, wanted: number, wantedType: WireType): G
 }
 
 /**
- * Returns the attributes as well-formed strings and safe integers. Workers report some of these values, and one that a
- * collector cannot read would cost the whole batch.
+ * Returns the attributes as well-formed strings and safe integers. Workers report some of these values, and a single
+ * invalid value would make a collector reject the whole batch.
  */
 function valuesOf(attributes: SpanAttributes): readonly (readonly [string, string | number])[] {
   return Object.entries(attributes).flatMap<readonly [string, string | number]>(([key, value]) => {

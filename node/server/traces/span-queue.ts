@@ -105,7 +105,7 @@ export class SpanQueue {
       if (this.#stopping.signal.aborted) break;
       const throttleMs = Math.min(afterMs, THROTTLE_MAX_MS);
       const backoffMs = this.#backoff.nextDelayMs();
-      // A node that stops cuts its own pause short, but not that of the collector.
+      // A stopping node cuts its own backoff short, but still honours the delay that the collector asked for.
       if (throttleMs > 0) await sleepOrAbort(throttleMs, { signal });
       if (backoffMs > throttleMs) await sleepOrAbort(backoffMs - throttleMs, { signal: this.#stopping.signal });
     } while (this.#spans.length > 0 && !signal.aborted);

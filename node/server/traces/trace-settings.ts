@@ -23,7 +23,7 @@ export interface Collector {
 export interface Sampler {
   /** The share of traces that are exported, from 0 to 1. */
   readonly ratio: number;
-  /** Whether the decision of a submitter comes first. */
+  /** Whether the sampled flag of a submitter's `traceparent` overrides `ratio`. */
   readonly followsParent: boolean;
 }
 
@@ -48,7 +48,7 @@ type Variables = ReadonlyMap<string, string>;
  * @throws Rejection `invalidRequest`, which names the variable and never quotes its value
  */
 export function readTraceSettings(variables: Variables): TraceSettings {
-  // The other exporters of a list are meant for other programs with the same environment.
+  // Other exporters in the list are ignored, because they are meant for other programs with the same environment.
   const exporters = (variables.get('OTEL_TRACES_EXPORTER') ?? 'otlp').toLowerCase().split(',');
   if (!exporters.some((name) => name.trim() === 'otlp'))
     refuse('OTEL_TRACES_EXPORTER', 'must include otlp, or be none');

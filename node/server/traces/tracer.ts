@@ -113,7 +113,7 @@ export class Tracer {
     if (!context.isSampled) return;
     const { add } = this.#dependencies;
     const seen = this.#seen.get(job.id) ?? {};
-    // A job that its runner hands back has no new attempt.
+    // A job that its runner hands back has no new attempt, so no attempt spans are exported for it.
     const attempt = hasLeft && job.past.length > (seen.attemptsBefore ?? -1) ? job.past.at(-1) : undefined;
     const now = this.#state.cluster?.clock ?? 0;
     if (attempt !== undefined) for (const span of attemptSpans(job, attempt, context, seen, now)) add(span);

@@ -36,7 +36,7 @@ export class AssignmentFeed {
   readonly #dependencies: FeedDependencies;
   readonly #runtime: Pick<Runtime, 'soon'>;
   readonly #followers = new Map<NodeId, Follower>();
-  /** The worker that has each job, because the event of an attempt that is over need not name its runner. */
+  /** Maps each job to its worker, because the event of an ended attempt does not always name the runner. */
   readonly #holders = new Map<JobId, Follower>();
   readonly #due = new Set<Follower>();
   #level = 0;

@@ -6,7 +6,10 @@ import { fullImageName, imagesWantedBy } from '../../worker/index.ts';
 import type { TicketedBlob, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/index.ts';
 import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
-/** The reasons for which a job may read blobs. */
+/**
+ * Builds the `Right.reason` strings. A reason names the part of a job's spec, such as its inputs or a cache, that
+ * justifies reading a blob.
+ */
 export const REASONS = {
   inputs: (root: string): string => `inputs ${root}`,
   outputs: (job: string): string => `outputs ${job}`,
@@ -35,14 +38,18 @@ export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): reado
   ];
 }
 
+/**
+ * A worker's permission to read a blob. It is valid only while `reasonsOf` returns `reason` for one of the worker's
+ * jobs.
+ */
 export interface Right {
   readonly kind: TicketKind;
   readonly reason: string;
 }
 
 /**
- * Makes and checks the MACs on workers' access to files, which any member can verify without state. A MAC is never
- * given to another worker than the one it names.
+ * Creates and verifies the MACs that control workers' access to files, so that any member can check access without
+ * stored state. A ticket lets one worker read a blob. A seal proves that a member has stored a tree for an attempt.
  */
 export class FileMacs {
   readonly #keys: IssuingKeys;
@@ -54,16 +61,16 @@ export class FileMacs {
   }
 
   /**
-   * Returns a ticket which says that a member has found this blob for this reason. A tag or a cache may name another
-   * blob by the time that the ticket is used.
+   * Returns a ticket: a signed `Right` that lets this worker read this blob. The ticket names the blob itself, because
+   * the tag or cache key that led to it may point elsewhere by the time of the read.
    */
   ticket(worker: NodeId, name: string, right: Right): string {
     return this.#ticket(keyAt(this.#keys), worker, name, right);
   }
 
   /**
-   * Returns the rights that the genuine tickets of a blob give.
-   * @param jobs the worker's jobs; a retired key stays valid while one of them is from before its retirement
+   * Returns the rights in those tickets of a blob whose MAC is valid.
+   * @param jobs the worker's jobs; a retired key stays valid while one of them was assigned before the key's retirement
    */
   rightsIn(worker: NodeId, { name, tickets }: TicketedBlob, jobs: readonly LiveJob[]): readonly Right[] {
     const keys = keysSince(this.#keys, Math.min(...jobs.map(({ current }) => current.assignedAt)));

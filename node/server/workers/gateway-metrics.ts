@@ -9,14 +9,14 @@ import type { Member } from '../member/member.ts';
 import { collectedMetrics } from '../observability/collected-metrics.ts';
 
 /**
- * The rates of log lines about each worker and about all. They are limited because workers decide how often they are
- * refused.
+ * The rate limits of log lines, per worker and in total. Without them, a worker could flood the log by provoking
+ * refusals.
  */
 const LINES_OF_EACH = { everyMs: 10_000, burst: 10, keys: LIMITS.workers } as const;
 const LINES_OF_ALL = { everyMs: 100, burst: 200 } as const;
 /**
- * The rate of log lines about pauses. A large transfer causes pauses for as long as it lasts, and they must not use up
- * the lines about failures.
+ * The separate rate limit of log lines about throttling. A large transfer is throttled for as long as it lasts, and
+ * must not use up the budget for lines about failures.
  */
 const LINES_ABOUT_PAUSES = { everyMs: 10 * 60_000, burst: 1, keys: LIMITS.workers } as const;
 

@@ -27,7 +27,7 @@ import { type LeaseTiming, workerLease } from './worker-lease.ts';
 const REVIEW_MS = 1_000;
 /** A worker has this long for its `hello`, and for the answer to each ping. */
 const PING_MS = 20_000;
-/** A smaller difference between the clocks may be the delay of the message. */
+/** A smaller difference between the clocks of worker and member is not corrected, because it may be network latency. */
 const CLOCK_TOLERANCE_MS = 2_000;
 /** The most renewals of one session that may wait for the leader. */
 const RENEWALS_MAX = 8;
@@ -45,7 +45,7 @@ export interface GatewayDependencies
 class Session {
   /** The worker's id as a runner, from its credential. */
   readonly id: NodeId;
-  /** The place from which the worker runs, or null for a worker before version 0.5. */
+  /** The worker's place (see `WorkerPlaces`), or null for a worker before version 0.5. */
   readonly place: string | null;
   readonly connection: Connection<Session>;
   phase: 'new' | 'greeting' | 'open' = 'new';
@@ -70,7 +70,10 @@ class Session {
 
 export type WorkerSession = Readonly<Pick<Session, 'version' | 'place' | 'connection'>>;
 
-/** The sessions of the workers that are connected to this member. Nothing here has to move with a worker. */
+/**
+ * Holds the sessions of the workers that are connected to this member. No state has to be transferred when a worker
+ * moves to another member.
+ */
 export class Gateway {
   readonly #handlers = new SessionHandlers<Session>();
   readonly #member: Member;
@@ -225,7 +228,8 @@ export class Gateway {
       session.clockOffsetMs = offsetMs;
       this.#metrics.wrongClock(id, offsetMs);
     }
-    // Afterwards this replica knows every attempt that the worker has heard of, so it may refuse reports on others.
+    // Catch up, so that this replica knows every attempt that the worker has heard of and can safely refuse reports on
+    // unknown ones.
     await credentials.catchUp();
     this.#checkCredential(session);
     connection.signal.throwIfAborted();
@@ -237,7 +241,7 @@ export class Gateway {
         connection.close(new Fault('peerUnreachable', 'the member could not send the assignments'));
       },
     });
-    // The renewal tells the leader which member has the session.
+    // Renew the lease now, because that tells the leader which member has the session.
     const known = replica.state.runners.get(id);
     if (known !== undefined) void this.#renew(session, known.incarnation);
     return { protocol: Math.min(hello.protocol, current), member: self, leaseMs: this.#leaseMs, now: now() };
@@ -248,13 +252,14 @@ export class Gateway {
     session.renewing++;
     const answer = await this.#dependencies.renewals.renew({ runner: session.id, incarnation });
     session.renewing--;
-    // After `unknown`, a worker registers again and keeps its jobs.
+    // If the level label is missing, we answer `unknown`, which makes the worker register again without losing its
+    // jobs.
     return answer === 'renewed' && this.#lacksLevelLabel(session) ? 'unknown' : answer;
   }
 
   /**
    * Whether the worker's record lacks its level label. A worker does not register when it reconnects, so its record may
-   * come from a member of the worker's own version.
+   * have been written by an older member, which added no label.
    */
   #lacksLevelLabel({ id, levelLabel }: Session): boolean {
     const runner = this.#member.replica.state.runners.get(id);

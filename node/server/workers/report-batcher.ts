@@ -78,7 +78,7 @@ export class ReportBatcher {
       const next = byWorker.get(worker)?.shift();
       if (next === undefined) continue;
       batch.push(next);
-      // The worker moves to the end, where this loop reaches it again.
+      // Move the worker to the end of the map, so that this loop reaches it again after all the others.
       this.#counts.delete(worker);
       this.#counts.set(worker, count);
       commands += next.item.commands.length;

@@ -15,7 +15,7 @@ import type { Member } from '../member/member.ts';
 import { dispatch } from '../p2p/dispatch-messages.ts';
 import type { Gateway, WorkerSession } from './gateway.ts';
 
-/** How long a command waits for a worker that moves: until it has connected, and renewed its lease there. */
+/** How long `openExec` waits for a worker that is switching members to connect and renew its lease. */
 const SEARCH_MS = 10_000;
 const SEARCH_PAUSE_MS = 250;
 /** How long a worker has to say what an attempt waits for, and a member to pass that on. */
@@ -99,8 +99,8 @@ export class WorkerAttempts {
   }
 
   /**
-   * Returns the places from which this worker answers now. All members are asked, because a new leader knows no
-   * sessions.
+   * Returns the places (see `WorkerPlaces`) from which this worker answers now. All connected members are asked,
+   * because a new leader knows no sessions.
    */
   async livePlaces(worker: NodeId): Promise<readonly string[]> {
     const { network } = this.#member;

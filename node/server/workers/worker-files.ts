@@ -54,12 +54,12 @@ export type FileCallHandlers = {
   readonly [Name in FileCall]: (worker: NodeId, request: FileCallRequest<Name>) => Promise<FileAnswer<Name>>;
 };
 
-/** The most attempts whose uploads are counted. */
+/** The capacity of the LRU cache of uploaded bytes by attempt. */
 const COUNTED_MAX = 100_000;
 
 /**
- * The files and images of workers. Every request needs a current attempt of the worker as its reason, and the project
- * and retention of what is stored come from that job. The methods throw Rejection `forbidden` otherwise.
+ * Serves files and images to workers. A worker may read or write content only if one of its current attempts needs it;
+ * otherwise the methods throw Rejection `forbidden`. The project and retention of stored content come from that job.
  */
 export class WorkerFiles {
   readonly #dependencies: WorkerFilesDependencies;
@@ -87,7 +87,7 @@ export class WorkerFiles {
     return await this.#dependencies.blobs.readProven({ ...rest, root: parseName(root.name), content, reader: worker });
   }
 
-  /** Calls `WorkerBlobs.locateTree` for a tree to which the worker has a right. */
+  /** Returns where the bucket has the files of a tree that the worker may read, as the JSON of `LocatedFiles`. */
   async locate(worker: NodeId, root: TicketedBlob): Promise<Uint8Array> {
     await this.#rightTo(worker, root, ({ kind }) => kind === 'tree');
     return await this.#dependencies.blobs.locateTree(parseName(root.name));
@@ -107,7 +107,7 @@ export class WorkerFiles {
     const terms = { ...put, maxBytes: limit - added.bytes, root: root === undefined ? undefined : parseFileName(root) };
     let arrived = 0;
     let charged = 0;
-    // Concurrent requests count while they are in progress.
+    // Charge bytes as they arrive, so that concurrent requests cannot exceed the limit together.
     const count = (bytes: Uint8Array): Uint8Array => {
       arrived += bytes.length;
       if ((added.bytes += bytes.length) > limit + BATCH.bytes) throw tooLargeForNode();
@@ -123,7 +123,7 @@ export class WorkerFiles {
       await this.#expectInCluster();
       return { receipt, ...(tree !== null && { sealed: this.#seal(job, owner.kind, tree) }) };
     } catch (error) {
-      // Some blobs of a batch may have been stored.
+      // Charge up to one batch even on failure, because some of its blobs may have been stored.
       charged = Math.min(arrived, BATCH.bytes);
       throw error;
     } finally {
@@ -145,7 +145,7 @@ export class WorkerFiles {
     const result = await this.#dependencies.blobs.putPart({ ...part, owner, project, keepUntil }, source);
     if (result.upload !== part.upload) {
       if (added.bytes + part.digest.size > limit) throw tooLargeForNode();
-      // The minimum limits the number of tiny blobs, which belong into batches.
+      // Charge at least `batchedBlobBytes`, so that a worker cannot upload countless tiny blobs one by one.
       added.bytes += Math.max(part.digest.size, LIMITS.batchedBlobBytes);
     }
     await this.#expectInCluster();
@@ -215,7 +215,7 @@ export class WorkerFiles {
     seal: async (worker, { root, stored, receipt, path, ...owner }) => {
       const { blobs, macs } = this.#dependencies;
       const job = await this.#requireWriter(worker, owner);
-      // The blobs of another tree are not kept for as long as outputs must be.
+      // Only a cache may reuse the blobs of a stored tree, because they may expire sooner than outputs must.
       const mayBeKnown = ({ kind }: Right): boolean => kind === 'tree' && owner.kind === 'cache';
       if (stored !== null) await this.#rightTo(worker, stored, mayBeKnown);
       const checked = await blobs.checkTree({
@@ -315,7 +315,7 @@ export class WorkerFiles {
     return reason;
   }
 
-  /** Returns the rights whose reason a job of the worker has, and throws if there are none. */
+  /** Keeps the rights that one of the worker's current jobs justifies. Throws if none remains. */
   #currentRights(worker: NodeId, rights: readonly Right[]): Promise<readonly [Right, ...Right[]]> {
     return this.#find(worker, (jobs) => {
       const reasons = new Set(jobs.flatMap(reasonsOf));
@@ -349,8 +349,8 @@ export class WorkerFiles {
   }
 
   /**
-   * Checks that this member is in contact with the cluster. A member that is cut off would hold the only copy of
-   * outputs whose job succeeds through another member, and would report inputs as unavailable that the others have.
+   * Checks that this member is in contact with the cluster. A partitioned member must not serve workers: uploads would
+   * be stranded on it, and it cannot fetch inputs from other members.
    * @throws Fault, after which the worker asks another member
    */
   async #expectInCluster(): Promise<void> {

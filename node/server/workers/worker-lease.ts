@@ -5,7 +5,7 @@ export type LeaseTiming = Pick<TimingConfig, 'leaseMs' | 'lostAfterMs'>;
 
 /** The cluster refuses to register a worker that may be silent for longer. */
 const SILENCE_MAX_MS = LIMITS.lostWorkerKeptMs;
-/** A lease that is shortened keeps the default margin before its worker counts as lost. */
+/** The lease to use when `lostAfterMs` is capped at `SILENCE_MAX_MS`. It keeps the default ratio between the two. */
 const SHORTENED_LEASE_MS = Math.floor((SILENCE_MAX_MS * DEFAULT_TIMING.leaseMs) / DEFAULT_TIMING.lostAfterMs);
 
 /**
@@ -18,9 +18,9 @@ export function workerLease({ leaseMs, lostAfterMs }: LeaseTiming): LeaseTiming 
 }
 
 /**
- * Returns how long a worker may be silent before it counts as lost. A worker with a longer lease than this member gives
- * gets the same margin, so that its jobs stop before it is lost. The margin shrinks to fit the limit. A lease that
- * leaves no margin exceeds the limit, so the cluster refuses it.
+ * Returns how long a worker may be silent before it counts as lost. If the worker's lease is longer than this member's,
+ * the time grows by the difference, so that the worker's jobs stop before it counts as lost. The result is capped at
+ * `SILENCE_MAX_MS`, unless the lease itself reaches that limit; the cluster then refuses the worker.
  */
 export function silenceUntilLost({ leaseMs, lostAfterMs }: LeaseTiming, ofWorker = leaseMs): number {
   const silenceMs = lostAfterMs + Math.max(0, ofWorker - leaseMs);

@@ -11,8 +11,9 @@ import { currentJob, type Reporter } from './worker-reports.ts';
 type Sender = Pick<Reporter, 'id'>;
 
 /**
- * Stores the logs that workers send. An attempt gets `via` with its first output, so one without output costs neither a
- * file nor a command. After a move, `via` names the previous member until this one has at least as much.
+ * Stores the logs that workers send. An attempt's `via`, the member that has its log, is set at the first output, so a
+ * silent attempt costs neither a file nor a command. After a worker switches members, `via` names the previous member
+ * until the new one has at least as much of the log.
  */
 export class WorkerLogs {
   readonly #member: Member;
@@ -46,8 +47,9 @@ export class WorkerLogs {
   }
 
   /**
-   * Adds to the end of a current attempt what this member has of its log.
-   * @throws Fault `logUnavailable` if this member has less than the worker has delivered, which then sends the rest
+   * Completes the end report of a current attempt with the size, truncations and location of its log.
+   * @throws Fault `logUnavailable` if this member has less than the worker has delivered; the worker then sends the
+   *   rest
    */
   complete({ current }: LiveJob, report: EndedReport): EndedReport {
     const { silent, logBytes: delivered = 0, ...end } = report.end;
@@ -66,8 +68,8 @@ export class WorkerLogs {
   async #store(session: Sender, log: SentLog): Promise<LogReceipt> {
     const { replica, logger, now } = this.#member;
     const key = { job: log.job, attempt: log.attempt };
-    // The worker has no assignment that this replica lacks, because the replica is not older than those of the worker's
-    // earlier members.
+    // An unknown attempt is stale, not new: this replica caught up when the session began, so it knows every assignment
+    // that the worker has.
     if (currentJob(replica.state, session.id, key) === null) return { kind: 'stale' };
     try {
       await this.#logs.append(key, toLogPieces(log, now()), log.from);

@@ -10,12 +10,13 @@ import { throwIfRefused } from '../replica/state-access.ts';
 
 /** How long a worker that is not lost yet has to reconnect, before its credential goes to another place. */
 const RETURN_MS = 15_000;
-/** How long the status names a copy. */
+/** How long the warning about a copied worker stays in the cluster's status. */
 const WARNING_MS = 60 * 60 * 1000;
 
 /**
- * Lets the credential of a worker be used in one place at a time. The decision comes before a session begins, so a copy
- * can neither replace the session of its original, nor register, report or leave in its name.
+ * Ensures that a worker's credential is used from one place at a time. A place identifies the machine and data folder
+ * that a worker runs from. The check comes before a session begins, so a copy of the folder can neither replace the
+ * original's session, nor register, report or leave in its name.
  */
 export class WorkerPlaces {
   readonly #member: Member;

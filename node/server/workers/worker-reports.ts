@@ -27,7 +27,7 @@ type RequestOf<Call extends { readonly request: z.ZodType }> = z.output<Call['re
  * The rate at which a worker may register. Each registration is written to the log, whether or not it changes anything.
  */
 const REGISTRATIONS = { everyMs: 1_000, burst: 20, keys: LIMITS.workers } as const;
-/** Stands for the incarnation of a worker that has no runner. */
+/** The placeholder incarnation of a worker that has not registered. */
 const UNREGISTERED = 'unregistered' as Incarnation;
 const OK = { ok: true } as const;
 
@@ -60,8 +60,8 @@ function notItsAttempt({ job, attempt }: AttemptKey): Refusal {
 }
 
 /**
- * Checks what workers report, and passes it on to the cluster. Nothing is proposed that concerns another runner, and
- * nothing that would change nothing. Starts and ends name the worker, because a job may move before they are applied.
+ * Checks what workers report, and proposes it to the cluster. Reports about another runner's jobs, and redundant ones,
+ * are not proposed. Starts and ends name the worker, because a job may move before they are applied.
  */
 export class WorkerReports {
   readonly #dependencies: WorkerReportsDependencies;

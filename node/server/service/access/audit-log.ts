@@ -47,8 +47,9 @@ export interface AuditItem {
 }
 
 export interface AuditLogTimes {
-  /** Followers check for new entries at most once in this time. */
+  /** Callers of `follow` are woken at most once in this time. */
   readonly gatherMs: number;
+  /** The time without entries after which `follow` yields a keep-alive item. */
   readonly aliveMs: number;
 }
 
@@ -144,7 +145,8 @@ export class AuditLog {
         items = [];
         signal.throwIfAborted();
       }
-      // Entries that the filter omits must not postpone this, or the client would consider the connection dead.
+      // Entries that the filter omits must not postpone the keep-alive, or the client would consider the connection
+      // dead.
       const isAliveDue = items.length === 0 && performance.now() >= aliveDueAt;
       if (isAliveDue) items.push({ entry: null, id: formatAuditPosition(position) });
       if (items.length > 0) {
@@ -186,8 +188,8 @@ export class AuditLog {
   }
 
   /**
-   * Yields the entries before `number`, newest first. Only searches include the reserve, because it has gaps, which a
-   * client that verifies the chains would report.
+   * Yields the entries before `number`, newest first. Only searches include the older entries in `auditReserve`,
+   * because their numbers have gaps, which a client that verifies the chains would report.
    */
   async *#before(chain: AuditChain, number: number, filter: AuditEntryFilter): AsyncGenerator<AuditEntry, void> {
     const after = this.#ends[chain].number - AUDIT_LIMITS[chain];

@@ -13,8 +13,8 @@ export type RequestObject =
   | { readonly kind: 'group' | 'jobsOfGroup'; readonly id: GroupId };
 
 /**
- * Decides what a job may see with the token in its environment: itself, its children, and its groups. With access to
- * its project it also sees everything that these have started.
+ * Decides what a job may see with its job token: itself, its children, and its groups. A job with access to its project
+ * also sees all descendants of its children and groups.
  */
 export class JobTokenAccess {
   readonly #replica: Pick<Replica, 'state'>;

@@ -6,7 +6,7 @@ import { projectAbove, type ProjectSettings } from '../../../../src/projects/pro
 import type { ClusterState } from '../../../../src/state/index.ts';
 import { RateLimiter } from '../../../platform/rate-limiter.ts';
 
-/** Each project gets one unit per second, and a request costs 1 / rate of it. */
+/** The token bucket of each project refills with one unit per second, and a request costs 1 / rate units. */
 const ONE_PER_SECOND = { everyMs: 1000, burst: 1, keys: LIMITS.projects } as const;
 
 interface ProjectsAndJobs {
@@ -16,7 +16,7 @@ interface ProjectsAndJobs {
 
 /**
  * Limits how many requests each project makes at this node per second. Requests with a token for the whole cluster do
- * not count. After a pause, the requests of one second may come at once.
+ * not count. A burst may use one second's allowance at once.
  */
 export class RequestRates {
   readonly #state: () => ProjectsAndJobs;

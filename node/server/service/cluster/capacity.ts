@@ -112,7 +112,7 @@ export class CapacityView {
 
   #receive(from: NodeId, bytes: Uint8Array): void {
     const advert = readAdvert(bytes);
-    // The reports of a removed member may still arrive through others.
+    // Ignore unknown senders, because gossip may still relay the reports of a removed member.
     if (advert === null || !this.#member.replica.state.nodes.has(from)) return;
     const known = this.#adverts.get(from)?.advert;
     if (known?.session === advert.session && known.sequence >= advert.sequence) return;

@@ -31,7 +31,7 @@ const WHOLE_CLUSTER = { kind: 'cluster', objects: [], project: null };
 export class ClusterService {
   readonly #member: Member;
   readonly #dependencies: ClusterServiceDependencies;
-  /** The snapshot of one backup keeps overwritten data on the disk, so only one may run at a time. */
+  /** Only one backup may run at a time, because its database snapshot keeps overwritten data on the disk. */
   #backup: 'idle' | 'streaming' = 'idle';
 
   constructor(member: Member, dependencies: ClusterServiceDependencies) {

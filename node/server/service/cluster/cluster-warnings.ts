@@ -41,7 +41,9 @@ interface IsolationOffer {
 /** Smaller differences between clocks are not reported. */
 export const CLOCK_WRONG_FROM_MS = 5_000;
 
-/** The most paused runners that get a warning each. All workers of a pool may have the same fault. */
+/**
+ * The maximum number of paused runners with a warning of their own, because all workers of a pool may pause at once.
+ */
 const PAUSED_NAMED = 10;
 
 /**

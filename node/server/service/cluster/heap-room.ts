@@ -9,18 +9,21 @@ import type { Fill } from '../../../../src/state/index.ts';
 
 /**
  * The used share of the heap from which submissions are refused. V8 collects garbage at the latest when the used memory
- * is halfway between what was live and its limit. So above this value at least 0.7 of the limit is live, and the rest
- * is needed to keep working.
+ * is halfway between the live size and the heap limit. So above this share at least 70 % of the limit is live, and the
+ * node needs the rest to keep working.
  */
 const FULL = 0.85;
 const LIVE_WHEN_FULL = 2 * FULL - 1;
-/** Up to this value, projects that have few of the jobs may still submit. */
+/** Between `FULL` and this share of the heap, projects that own few of the unfinished jobs may still submit. */
 const FULL_FOR_ALL = 0.9;
-/** With this part of the present jobs as the limit, a project has room while it has less than a quarter of them. */
+/**
+ * The fraction of the unfinished jobs that is passed to `Shares.hasRoom` as the limit. With this value, a project may
+ * submit while it owns less than a quarter of the jobs.
+ */
 const CROWDED = 0.85;
 /**
- * The space for new objects on 64 bits, which V8 includes in its limit. The process dies when old objects fill the
- * rest.
+ * The size of V8's young generation on 64-bit systems. The heap limit includes it, but the process dies as soon as the
+ * old generation fills the rest.
  */
 const YOUNG_BYTES = 96 * 2 ** 20;
 const RECENT_MS = 20;
@@ -31,6 +34,7 @@ export interface HeapUse {
   readonly share: number;
 }
 
+/** Returns the used fraction of this process's heap, including garbage. */
 export function heapShare(): number {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return used / Math.max(1, limit - YOUNG_BYTES);
@@ -82,8 +86,9 @@ export class HeapRoom {
   }
 
   /**
-   * Checks that every heap has room for more history, because the limits on history are larger than a small heap.
-   * Nothing is refused while unfinished jobs are the larger part, because those jobs must store their results to end.
+   * Checks that every heap has room for more history, because the limits on history alone do not protect a small heap.
+   * Nothing is refused while there are at least as many unfinished jobs as history records, because those jobs must
+   * store their results to end.
    * @param records how many groups, test runs, builds and names the state has
    * @throws Fault `overloaded`
    */

@@ -111,7 +111,7 @@ export class MemberService {
     if (mode === 'force') await this.#force(id, 'none');
     await this.#settled(`${id} is still a member`, () => {
       if (membersOf(this.#configuration).has(id)) return false;
-      // A node does not receive entries after its own removal.
+      // A removed node receives no further entries, so it cannot wait for the deletion of its own record.
       return id === self || !replica.state.nodes.has(id);
     });
   }

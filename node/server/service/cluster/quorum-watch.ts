@@ -8,7 +8,10 @@ import { clusterWarnings, faultTolerance, type MemberPicture } from './cluster-w
 import { every, type Repeating } from '../../../platform/every.ts';
 
 const REVIEW_MS = 1_000;
-/** A warning that is seen fewer times in a row may resolve itself, as after a restart or an election. */
+/**
+ * The number of consecutive checks that must find a warning before it is logged. Brief ones, as after a restart or an
+ * election, resolve themselves.
+ */
 const REVIEWS_BEFORE_WARNING = 3;
 
 /** Logs each warning about the quorum once when it appears; the metrics always have the current values. */

@@ -28,6 +28,7 @@ export interface FeedLimits {
 export interface FeedTimes {
   /** Readers are woken together, at most once in this time. */
   readonly gatherMs: number;
+  /** The time without events after which a reader gets a keep-alive item. */
   readonly aliveMs: number;
 }
 
@@ -121,7 +122,8 @@ export class EventFeed {
     while (!signal.aborted) {
       const begun = reader.number;
       const items = this.#collect(reader);
-      // Changes that the filter omits must not postpone this, or the client would consider the connection dead.
+      // Changes that the filter omits must not postpone the keep-alive, or the client would consider the connection
+      // dead.
       if (items.length === 0 && performance.now() >= aliveDueAt) items.push(this.#aliveFor(reader));
       if (items.length > 0) {
         yield items;
@@ -145,7 +147,7 @@ export class EventFeed {
       const event = this.#events.at(reader.number);
       if (event === undefined) break;
       reader.number += 1;
-      // A reader that comes from another node may be ahead of this one.
+      // Skip events that the reader has seen: it may come from a node that was ahead of this one.
       if (!isAfter(event, reader.position)) continue;
       reader.position = event;
       if (matchesEvent(event.change, filter, layers)) items.push({ kind: 'event', event: toEventView(event, layers) });
@@ -171,7 +173,7 @@ export class EventFeed {
   /** Returns the number of the first kept event after the position. */
   #numberAfter(position: EventPosition): number {
     let { first: low, end: high } = this.#events;
-    // Most readers begin at the end, and need no packed events.
+    // Most readers begin at the end, so we skip the search, which would have to unpack events.
     if (!isAfter(this.#last, position)) return high;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);

@@ -23,7 +23,7 @@ export interface ExecServiceDependencies {
   readonly access: Pick<AccessNotes, 'record'>;
 }
 
-/** A process to start in a job, or a TCP port of the job that takes its place. */
+/** A process to start in a job, or a TCP port of the job to connect to. */
 export type ExecTarget =
   | {
       readonly command: readonly string[];
@@ -41,8 +41,8 @@ export type ExecCommand = ExecTarget & {
 };
 
 /**
- * Starts processes in running jobs and connects to their ports, at whichever node these run. Both need the same rights,
- * because a process could make such a connection.
+ * Starts processes in running jobs and connects to their ports, on whichever machine the job runs. Both need the same
+ * rights, because a process in the job could connect to the port anyway.
  */
 export class ExecService {
   readonly #member: Member;

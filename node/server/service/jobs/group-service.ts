@@ -51,7 +51,7 @@ export class GroupService {
   async renew(id: GroupId, by: Principal): Promise<GroupView> {
     const group = await this.#findRenewable(id, by);
     if (heldLeaseMs(group) === null || (await this.#renewAtLeader(id))) return toGroupView(group);
-    // The lease may have ended since it was read.
+    // The renewal may have failed because the lease has ended meanwhile, so we read the group again.
     const latest = await this.#findRenewable(id, by);
     if (heldLeaseMs(latest) === null) return toGroupView(latest);
     throw new Fault('notLeader', 'no leader has confirmed the renewal; try again');

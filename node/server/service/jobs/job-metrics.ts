@@ -7,8 +7,8 @@ import { UseMetrics } from './use-metrics.ts';
 const LATENCY_BUCKETS = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.3, 1, 3, 10, 60, 600];
 
 /**
- * The most queues with a series of their own. Clients choose the names of queues, and each would add a series to the
- * monitoring.
+ * The maximum number of queues with a time series of their own. Clients choose the names of queues, so the label's
+ * cardinality would otherwise be unbounded.
  */
 export const QUEUE_SERIES = 1000;
 

@@ -18,7 +18,7 @@ import { throwIfRefused } from '../../replica/state-access.ts';
 import type { JobStore, ListQuery } from './job-store.ts';
 import type { JobWatch } from './job-watch.ts';
 
-/** How often a command is proposed again because other jobs were purged while its job was read. */
+/** The number of retries of a command that is refused because other jobs were purged while its job was read. */
 const PURGE_CONFLICTS = 10;
 
 const CANCELLED_STATES: Readonly<Record<'any' | 'queued', readonly JobState[]>> = {
@@ -61,7 +61,7 @@ export class JobService {
   async explain(id: JobId, consistency: Consistency): Promise<ExplanationView> {
     await this.#awaitConsistency(consistency);
     const explanation = toExplanationView(this.#replica.state, await this.#jobs.get(id), Date.now());
-    // The job became final while the database was read.
+    // The explanation is null if the job became final while the database was read, so we start again.
     if (explanation === null) return this.explain(id, consistency);
     if (explanation.state !== 'assigned' && explanation.state !== 'running') return explanation;
     // A running job can only be waiting for the bucket, so a cluster without one skips the request.
@@ -69,7 +69,8 @@ export class JobService {
     const { runner, attempt } = explanation;
     const waitsFor = await this.#inquiry.attemptWait(runner as NodeId, { job: id, attempt });
     if (waitsFor === null) return explanation;
-    // Released clients report `waitsFor` as the reason why a job has not started.
+    // A running job gets a separate field, because released clients report `waitsFor` as the reason why a job has not
+    // started.
     return explanation.state === 'running'
       ? { ...explanation, outputsWaitFor: waitsFor }
       : { ...explanation, waitsFor };
@@ -150,8 +151,9 @@ export class JobService {
   }
 
   /**
-   * Cancels the unfinished jobs that match, one page at a time, and returns their number. The newest come first, so
-   * that they do not start on the resources of older ones. After a failure, the caller can repeat the request.
+   * Cancels the unfinished jobs that match, one page at a time, and returns their number. The newest are cancelled
+   * first, so that they do not start on the resources that older ones free. After a failure, the caller can repeat the
+   * request.
    */
   async cancelAll(
     { principal }: Identity,

@@ -33,7 +33,7 @@ export class JobStore {
     const live = state.jobs.get(id);
     if (live !== undefined) return live;
     const stored = await applier.read((store) => store.get('job', id));
-    // The job may have been retried while the database was read.
+    // Check memory again, because the job may have been retried while the database was read.
     return this.#replica.state.jobs.get(id) ?? stored;
   }
 
@@ -54,7 +54,10 @@ export class JobStore {
     });
   }
 
-  /** Returns the record of an attempt's archived log, or else of an archived copy, or null while there is neither. */
+  /**
+   * Returns where the complete log is archived, or else the partial copy that was saved when its machine was lost, or
+   * null.
+   */
   async findLog(id: JobId, attempt: number): Promise<LogLocationRecord | null> {
     const whole = await this.findWholeLog(id, attempt);
     return whole ?? (await this.#replica.applier.read((store) => store.get('log', copiedLogKey(id, attempt))));
@@ -83,8 +86,8 @@ interface JobPage {
 }
 
 /**
- * Yields the assigned and running jobs, newest first. A heap orders only the jobs that the page reads, because with
- * many runners there are a lot of others.
+ * Yields the assigned and running jobs, newest first. We use a heap instead of sorting, because a page needs only the
+ * first few of what may be very many jobs.
  */
 function* jobsAtRunners({ allocations, jobs }: ClusterState, before: string | null): Generator<SearchCandidate, void> {
   const ids: JobId[] = [];
@@ -127,8 +130,8 @@ async function readPage(
 }
 
 /**
- * Returns the size of the large parts of a job. It limits a page, which is encoded at once and so blocks the event
- * loop.
+ * Returns the size of the large parts of a job, in characters of JSON. The size of a page is limited, because encoding
+ * it blocks the event loop.
  */
 function sizeOf({ spec, past }: Job): number {
   return JSON.stringify(spec).length + JSON.stringify(past).length;

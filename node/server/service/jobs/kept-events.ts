@@ -3,8 +3,8 @@ import type { KeptEvent } from '../../../../src/api/views/to-event-view.ts';
 
 export const BLOCK_EVENTS = 256;
 /**
- * A block is packed once fewer than `BLOCK_EVENTS` events were added in this time. Following readers have passed it by
- * then.
+ * A block is compressed once fewer than `BLOCK_EVENTS` events were added in this time. Live readers are past the block
+ * by then.
  */
 export const PACK_AFTER_MS = 3_000;
 
@@ -100,7 +100,7 @@ function isOfJob(event: KeptEvent | null): boolean {
 
 function compress(events: Block['events']): Buffer {
   const compressed = deflateRawSync(JSON.stringify(events), { level: 1 });
-  // The result of zlib is a part of a larger buffer, which it would keep alive.
+  // Copy the result, because zlib returns a view into a larger buffer, which would stay in memory.
   const own = Buffer.allocUnsafeSlow(compressed.length);
   own.set(compressed);
   return own;

@@ -27,9 +27,7 @@ export interface ScheduleQuery {
   /** The project to list. If it is absent, all that the caller sees are listed. */
   readonly project?: string | undefined;
   readonly limit: number;
-  /**
-   * The page starts after all schedules of this name, or after the one of a name and a project: see `scopedNameKey`.
-   */
+  /** A name, to start after all schedules of that name, or a `scopedNameKey`, to start after that one schedule. */
   readonly cursor: string | null;
 }
 
@@ -133,7 +131,7 @@ export class ScheduleService {
     const schedule = state.schedules.find(name);
     const firing = schedule?.firings.findLast((one) => 'job' in one && one.job === job);
     if (firing !== undefined) return toFiringView(firing);
-    // Later firings have already replaced this one in the schedule's list.
+    // Later firings have already pushed this firing out of the schedule's list, so we reconstruct it.
     const outcome = schedule?.buffered?.job === job ? 'buffered' : 'fired';
     return toFiringView({ due: null, at: state.cluster?.clock ?? 0, outcome, job });
   }
@@ -163,7 +161,7 @@ export class ScheduleService {
       let next = line.next(timing.state === 'planned' ? timing.at : timing.after);
       for (; next !== null && times.length < count; next = line.next(next)) times.push(next);
     } catch (error) {
-      // This node may know other time zones than the node that accepted the schedule.
+      // Return the times found so far, because this node may not know a time zone that the accepting node knew.
       if (!(error instanceof Rejection)) throw error;
     }
     return times;

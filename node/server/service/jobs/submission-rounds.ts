@@ -1,11 +1,11 @@
 import { ConditionVariable } from '../../../../src/async/wait.ts';
 
 /**
- * While fewer submissions than this are in flight, a new one does not wait. With more, the cost of commits matters more
- * than the wait for one.
+ * While fewer submissions than this are in flight, a new one starts at once. With more in flight, batching saves more
+ * than the wait costs.
  */
 export const UNGATHERED = 4;
-/** The longest that gathering delays a submission. It matters when commits are slow, as between distant members. */
+/** The maximum time that batching delays a submission. It matters when commits are slow, as between distant members. */
 export const ROUND_WAIT_MS = 25;
 
 /**

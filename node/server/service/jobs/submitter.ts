@@ -35,7 +35,10 @@ export interface SubmitItem {
   readonly keyScope?: 'group';
   /** Replaces `idempotency` for a line of a batch that is sent under a key. */
   readonly batch?: BatchKey;
-  /** Identifies equal work: if a job with the same key is not final, it is used instead and gets one more holder. */
+  /**
+   * Identifies equal work: if a job with the same key is not final, this submission waits for that job instead of
+   * creating one.
+   */
   readonly shareKey?: string;
 }
 
@@ -140,7 +143,7 @@ export class Submitter {
   }
 }
 
-/** Splits large jobs into several proposals, because an entry of the log is sent as a whole. */
+/** Splits the commands into several proposals of limited size, because an entry of the log is sent as a whole. */
 function splitBySize(commands: readonly Command[]): readonly (readonly Command[])[] {
   if (commands.length === 1) return [commands];
   const parts: Command[][] = [];

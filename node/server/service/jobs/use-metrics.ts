@@ -7,8 +7,8 @@ import { collectedMetrics, type MetricSample } from '../../observability/collect
 const WAIT_BUCKETS = [0.1, 1, 5, 15, 60, 180, 600, 1800, 7200];
 
 /**
- * The most projects, and the most pools, with series of their own. Clients choose these names, and each adds series to
- * the monitoring.
+ * The maximum number of projects, and of pools, with time series of their own. Clients choose these names, so the
+ * cardinality of the labels would otherwise be unbounded.
  */
 export const NAMED_SERIES = 500;
 /** The label that all further projects or pools share. No project or pool has this name. */
@@ -36,8 +36,8 @@ const RESOURCES = [
 ] as const;
 
 /**
- * The metrics of use and waiting time, by project and by pool. A project does not include those below it, so the series
- * can be added. All members report the same values.
+ * The metrics of resource use and waiting time, by project and by pool. A project does not include its subprojects, so
+ * the series can be summed. All members report the same values.
  */
 export class UseMetrics {
   readonly #state: () => ClusterState;

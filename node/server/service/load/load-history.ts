@@ -38,8 +38,8 @@ export class LoadHistory {
   #minutes: LoadMinute[] = [];
   #open: OpenMinute | null = null;
   /**
-   * The time from which ended jobs are counted. Jobs that ended earlier are applied late, after a restart or a
-   * partition, and belong to a gap.
+   * Jobs that ended before this time are not counted. Their ends are applied late, after a restart or a partition, and
+   * belong to a gap in the history.
    */
   #countsFrom: number;
   #disk: Promise<void> = Promise.resolve();
@@ -77,7 +77,7 @@ export class LoadHistory {
   sample(): void {
     const { state, leader } = this.#member.replica;
     const minute = this.#current();
-    // Without a leader, the state of this node may be out of date.
+    // Take no sample without a leader, because the state of this node may be out of date.
     if (leader === null) {
       this.#countsFrom = this.#member.now();
       return;

@@ -66,7 +66,8 @@ export function toLoadSeries(minutes: readonly LoadMinute[], request: SeriesRequ
 function figuresFor({ rights, project }: SeriesRequest): (minute: LoadMinute) => readonly number[] | null {
   if (project === undefined && allows(rights.scopes, 'jobs:read')) return ({ all }) => all;
   const readable = (rights.grants ?? []).filter(({ scopes }) => scopes.includes('jobs:read'));
-  // A pattern equals no project's name, so if a grant has a pattern, every minute that was cut counts as unknown.
+  // A minute with `isCut` is usable only if it lists every project in `named`. A pattern equals no project's name, so
+  // with a pattern in a grant, all these minutes count as unknown.
   const named = new Set(project === undefined ? readable.flatMap(({ projects }) => projects) : [project]);
   const wanted = new Map<string, boolean>();
   const isWanted = (name: string): boolean => {

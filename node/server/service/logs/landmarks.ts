@@ -58,7 +58,7 @@ export class Landmarks {
 
   #begin(name: string, sinceMs: number, start: Omit<Section, 'lastLine' | 'durationMs'>): void {
     if (this.sections.length === SECTIONS_MAX || this.#open.length === DEPTH_MAX) return;
-    // A section may have ended in this line, which now belongs to the new one.
+    // This line belongs to the new section, so we shorten any section that ended in it.
     for (const before of this.sections.slice(-DEPTH_MAX)) {
       if (before.lastLine === start.firstLine) before.lastLine = Math.max(before.firstLine, start.firstLine - 1);
     }

@@ -31,7 +31,7 @@ export function lineEnds(bytes: Uint8Array): number[] {
   }
 }
 
-/** Whether a line ends because it has reached the greatest length. */
+/** Whether a line was split because it reached `LINE_BYTES`. */
 export function isCut(line: string): boolean {
   return !line.endsWith('\n') && Buffer.byteLength(line) >= LINE_BYTES - UTF8_CONTINUATIONS_MAX;
 }
@@ -65,6 +65,7 @@ function statesOf(line: string): string[] {
   return states.slice(0, states.findLastIndex((state) => withoutEscapes(state) !== '') + 1);
 }
 
+/** Returns what a line finally shows, without colours or other terminal codes. */
 export function plainText(line: string): string {
   return withoutEscapes(shownText(line));
 }

@@ -17,7 +17,7 @@ const LOG_LINE_LIMITS = {
   searchBytes: 32 * 1024 * 1024,
   /** The pieces, of up to 64 KiB each, that all requests together work on in one turn of the event loop. */
   piecesPerTurn: 2,
-  /** How often a request reads a log that the job keeps emptying. */
+  /** The maximum number of times that a request reads a log which the job keeps truncating. */
   tries: 3,
 };
 
@@ -121,7 +121,8 @@ export class LogLines {
     signal: AbortSignal,
     use: (index: LineIndex, state: LogState) => View | Promise<View>,
   ): Promise<View> {
-    // The order of the two streams is settled only in the end, so an ended attempt gets a new index.
+    // The interleaving of stdout and stderr is only final once the attempt has ended, so an ended attempt gets a new
+    // index.
     const key = `${log.job}/${log.attempt}/${log.hasEnded}/${log.isArchived}`;
     for (let tries = 0; tries < this.#limits.tries; tries += 1) {
       try {
@@ -152,7 +153,7 @@ export class LogLines {
       if (log.hasEnded) index.complete();
       return index;
     } finally {
-      // The cache measures only values that are new to it.
+      // Delete the entry first, because the cache computes the size only of a value that is new to it.
       this.#indexes.delete(key);
       this.#indexes.set(key, index);
     }

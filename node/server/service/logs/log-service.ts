@@ -119,7 +119,7 @@ export class LogService {
     for (let number = first; !signal.aborted; number += 1) {
       const started = await this.#waitFor(id, number, signal, ({ state }) => state === 'running');
       if (started === null) return;
-      // All output that comes later is new to this reader, however long it is.
+      // If there is no output yet, all later output is new to this reader, so we ignore `tail`.
       const isEmpty = started.state === 'running' && awaitsOutput(started);
       const attempt = isEmpty ? await this.#waitFor(id, number, signal, hasOutput) : started;
       if (attempt === null) return;
@@ -161,8 +161,8 @@ export class LogService {
     const isResumed = position?.attempt === attempt.attempt;
     const last = tail === null || isResumed ? BEGINNING : await this.#sources.tail(name, tail, signal);
     const from = isResumed ? position : last;
-    // A request for what a running attempt has written so far differs for each reader. All other requests share one
-    // log.
+    // Reading a running attempt without `follow` ends at a different point for each reader, so it cannot use
+    // `SharedLogs`.
     if (follow || attempt.state === 'ended') yield* this.#shared.read(name, from, signal);
     else yield* this.#sources.open(name, { from, maxBytes: null }, signal);
   }
@@ -188,7 +188,9 @@ function findAttempt(job: Job, number: number): Attempt | null {
   return job.past.find((attempt) => attempt.attempt === number) ?? null;
 }
 
-/** Whether this is a worker's attempt without a log yet. Such a log exists only from the first output on. */
+/**
+ * Whether this is a worker's attempt without a log yet. A member creates that log only when the first output arrives.
+ */
 function awaitsOutput({ runner, via }: Attempt): boolean {
   return via === undefined && isWorkerId(runner);
 }

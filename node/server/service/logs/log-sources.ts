@@ -14,7 +14,7 @@ export interface LogSourcesDependencies {
   readonly archive: Pick<ArchivedLogs, 'read' | 'tail'>;
   /** Returns the record of an attempt's archived log, or null while there is none. */
   readonly findLog: (job: JobId, attempt: number) => Promise<LogLocationRecord | null>;
-  /** Returns the member that now has a log that can move, according to this replica. */
+  /** For a log with `canMove`, returns the member that currently stores it, according to this replica. */
   readonly holderOf: (name: LogName) => Promise<NodeId | undefined>;
   /** Whether the cluster has given up the machine with this log: it lost the attempt, or was removed. */
   readonly isGivenUp: (name: LogName) => Promise<boolean>;
@@ -33,7 +33,7 @@ interface LogRange {
 const UNREACHABLE_WAIT_MS = 30_000;
 const RETRY_MS = 500;
 
-/** `machine`: the one that ran the attempt, this one or another. `archive`: the blobs, wherever they are. */
+/** Where a log is read: on the machine that ran the attempt or received its output, or from its archived blobs. */
 type Source = 'machine' | 'archive';
 
 /** Finds a log, and continues at another source when one fails. */
@@ -47,8 +47,8 @@ export class LogSources {
   }
 
   /**
-   * Yields the pieces of a log. A following reader waits for an unreachable machine, or until the copied part of the
-   * log is archived.
+   * Yields the pieces of a log. With `follow`, an unreachable machine is retried for `UNREACHABLE_WAIT_MS`; meanwhile a
+   * partial copy may reach the archive.
    * @throws as `#errorFor`
    */
   async *open(wanted: LogName, range: LogRange, signal: AbortSignal): AsyncGenerator<LogPiece, void> {
@@ -116,8 +116,8 @@ export class LogSources {
   }
 
   /**
-   * Whether the log is at another member now. The previous member may learn of the move, and remove its files, before
-   * this one does.
+   * Whether the log has moved to another member. We catch up first, because the previous holder may learn of the move,
+   * and remove its files, before this replica does.
    */
   async #hasMoved(name: LogName): Promise<boolean> {
     if (name.canMove !== true) return false;
@@ -175,8 +175,8 @@ function offsetsOf({ stdout, stderr }: LogOffsets): LogOffsets {
 }
 
 /**
- * Returns the error that says more. The machine's error says more than `NotArchived`, but must not claim that the log
- * is gone if an unreachable archive may have it.
+ * Returns the more useful of two errors. An unreachable archive comes first, because the log may still exist there.
+ * Otherwise the earlier error is kept, unless it is `NotArchived`.
  */
 function moreSpecific(before: unknown, error: unknown, source: Source): unknown {
   const mayBeArchived = source === 'archive' && (isUnreachable(error) || isBucketFault(error));

@@ -6,7 +6,7 @@ import type { AttemptLog } from './log-service.ts';
 /** How much is read from the log at once. */
 const WINDOW_BYTES = 1024 * 1024;
 
-/** The log no longer has what its index says: the job has emptied its output, as `> /dev/stdout` does. */
+/** Thrown when a log no longer matches its index, because the job has truncated its output, as `> /dev/stdout` does. */
 export class ChangedLog extends Error {}
 
 /**

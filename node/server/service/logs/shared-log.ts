@@ -32,7 +32,7 @@ export function createStepCache(maxBytes: number): StepCache {
 
 export interface SharedLogDependencies {
   readonly open: (from: LogOffsets, signal: AbortSignal) => AsyncIterable<LogPiece>;
-  /** Limits how many runs of all logs are busy. */
+  /** Limits how many runs (see `SharedLog`) of all logs are active at once. */
   readonly slots: Semaphore;
   readonly cache: StepCache;
 }
@@ -46,7 +46,10 @@ interface Waiter {
 
 const GONE: Gone = { kind: 'gone' };
 
-/** One log for all its readers at this node. It is fetched in runs, at most one for each position. */
+/**
+ * One log for all its readers at this node. It is fetched in runs: a run is one read of about `runBytes` from the log's
+ * source. At most one run is active at each position.
+ */
 export class SharedLog {
   readonly #dependencies: SharedLogDependencies;
   readonly #attempt: number;
@@ -127,7 +130,7 @@ export class SharedLog {
           this.#runs.delete(cursorKey(cursor));
           this.#deliver(cursor, { kind: 'piece', piece: withNext, next });
           cursor = next;
-          // Another run continues from there, or has already read it.
+          // Stop if another run continues from this position, or has already read it.
           if (this.#runs.has(cursorKey(cursor)) || this.#steps.has(cursorKey(cursor))) return;
           this.#runs.add(cursorKey(cursor));
           if (bytes >= this.#runBytes) break;
@@ -149,7 +152,7 @@ export class SharedLog {
   #deliver(cursor: LogCursor, step: LogStep): void {
     const { cache } = this.#dependencies;
     const key = cursorKey(cursor);
-    // The cache refuses a step that exceeds its whole size.
+    // Keep the step only if the cache accepted it: the cache refuses a step that exceeds its whole size.
     if (!this.#steps.has(key) && cache.set(step, () => this.#steps.delete(key)).has(step)) this.#steps.set(key, step);
     for (const { resolve } of this.#takeWaiters(cursor)) resolve(step);
   }

@@ -5,7 +5,7 @@ import { FairTurns } from '../../../platform/fair-turns.ts';
 import type { LogOffsets, LogPiece } from '../../../runner/index.ts';
 import { createStepCache, SharedLog, type StepCache } from './shared-log.ts';
 
-/** The output of one attempt, as one kind of reader reads it. */
+/** Identifies the log of one attempt and how it is read. Readers with equal values share a `SharedLog`. */
 export interface LogName {
   readonly runner: NodeId;
   /** Set if `runner` is a member to which the log is pushed, so that another member may replace it. */
@@ -24,7 +24,7 @@ export type OpenLog = (
 ) => AsyncIterable<LogPiece>;
 
 export const SHARED_LOG_LIMITS = {
-  /** The bytes that one run reads. The next run starts when a reader gets there. */
+  /** The bytes that one run (see `SharedLog`) reads. The next run starts when a reader needs more. */
   runBytes: 1024 * 1024,
   /** The most active runs at this node, not counting those that wait for a job to write. */
   busyRuns: 8,

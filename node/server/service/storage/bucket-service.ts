@@ -46,7 +46,7 @@ export class BucketService {
     const { address, credentials, spaceBytes } = request;
     parseS3Address(address);
     await replica.barrier();
-    // A request that the state would refuse must not leave an owner in the bucket.
+    // Check before claiming the prefix, so that a refused request leaves no ownership marker in the bucket.
     const refusal = refuseBelow(FEATURES.bucket, replica.state) ?? refuseOtherBucket(replica.state, address);
     if (refusal !== null) throw toRejection(refusal);
     await this.#claim(request).catch((error: unknown) => {
@@ -81,8 +81,8 @@ export class BucketService {
 }
 
 /**
- * Turns an error of the bucket into a rejection. A client would otherwise mistake it for an error of its own token or
- * of this member, and try another one.
+ * Turns an error of the bucket into a rejection. A client would otherwise mistake it for a problem with its own token,
+ * or with this member and try another member.
  */
 function asRejection(error: unknown): unknown {
   if (error instanceof Rejection && error.code === 'conflict') return error;

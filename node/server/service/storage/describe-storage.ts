@@ -30,12 +30,12 @@ export interface MemberAnswer {
 
 export interface StorageSources {
   readonly self: NodeId;
-  /** The uses of the limits that this member knows. */
+  /** How much of each limit is used, as far as this member knows. */
   readonly uses: readonly LimitUse[];
   readonly answers: readonly MemberAnswer[];
 }
 
-/** Every member has the whole catalog of the bucket, so one member knows all of this. */
+/** The inputs of `describeBucket`. They come from one member, because every member has the whole catalog. */
 export interface BucketSources {
   readonly settings: BucketView;
   readonly status: Pick<BucketStatus, 'blobs' | 'damagedBlobs'>;
@@ -69,7 +69,7 @@ export function selectionFor(rights: Rights, wanted?: string): StorageSelection 
   };
 }
 
-/** Sums what the members have counted. Nothing is guessed for members that have not. */
+/** Sums the storage that the members have counted. Members without a count are left out, not estimated. */
 export function describeStorage(sources: StorageSources, selection: StorageSelection): StorageView {
   const members = sources.answers.map(toMemberView);
   const parts = sources.answers.flatMap(({ report }) =>

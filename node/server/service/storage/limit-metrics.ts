@@ -9,7 +9,7 @@ const LABELS = ['limit', 'effect', 'project'];
 
 /**
  * Registers the metrics of limits.
- * @param uses returns the uses as of the last review, so that a scrape measures nothing
+ * @param uses returns the last known usage of each limit, so that a scrape triggers no measurement
  */
 export function registerLimitMetrics(registry: Registry, uses: () => readonly LimitUse[]): void {
   const { gauges } = collectedMetrics(registry);

@@ -12,11 +12,11 @@ const REVIEW_MS = 30_000;
 /** Between exact measurements, the sizes may include content that is no longer needed. */
 const EXACT_EVERY_MS = 5 * 60_000;
 /**
- * The estimated use of the store from which its blobs are counted too, because a member may hold more than its even
- * part of the kept content.
+ * When the store is estimated to be this full, its blobs are counted too, because the estimate assumes an even spread
+ * over the members.
  */
 const COUNT_FROM_PART = 0.4;
-/** The lowest of this many uses of the heap stands for its live part. */
+/** The live heap is estimated as the minimum of this many samples. */
 const HEAP_SAMPLES = 4;
 
 export interface LimitWatchDependencies {
@@ -27,7 +27,7 @@ export interface LimitWatchDependencies {
 }
 
 /**
- * Keeps the uses of the limits current, and warns of those that are nearly full. The blob thread measures the content.
+ * Tracks how much of each limit is used, and warns when one is nearly reached. The blob thread measures the content.
  */
 export class LimitWatch {
   readonly #member: Member;
@@ -36,7 +36,7 @@ export class LimitWatch {
   readonly #count: CostlyResult<SpaceUsage | null>;
   #heaps: readonly Fill[] = [];
   #content: KeptContent | null = null;
-  /** The kept bytes that the last count has found in this store, while they matter. */
+  /** The unevictable bytes that the last count found. Reset to 0 while the store is below `COUNT_FROM_PART`. */
   #countedBytes = 0;
   #exactAt = Number.NEGATIVE_INFINITY;
   #uses: readonly LimitUse[] = [];
@@ -50,7 +50,7 @@ export class LimitWatch {
     this.#count = new CostlyResult(() => this.#countBlobs(), member.monotonicNow);
   }
 
-  /** The uses of the limits as of the last review or measurement. */
+  /** How much of each limit is used, as of the last review or measurement. */
   get uses(): readonly LimitUse[] {
     return this.#uses;
   }
@@ -81,7 +81,10 @@ export class LimitWatch {
     await this.#countIfFilling();
   }
 
-  /** Counts the blobs as `BlobClient.usage` does. Callers share the count, which also corrects the use of the store. */
+  /**
+   * Counts the blobs as `BlobClient.usage` does. Callers share one count, which also corrects the estimated usage of
+   * the store.
+   */
   usage(): Promise<SpaceUsage | null> {
     return this.#count.get();
   }

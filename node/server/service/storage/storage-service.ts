@@ -23,7 +23,10 @@ import {
 } from './describe-storage.ts';
 import type { LimitWatch } from './limit-watch.ts';
 
-/** How long a member waits for its count. The count then continues, and a later request gets it. */
+/**
+ * How long a member waits for its blobs to be counted. After that the count continues in the background, for a later
+ * request.
+ */
 const COUNT_MS = 3_000;
 const ANSWER_MS = COUNT_MS + 2_000;
 
@@ -61,9 +64,7 @@ export class StorageService {
     return bucket === null ? view : { ...view, bucket: describeBucket(bucket, selection) };
   }
 
-  /**
-   * Returns the nearly full limits of projects. They come from the last review, so every open console can ask for them.
-   */
+  /** Returns the nearly full limits of projects. The values are cached, so every open console can poll them cheaply. */
   warnings(rights: Rights): LimitUsesView {
     const { self } = this.#member;
     const uses = this.#limits.uses.filter((use) => use.project !== null && needsWarning(use));
@@ -94,7 +95,8 @@ export class StorageService {
     const settings = status === null ? null : toBucketView(this.#member.replica.state);
     if (status === null || settings === null) return null;
     const usage = await withTimeout(this.#bucket.usage(), COUNT_MS).catch((error: unknown) => {
-      // The count may have to read trees from the bucket, and the view matters most while that fails.
+      // Show the view without the count: counting may have to read from the bucket, and the view matters most while the
+      // bucket fails.
       if (error instanceof Fault) return null;
       throw error;
     });
