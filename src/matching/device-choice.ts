@@ -14,8 +14,8 @@ interface Machine {
 export type DeviceRequirements = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
 
 /**
- * The demand and devices of a live attempt. An attempt that began before its runner accepted assignments of devices
- * holds unknown ones.
+ * The demand and devices of a live attempt. If the attempt began while its runner still chose devices itself, the
+ * cluster does not know which devices it holds.
  */
 export interface DeviceHolding {
   readonly demand: Resources;
@@ -41,8 +41,8 @@ export function requestedKinds(
 }
 
 /**
- * Returns the constraints that select among the devices of a kind. A constraint on a label that the machine itself has
- * is never one of them.
+ * Returns the job's constraints that select among the devices of a kind. A constraint on a label that the machine
+ * itself has applies to the machine, and is left out.
  */
 export function constraintsOnDevices(
   machine: Machine,
@@ -86,7 +86,10 @@ export function isKeptFrom(machine: Machine, requirements: DeviceRequirements, {
   return asksForIsolation(requirements) || !Object.hasOwn(machine.labels, isolationLabel('process'));
 }
 
-/** Returns the devices of a kind that the job could get now, or null if any would do and the runner process chooses. */
+/**
+ * Returns the devices of a kind that the job could get now. While an attempt holds unknown devices of that kind, the
+ * result is null if every device suits the job (the runner process then chooses), and otherwise empty.
+ */
 export function freeDevices(
   machine: Machine,
   requirements: DeviceRequirements,

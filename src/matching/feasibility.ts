@@ -51,21 +51,24 @@ export function takesJobs({ state, paused, stopped }: Readiness): boolean {
   return state === 'ready' && paused === undefined && stopped === undefined;
 }
 
-/** Whether a runner accepts such jobs, ignoring its current load and its remaining time (`hasTimeFor`). */
+/** Whether a runner accepts jobs with these requirements, ignoring its current load and its remaining time. */
 export function accepts(runner: RunnerCapacity & Readiness, wanted: Wanted): boolean {
   return takesJobs(runner) && meetsConstraints(runner, wanted);
 }
 
 /**
- * Whether the runner is open to the job. A hosted runner with an executor label runs only jobs that ask for an
- * executor.
+ * Whether the runner's executor label permits the job. A hosted runner with that label runs only jobs that ask for an
+ * executor. All other runners are open to every job.
  */
 export function isOpenTo({ labels, hosted }: RunnerCapacity, { constraints }: Pick<Wanted, 'constraints'>): boolean {
   if (hosted === undefined || !Object.hasOwn(labels, EXECUTOR_LABEL)) return true;
   return constraints.some(({ label, operator }) => label === EXECUTOR_LABEL && operator === 'in');
 }
 
-/** Whether the job needs devices that the runner cannot guard. A machine that isolates jobs by default counts none. */
+/**
+ * Whether the job is denied the runner's Android devices because they are exposed (`EXPOSED_LABEL`). That holds for
+ * jobs that ask for isolation, and for all jobs if the runner offers no such devices, as when it isolates by default.
+ */
 export function withholdsDevices({ exposesDevices, total }: RunnerCapacity, wanted: Wanted): boolean {
   if (!exposesDevices || amountOf(wanted.demand.custom, ANDROID_KIND) === 0) return false;
   return amountOf(total.custom, ANDROID_KIND) === 0 || asksForIsolation(wanted);
@@ -88,12 +91,12 @@ export function attemptLimit({ hosted, worker }: Pick<RunnerCapacity, 'hosted' |
   return hosted?.maxJobs ?? Math.min(worker?.jobsLeft ?? Infinity, LIMITS.runnerAttempts);
 }
 
-/** Whether a runner could run such a job if it were idle, even if it is lost or draining now. */
+/** Whether a runner could run a job with these requirements if it were idle, even if it is lost or draining now. */
 export function couldHold(runner: RunnerCapacity, wanted: Wanted): boolean {
   return fits(wanted.demand, resourceBounds(runner)) && meetsConstraints(runner, wanted);
 }
 
-/** Whether one more such job fits into the free resources. */
+/** Whether one more job with this demand fits into the free resources, and within the limit `runnerAttempts`. */
 export function hasRoom(offer: { readonly free: Resources; readonly attempts: number }, { demand }: Wanted): boolean {
   return offer.attempts < LIMITS.runnerAttempts && fits(demand, offer.free);
 }

@@ -15,8 +15,8 @@ export interface HostedRunner {
    */
   readonly resources: 'counted' | 'uncounted';
   /**
-   * The runner is lost when no node has heard from it for this long. So is a job that it has not reported on for this
-   * long.
+   * The timeout after which the runner is lost if no node has heard from it. A job is lost when the runner has not
+   * reported on it for the same time.
    */
   readonly silenceMs: number;
   /** When the runner was declared lost. Its record is removed a day later. */
@@ -26,7 +26,7 @@ export interface HostedRunner {
 /** A hosted runner with this label runs only jobs that ask for its value. */
 export const EXECUTOR_LABEL = 'executor';
 
-/** What a token says about the runners that use it. */
+/** The settings that a token for hosted runners gives to every runner that uses it. */
 export interface RunnerTerms {
   /** The protocol that the runners speak. */
   readonly protocol: 'gitlab';
@@ -34,6 +34,6 @@ export interface RunnerTerms {
   readonly labels: Readonly<Record<string, string>>;
   /** The maximum number of jobs that each runner runs at the same time. */
   readonly maxJobs: number;
-  /** How long a request for a job waits for one. */
+  /** How long a runner's request for work is held open while no job is available (long polling). */
   readonly waitMs: number;
 }

@@ -19,7 +19,9 @@ import { POOL_LABEL, servesProject } from './worker.ts';
 
 const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or set machine.privileged of a pool';
 
-/** The reason why no known runner could run a job, even an idle one, and no machine that a pool could add. */
+/**
+ * The reason why no known runner could run a job even when idle, and why no machine that a pool could add could either.
+ */
 export interface Infeasible {
   readonly message: string;
   /** The field of the spec that is the cause, or null if several fields cause it together. */
@@ -42,7 +44,7 @@ export function whyInfeasible(
   const wanted = clusterHas('workerLevels')
     ? { ...job, constraints: job.constraints.filter((one) => !isLevelConstraint(one)) }
     : job;
-  // Without a margin, the existing machines of a pool also fit any timeout.
+  // Older levels have no margin. They also ignore when the existing machines of a pool end; see `endsEarly`.
   const marginMs = clusterHas('lifetimeMargin') ? LIFETIME_MARGIN_MS : 0;
   const { project } = wanted;
   const pools = poolsServing(allPools, project);

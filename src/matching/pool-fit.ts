@@ -39,14 +39,14 @@ export function outlasts(
   return lifetimeMs === undefined || (timeoutMs ?? -Infinity) + marginMs < lifetimeMs;
 }
 
-/** Returns the pools on whose new machines such a job could run. */
+/** Returns the pools whose new machines could run a job with these requirements. */
 export function poolsFor(pools: Iterable<Pool>, wanted: WantedOfPool): Pool[] {
   return poolsServing(pools, wanted.project).filter(
     (pool) => couldHold(declaredBy(pool), wanted) && outlasts(pool, wanted),
   );
 }
 
-/** Returns how many such jobs one new machine of the pool holds at once. */
+/** Returns how many jobs with this demand one new machine of the pool can run at once. */
 export function jobsOnMachine({ settings }: Pool, wanted: Wanted): number {
   const demands = demandsByResource(wanted).filter((demand) => demand.wanted > 0);
   const fitting = demands.map(({ of, wanted: amount }) => Math.floor(of(settings.machine.total) / amount));

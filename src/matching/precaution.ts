@@ -2,7 +2,7 @@ import { assert } from '../base/errors.ts';
 import type { Precaution } from '../jobs/plan.ts';
 import type { WorkerRunner } from './worker.ts';
 
-/** The jobs at a worker, as far as precautions concern them. */
+/** Counts of the attempts at a worker, with which the precaution `apart` is checked. See `Precaution`. */
 export interface Neighbours {
   /** The number of attempts of each project that has any. */
   readonly projects: Map<string, number>;
@@ -21,14 +21,15 @@ interface Occupied {
   readonly neighbours?: Neighbours | undefined;
 }
 
-/** Whether the job is suspected of having ended a machine. */
+/** Whether the job is a suspect: an earlier attempt may have crashed its machine, so it has the precaution `apart`. */
 export function isSuspect({ precaution }: Cautious): boolean {
   return precaution?.kind === 'apart';
 }
 
 /**
- * Whether a job may run beside the jobs at a runner, given that any of them may be a suspect. Precautions apply only on
- * the machines of pools, because only a pool can provide another machine.
+ * Whether a job may share a runner with the jobs that are there. A suspect (see `isSuspect`) shares a machine with no
+ * other suspect and no other project. This applies only on the machines of pools, because only a pool can provide
+ * another machine.
  */
 export function meetsPrecautions({ record, neighbours }: Occupied, job: Cautious): boolean {
   const { project } = job;

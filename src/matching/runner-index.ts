@@ -2,7 +2,9 @@ import { assert } from '../base/errors.ts';
 import type { RunnerCapacity, Wanted } from './feasibility.ts';
 import type { Neighbours } from './precaution.ts';
 
-/** Something that is derived from the runners, and updated when it is used. */
+/**
+ * A structure that is derived from the runners, such as those with a free GPU. It is updated lazily, when it is read.
+ */
 export interface IndexView<Runner> {
   /** Adds the runner, or updates the view after a change of the runner. */
   put(runner: Runner): void;
@@ -13,7 +15,7 @@ export interface IndexView<Runner> {
 /** A class of views, and the maximum number of them that the index keeps. */
 export interface ViewKind<Runner, View extends IndexView<Runner>> {
   readonly most: number;
-  /** Prevents two kinds with different views from being confused. */
+  /** The class of the views. The index checks it before it returns a view. */
   readonly type: abstract new (...parts: never[]) => View;
 }
 
@@ -23,7 +25,7 @@ interface Kept<Runner> {
   seen: number;
 }
 
-/** The journal has at least this many entries before it is shortened, and twice as many as there are runners. */
+/** The journal is shortened when it reaches this many entries or twice the number of runners, whichever is more. */
 const LEAST_JOURNAL = 256;
 
 /**
@@ -60,7 +62,7 @@ export class RunnerIndex<
     return this.#withProjects.size > 0;
   }
 
-  /** Whether the end of any worker is known. */
+  /** Whether any worker has a known end time (`endsAt`). */
   get hasEnds(): boolean {
     return this.#withEnds.size > 0;
   }

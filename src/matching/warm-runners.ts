@@ -48,7 +48,7 @@ export class WarmRunners {
     }
   }
 
-  /** Returns the runners that probably have files of such a job. Some of them may no longer exist. */
+  /** Returns the runners that probably have files of a job with this spec. Some of them may no longer exist. */
   of(spec: FilesOfJob): ReadonlyMap<NodeId, Warmth> {
     if (this.#contents === null || (spec.image ?? spec.inputs ?? spec.caches) === undefined) return NONE;
     const found = new Map<NodeId, Record<keyof Warmth, number>>();
@@ -85,7 +85,7 @@ function contentsOf({ image, inputs, caches, project = DEFAULT_NAME }: FilesOfJo
   if (inputs?.rootDigest !== undefined) contents.push({ key: inputs.rootDigest, isLarge: false });
   const imageName = typeof image === 'string' ? image : image?.name;
   if (imageName !== undefined) contents.push({ key: imageName, isLarge: true });
-  // A malformed spec in the log must not stop the replicas.
+  // A malformed spec in the log must not crash the replicas, so the types of the caches are checked here.
   for (const cache of Array.isArray(caches) ? caches : []) {
     if (typeof cache?.key !== 'string' || cache.mode === 'write') continue;
     contents.push({ key: `${project} ${cache.key}`, isLarge: cache.mode === 'resident' });

@@ -32,12 +32,12 @@ export interface WorkerRunner {
   readonly lostAt?: Timestamp;
 }
 
-/** What the token of a pool says about the workers that register with it. */
+/** The settings that the token of a pool gives to every worker that registers with it. */
 export interface WorkerTerms {
   readonly pool: string;
   /** The projects that the workers serve. If absent, they serve all. */
   readonly projects?: readonly string[];
-  /** How many workers may ever register. Absent: any number. */
+  /** How many workers may ever register. If absent, there is no limit. */
   readonly uses?: number;
 }
 
@@ -49,10 +49,13 @@ export function servesProject(
   return worker?.projects === undefined || isAmong(worker.projects, project);
 }
 
-/** A machine is new during this part of its lifetime. */
+/** The fraction of its lifetime during which a machine counts as new. */
 const NEW_PART = 0.1;
 
-/** Whether a job that starts at `now` reaches its timeout before the runner ends, and gets a new machine if it needs one. */
+/**
+ * Whether the runner lives long enough for a job that starts at `now` and runs until its timeout. For a job with the
+ * precaution `newMachine`, the machine of a pool must also be new (`NEW_PART`).
+ */
 export function hasTimeFor(
   { worker, registeredAt }: { readonly worker?: WorkerRunner; readonly registeredAt: Timestamp },
   { timeoutMs, precaution }: { readonly timeoutMs: number | null; readonly precaution?: Precaution | undefined },

@@ -12,12 +12,10 @@ interface Build {
 }
 
 /**
- * The builds that have queued actions of one priority in one lane, in the order of their turns. A build goes to the end
- * when it arrives, and each time one of its actions leaves the queue.
- *
- * If that action has passed the oldest one of its build, the turn is saved for the oldest. Otherwise a build that keeps
- * starting small actions would always be last when a scarce machine becomes free.
- *
+ * A round-robin order of the builds that have queued actions of one priority in one `Lane`. An action is a job that
+ * belongs to a build. A build goes to the end when it arrives, and each time one of its actions leaves the queue.
+ * If the leaving action has overtaken the oldest action of its build, the build's turn is saved for that oldest action.
+ * Otherwise a build that keeps starting small actions would always be last when a scarce machine becomes free.
  * The order is not stored, so it differs on a member that has loaded a snapshot. `apply` must not depend on it.
  */
 export class BuildRota {

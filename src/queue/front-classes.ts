@@ -17,7 +17,7 @@ type SameClass = IndexedHeap<FrontClass>;
 
 /** The classes at the front of all lanes, so that the longest waiting job of each class is found without a search. */
 export class FrontClasses {
-  /** By the priority of their first jobs, then by the key of the class. */
+  /** The front classes, indexed by the priority of their first jobs and then by the key of the class. */
   readonly #byPriority = new Map<number, Map<string, SameClass>>();
 
   /** Adds the front classes of a lane, and returns the entries to pass to `remove` when the lane has changed. */

@@ -9,13 +9,16 @@ export interface ClassHead {
   readonly jobClass: JobClass;
   readonly job: QueuedJob;
   readonly key: number;
-  /** The jobs after this one. Null for the first job of the class: most classes are never opened. */
+  /**
+   * An iterator over the later jobs of the class. It is null for the first job, because most classes are not read
+   * further.
+   */
   readonly rest: Iterator<QueuedJob, undefined> | null;
 }
 
 /**
- * Iterates over jobs by their order keys, by merging their classes. A class is opened only when its first job is
- * reached. The classes must not change during the iteration.
+ * Iterates over jobs by their order keys, by merging their classes. The jobs of a class are read lazily, once its first
+ * job is reached. The classes must not change during the iteration.
  */
 export class HeadsInOrder {
   readonly #heads: MergedQueue<ClassHead>;
@@ -30,7 +33,7 @@ export class HeadsInOrder {
     return this.#heads.peek() ?? null;
   }
 
-  /** Moves on to the next job of its class. */
+  /** Replaces the first head by the next job of the same class, if there is one. */
   advance(head: ClassHead): void {
     this.drop(head);
     const { jobClass } = head;
@@ -39,7 +42,7 @@ export class HeadsInOrder {
     if (job !== undefined) this.#heads.push({ jobClass, job, key: orderKey(job), rest });
   }
 
-  /** Skips the remaining jobs of its class. */
+  /** Removes the first head, and thereby skips all remaining jobs of its class. */
   drop(head: ClassHead): void {
     assert(this.#heads.pop() === head, 'only the first head can be taken');
   }

@@ -6,8 +6,8 @@ import type { JobClass } from './job-classes.ts';
 import type { Lane } from './lane.ts';
 
 /**
- * The number of turns of a rota that one round considers, which bounds its work. Later turns move up as these are used.
- * If none of these turns can start an action, the oldest action is next.
+ * The number of turns of a `BuildRota` that one round considers, which bounds the round's work. Later turns move up in
+ * later rounds. If none of the considered turns can start an action, the oldest action is next.
  */
 const TURNS_PER_ROUND = 100;
 
@@ -31,9 +31,9 @@ interface BuildTurn {
 }
 
 /**
- * Iterates over the jobs of a lane in one round of the scheduler: the highest priority first, then the oldest. If that
- * job is an action, its place goes to the oldest action of the build whose turn it is. The lane must not change during
- * the iteration.
+ * Iterates over the jobs of a lane in one round of the scheduler: the highest priority first, then the oldest. If the
+ * next job in that order is an action of a build, the oldest action of the build whose turn it is comes instead (see
+ * `BuildRota`). The lane must not change during the iteration.
  */
 export class LaneOrder {
   readonly #lane: Lane;
@@ -41,7 +41,7 @@ export class LaneOrder {
   readonly #rotas = new Map<BuildRota, OpenedRota>();
   /** Actions that were served in the turn of their build. `#byAge` skips them when it reaches them. */
   readonly #served = new Set<QueuedJob>();
-  /** The keys of the classes that were passed. */
+  /** The keys of the classes that `pass` has skipped. */
   readonly #passed = new Set<string>();
 
   constructor(lane: Lane) {
@@ -49,7 +49,7 @@ export class LaneOrder {
     this.#byAge = new HeadsInOrder(lane.classes.values());
   }
 
-  /** Returns the same job until it is served or passed. */
+  /** Returns the next job, or null if none is left. The result stays the same until `serve` or `pass` is called. */
   next(): NextInLane | null {
     const oldest = this.#firstOf(this.#byAge);
     if (oldest === null) return null;

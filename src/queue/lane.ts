@@ -79,7 +79,8 @@ export class Lane {
   }
 
   /**
-   * Returns the number of jobs that certainly come before this one. An action may pass older jobs outside its build.
+   * Returns the number of jobs that certainly come before the given job. An action may overtake older jobs outside its
+   * build, so those are not counted.
    */
   ahead(job: QueuedJob): number {
     const build = buildOf(job.spec);

@@ -18,14 +18,17 @@ export class NestedJobs {
     this.#jobs = jobs;
   }
 
-  /** Jobs with a live attempt and with nested jobs that are not final. Their order differs between replicas. */
+  /**
+   * The lenders: jobs that have a live attempt and unfinished nested jobs, which may borrow their processors. The order
+   * differs between replicas.
+   */
   get lenders(): ReadonlySet<JobId> {
     return this.#lenders;
   }
 
   /**
-   * The nested jobs that are queued or wait for a permit of their group, in runs of equal jobs. If one job of a run
-   * cannot borrow, none can.
+   * The nested jobs that are queued or wait for a permit of their group. Jobs with the same depth and needs share one
+   * list, because if one of them cannot borrow, none can.
    */
   get pending(): ReadonlyMap<string, Pick<SortedRun<QueuedJob | WaitingJob>, 'values' | 'size'>> {
     return this.#pending;

@@ -47,7 +47,7 @@ export class ProjectUse {
     }
   }
 
-  /** The reverse of `take`. */
+  /** The reverse of `addAttempt`. */
   removeAttempt({ project, demand }: Pick<JobPlan, 'project' | 'demand'>): void {
     for (let account: Mutable | null = this.#get(project); account !== null; account = account.above) {
       assert(account.use.running > 0, 'a project counts its live attempts');

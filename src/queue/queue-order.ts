@@ -51,14 +51,16 @@ export class JobQueue {
     return this.#sharedClasses.size;
   }
 
-  /** Whether any queued job has such a demand. It may return true without looking, if there are too many classes. */
+  /**
+   * Whether `isWanted` may hold for the demand of a queued job. With more classes than lanes, returns true unchecked.
+   */
   mayHaveDemand(isWanted: (demand: JobPlan['demand']) => boolean): boolean {
     return (
       this.#sharedClasses.size > this.#lanes.size || this.#sharedClasses.values().some(({ demand }) => isWanted(demand))
     );
   }
 
-  /** Whether jobs of such a class may be queued. It returns true without looking if there are more than `most` classes. */
+  /** Whether `isWanted` may hold for a class of queued jobs. With more than `most` classes, returns true unchecked. */
   mayHaveClass(isWanted: (jobClass: Pick<JobClass, 'demand' | 'constraints'>) => boolean, most: number): boolean {
     return this.#sharedClasses.size > most || this.#sharedClasses.values().some(isWanted);
   }
@@ -103,8 +105,8 @@ export class JobQueue {
   }
 
   /**
-   * Returns the number of jobs that certainly come before this one: those of higher priority, and those that its lane
-   * puts first.
+   * Returns the number of jobs that certainly come before the given job: those of higher priority, and those that its
+   * lane puts first.
    */
   ahead(job: QueuedJob): number {
     const { queue, project, priority } = job.plan;
@@ -114,7 +116,10 @@ export class JobQueue {
     return ahead;
   }
 
-  /** Returns the oldest of the first `candidates` jobs that are examined, or null if the caller sees no queued job. */
+  /**
+   * Returns the oldest queued job in the projects that `sees` accepts, or null if there is none.
+   * @param candidates the maximum number of jobs to compare; beyond it, the result may not be the oldest
+   */
   oldest(candidates: number, sees: (project: string) => boolean = () => true): QueuedJob | null {
     let oldest: QueuedJob | null = null;
     let left = candidates;

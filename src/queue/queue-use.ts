@@ -116,7 +116,7 @@ export class QueueUse {
     }
   }
 
-  /** The reverse of `take`. */
+  /** The reverse of `addAttempt`. */
   removeAttempt({ queue, project, demand, priority }: JobPlan): void {
     const [account, own] = this.#accountsOf({ queue, project });
     const left = (account.livePriorities.get(priority) ?? 0) - 1;
@@ -131,7 +131,10 @@ export class QueueUse {
     }
   }
 
-  /** Advances the virtual time once for each attempt, between `open` and `close`. */
+  /**
+   * Advances the virtual times (`Account.served`) for a new attempt. Call this once per attempt, between `open` and
+   * `close`.
+   */
   charge({ queue, project, demand }: JobPlan): void {
     const [, own] = this.#accountsOf({ queue, project });
     const cost = dominantShare(useOfOne(demand), this.#capacity);

@@ -48,7 +48,7 @@ export class JobSemaphore<Job extends Ordered> {
     return this.hasRoom ? (this.#waiting.first() ?? null) : null;
   }
 
-  /** Returns the number of jobs that wait before this one. */
+  /** Returns the number of jobs that wait ahead of the given job. */
   ahead(job: Job): number {
     return this.#waiting.rank(orderKey(job));
   }

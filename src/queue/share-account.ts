@@ -21,10 +21,12 @@ export interface Account {
 }
 
 /**
- * A node in the tree of shares of the cluster. Below the root are the queues with settings, and `default` for all
- * others. Below each of them are its top-level projects, and below these the projects that have settings of their own,
- * so inventing names gains no larger share. The leaves are the accounts of one project in one queue, which are not in
- * `below`.
+ * A node in the tree by which the cluster is divided fairly. The levels below the root are:
+ * - the queues with settings, and `default` for all other queues;
+ * - the top-level projects in each queue;
+ * - the nested projects that have settings of their own.
+ * Other queues and nested projects get no node, so inventing their names gains no larger share. The leaves are the
+ * accounts of one project in one queue, and are not in `below`.
  */
 export interface ShareAccount extends Account {
   readonly name: string;

@@ -24,7 +24,7 @@ export interface Rank {
   readonly key: number;
 }
 
-/** The turn of one project in one queue. */
+/** The position of one `Lane` in fair-share order. */
 export interface LaneTurn extends Rank {
   readonly lane: Lane;
   readonly above: ShareTurn;
@@ -33,7 +33,7 @@ export interface LaneTurn extends Rank {
   readonly head: NonNullable<ReturnType<Lane['first']>>;
 }
 
-/** The turn of all lanes that have a common share: see `ShareAccount`. */
+/** The position in fair-share order of one node of the tree of shares (see `ShareAccount`), with the lanes below it. */
 export interface ShareTurn extends Rank {
   readonly name: string;
   /** The parent, or null for the whole cluster. */
@@ -70,7 +70,7 @@ interface QueueEntry extends WaitingQueue {
   readonly byProject: Map<string, LaneEntry>;
 }
 
-/** Up to this many changes are noted, even if fewer projects have queued jobs. */
+/** The order is rebuilt from scratch once the pending changes exceed both this number and the number of lanes. */
 const FEW_CHANGES = 1_000;
 
 interface Sources extends SharingSettings {
@@ -79,9 +79,8 @@ interface Sources extends SharingSettings {
 }
 
 /**
- * Keeps all lanes in fair-share order between the rounds of the scheduler, because sorting them for each job that ends
- * would take long with thousands of them. Changes are only noted, and carried out when the order is read: many members
- * never read it.
+ * Keeps all lanes in fair-share order between the rounds of the scheduler, because sorting thousands of lanes for each
+ * job that ends would be slow. Changes are applied lazily, when the order is read, because many members never read it.
  */
 export class TurnOrder {
   readonly #sources: Sources;
@@ -173,7 +172,9 @@ export class TurnOrder {
     this.#touched = [];
   }
 
-  /** Notes all projects with live attempts. The share of the others is 0, whatever the capacity is. */
+  /**
+   * Marks all projects with live attempts as changed, after the capacity has changed. Other projects keep the share 0.
+   */
   #changeShares(): void {
     for (const [name, { use, projects }] of this.#sources.use.queues) {
       if (use.running === 0) continue;
@@ -202,7 +203,7 @@ export class TurnOrder {
     const head = this.#queues.has(owner.queue) ? lane?.first() : null;
     if (lane === undefined || head === undefined || head === null) {
       if (known !== undefined) this.#removeLane(queue, known);
-      // The lane is not in the order, but its live attempts still count for the shares above it.
+      // The lane is not in the order, but its live attempts still count for the shares above it, so those are updated.
       this.#touch(this.#findShare(owner.queue, project));
       return;
     }

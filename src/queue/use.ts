@@ -6,9 +6,9 @@ import { add, amountOf, type Resources, subtract, ZERO } from '../resources/reso
 export interface ResourceUse {
   readonly running: number;
   readonly taken: Resources;
-  /** The processors that the attempts count for beyond `taken`, because they request less than `countedCpuMilli`. */
+  /** The sum by which small CPU requests were rounded up to `countedCpuMilli`. It is not included in `taken`. */
   readonly extraCpuMilli: number;
-  /** The memory that the attempts count for beyond `taken`, because they request less than `countedMemoryBytes`. */
+  /** The sum by which small memory requests were rounded up to `countedMemoryBytes`. It is not included in `taken`. */
   readonly extraMemoryBytes: number;
 }
 
@@ -117,9 +117,9 @@ export function limitInTheWay(
 }
 
 /**
- * Checks that the processors by which one project's jobs were rounded up stay within those of the cluster. Returns that
- * limit if one more job would exceed it, and otherwise null. The limit is needed because jobs that request no processor
- * always fit on a runner, so fair share never holds them back.
+ * Returns a limit if one more job would make a project's `extraCpuMilli` exceed the processors of the cluster, and
+ * otherwise null. The limit is needed because jobs that request no processor always fit on a runner, so fair share
+ * never holds them back.
  */
 export function capacityInTheWay(
   { extraCpuMilli }: ResourceUse,

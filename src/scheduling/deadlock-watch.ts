@@ -14,7 +14,10 @@ const MOST_JOBS = 256;
 
 type Blockers = (job: UnfinishedJob) => Iterable<UnfinishedJob>;
 
-/** Resolves the deadlocks that lending leaves. A new leader begins to count their time again. */
+/**
+ * Resolves the deadlocks among nested jobs that ordinary borrowing of processors does not prevent. The timers are not
+ * replicated, so they restart at a new leader.
+ */
 export class DeadlockWatch {
   /** Since when each lender has been stuck. */
   #since: ReadonlyMap<JobId, number> = new Map();
@@ -84,7 +87,7 @@ function endNestedJobs(deadlocks: Deadlocks, isDue: (job: UnfinishedJob) => bool
 }
 
 function blockersIn(deadlocks: Deadlocks): Blockers {
-  // Equal jobs share one list of blockers, so one of them stands for all.
+  // Queued jobs with the same plan have the same blockers, so only one job of each plan is followed.
   return (job) => {
     const blockers = deadlocks.blockersOf(job);
     if (!isLive(job)) return blockers;
@@ -92,7 +95,7 @@ function blockersIn(deadlocks: Deadlocks): Blockers {
   };
 }
 
-/** Returns a set of jobs that this job waits for, which all wait for each other and for no others. */
+/** Returns a cycle that blocks the given job: a set of jobs that all wait for each other, and for no others. */
 function cycleBehind(job: UnfinishedJob, blockersOf: Blockers): readonly UnfinishedJob[] {
   for (let start = job; ;) {
     const ahead = [...reach([start], blockersOf)];

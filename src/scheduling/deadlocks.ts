@@ -43,15 +43,15 @@ const RESOURCE_NAMES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Finds the lenders that wait for ever: none of their nested jobs could start or end even if all other jobs ended. It
- * begins with all lenders and removes those that can make progress, until none is left to remove.
+ * Finds the lenders (see `NestedJobs.lenders`) that are stuck: none of their nested jobs could start or end even if all
+ * other jobs ended. It begins with all lenders and removes those that can make progress, until none is left to remove.
  */
 export class Deadlocks {
   readonly #state: ClusterState;
   readonly #waits: Waits;
   readonly #stuck: Set<LiveJob>;
   #stuckAt: ReadonlyMap<string, readonly LiveJob[]> = new Map();
-  /** Equal queued jobs share an entry, and so do those that wait for one semaphore. */
+  /** Cached obstacles, by depth. Equal queued jobs share an entry, and so do the jobs that wait for one semaphore. */
   readonly #obstacles = new Map<object | string, Map<number, DeadlockCause | null>>();
   readonly #classes = new Map<JobPlan, string>();
 
@@ -195,8 +195,8 @@ export class Deadlocks {
 }
 
 /**
- * Yields the hosts, then all other runners. A job usually fits on its host, which saves a search of all runners for
- * each lender.
+ * Yields the hosts (see `hostsOf`), then all other runners. A job usually fits on its host, which saves a search of all
+ * runners for each lender.
  */
 function* hostsFirst(hosts: readonly Allocation[], all: Iterable<Allocation>): Generator<Allocation, undefined> {
   yield* new Set(hosts);

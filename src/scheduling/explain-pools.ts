@@ -57,7 +57,7 @@ export function explainPools(
       const unsuitable = whyInfeasible([], plan, [pool]);
       if (unsuitable !== null) {
         const { message, field } = unsuitable;
-        // The message has the amounts, but not the name of the resource.
+        // The message has the amounts but not the name of the resource, so the field is appended.
         return {
           name,
           outlook: 'unsuitable',
@@ -68,7 +68,8 @@ export function explainPools(
       if (obstacle?.kind === 'mismatch') return { name, outlook: 'unsuitable', reason: obstacle.message };
       const machines = machinesOf.get(name) ?? [];
       const outlook = queue === 'holds' || decided?.kind === 'held' ? 'held' : outlookOf(pool, machines, decided, now);
-      // Only the manager remembers machines that have ended. If they suited this job, it would have requested one.
+      // Only the manager remembers how ended machines differed from the settings. It would have requested a machine if
+      // they suited this job, so the mismatch that it reported is taken as the reason.
       if (outlook === 'open' && machines.length === 0 && pool.mismatch !== undefined)
         return { name, outlook: 'unsuitable', reason: pool.mismatch };
       const problem = currentPoolProblem(pool, machines, now);

@@ -52,7 +52,10 @@ type StateExplanation =
   | {
       readonly state: 'waiting';
       readonly why: 'resourceGroup' | 'group';
-      /** Jobs of the same resource group or group that are queued or running, and jobs that come before this one. */
+      /**
+       * `inside` counts the jobs of the resource group or group that are queued or running, and `ahead` those that wait
+       * before the explained job.
+       */
       readonly inside: number;
       readonly ahead: number;
     }
@@ -82,8 +85,8 @@ type StateExplanation =
       readonly pools?: readonly PoolExplanation[];
       readonly turn: TurnOfJob;
       /**
-       * The runner whose resources it claims, and the number of attempts there that are still stopping for it. Null: it
-       * has no claim.
+       * The runner at which attempts were preempted for the job, and how many of them are still stopping. It is null if
+       * the job has no such claim.
        */
       readonly claim: { readonly runner: NodeId; readonly since: Timestamp; readonly stopping: number } | null;
       /** Live attempts with a lower priority. */
@@ -94,9 +97,9 @@ type StateExplanation =
       readonly state: 'assigned' | 'running';
       readonly runner: NodeId;
       readonly attempt: number;
-      /** The number of its nested jobs that are not final. Absent: the cluster does not lend yet. */
+      /** The number of the job's unfinished nested jobs. Absent if the cluster's level lacks the feature `lending`. */
       readonly lendsTo?: number;
-      /** The job for which this attempt is being preempted; null: it is not. */
+      /** The job for which this attempt is being preempted, or null if it is not being preempted. */
       readonly makesRoomFor: { readonly job: JobId; readonly priority: number; readonly since: Timestamp } | null;
       readonly preempted: Preempted;
     };
@@ -132,7 +135,7 @@ export type Reason =
   | { readonly kind: 'lost' | 'draining' | 'executor' | 'attempts'; readonly runners: number }
   /**
    * Runners that are full of jobs with unfinished children. If these jobs wait for their children, nothing can make
-   * progress. Only in clusters that do not lend yet.
+   * progress. This occurs only while the cluster's level lacks the feature `lending`.
    */
   | { readonly kind: 'parents'; readonly runners: number }
   | { readonly kind: 'paused'; readonly queue: string; readonly runners: number }

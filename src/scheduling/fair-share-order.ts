@@ -12,8 +12,8 @@ import type { NearTurns } from './reservation.ts';
 import { type OpenedLane, type OpenedShare, SharesInRound } from './shares-in-round.ts';
 
 /**
- * Once one limit has held back this many classes, no further classes under that limit are tried. There may be many
- * more, and the classes of other owners come after them.
+ * Once one limit has held back this many classes, no further classes under that limit are tried. Otherwise they could
+ * use up the round before the classes of other queues and projects are reached.
  */
 const MOST_HELD = 256;
 
@@ -58,7 +58,7 @@ export class FairShareOrder {
     this.#shares = new SharesInRound(shared.turns, shared.use.capacity, this.#limits, ending);
   }
 
-  /** Returns the same job until it is served or passed. */
+  /** Returns the next job, or null if none is left. The result stays the same until `serve` or `pass` is called. */
   next(): JobTurn | null {
     for (;;) {
       const lane = this.#shares.firstLane();
@@ -74,9 +74,9 @@ export class FairShareOrder {
   }
 
   /**
-   * Finds lanes whose first job has the same priority as the next one, and whose owner's share exceeds that of the next
-   * owner by no more than their two jobs add. Where jobs end all the time, each of these owners has the smallest share
-   * now and then.
+   * Returns a test for the lanes that are next or nearly next, or null if no lane is left. A lane is nearly next if its
+   * first job has the priority of the next job, and its share exceeds that of the next lane by no more than the two
+   * jobs add. While jobs keep ending, each of these lanes has the smallest share now and then.
    */
   near(): NearTurns | null {
     const next = this.#shares.firstLane();
@@ -87,7 +87,8 @@ export class FairShareOrder {
         const before = this.#shared.turns.get(owner.queue)?.byProject.get(owner.project);
         if (before === undefined) return null;
         const isAllowed = this.#limits.inTheWay(owner, jobClass.demand) === null;
-        // Smaller jobs of the same owner may be what uses up the limit.
+        // Smaller jobs of the same lane may be what uses up the limit, so the class still counts as near if the limit
+        // could ever allow it.
         if (before === next.before && !isAllowed) {
           return this.#limits.couldAllow(owner, jobClass.demand) ? 'near' : null;
         }

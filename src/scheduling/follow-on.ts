@@ -8,8 +8,8 @@ import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 
 /**
- * The number of jobs that may wait for others to end at one runner. It is about the number of short jobs that end
- * within a few log entries.
+ * The number of successors that one runner should have, which is divided among its chains. It is about the number of
+ * short jobs that end within a few log entries.
  */
 const AHEAD_TOGETHER = { some: 16, many: 32 } as const;
 /**
@@ -44,7 +44,8 @@ export function followOn(
   if (allocation === undefined || state.queue.size === 0) return [];
   const ends = new Set(ending);
   const room = freedResources(state, allocation, ends);
-  // Claimed resources are not promised before they are free: attempts were preempted for the job that claims them.
+  // A runner with claims gets no successors, because they would take the resources that preemption frees for the
+  // claiming jobs.
   const isClaimed = allocation.claims !== undefined;
   const depth = ahead === 'none' || isClaimed ? 0 : depthFor(room.chains.length + room.freed.length, ahead);
   const wanted = room.chains.flatMap(({ isQuick, waiting, demand }) =>
@@ -75,7 +76,7 @@ interface Chain {
   demand: Resources;
   /** The number of jobs after the first one. */
   waiting: number;
-  /** Whether the first attempt may end soon. One that is known to have been running for a while is not quick. */
+  /** Whether the first attempt may end soon, so that successors are appended. A reported start rules that out. */
   readonly isQuick: boolean;
 }
 
@@ -112,7 +113,7 @@ function freedResources(state: ClusterState, allocation: Allocation, ending: Rea
       continue;
     }
     free = subtract(free, head.plan.demand);
-    // Fetching inputs and caches may delay the start.
+    // Fetching inputs and caches may delay a start, so a chain that needs them is not quick.
     const fetchesFiles = stays.some(({ spec }) => spec.inputs !== undefined || spec.caches !== undefined);
     const isQuick = head.state === 'assigned' && last.cancel === null && !fetchesFiles;
     chains.push({ last: last.id, demand: last.plan.demand, waiting: stays.length - 1, isQuick });

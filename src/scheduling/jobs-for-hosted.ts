@@ -11,9 +11,9 @@ type Assign = Extract<Command, { kind: 'assign' }>;
 const FEW_CLASSES = 10_000;
 
 /**
- * Returns assignments of the next jobs in fair-share order to a hosted runner that asks for a job. Those after the
- * first may exceed its `maxJobs`, because they are for runners of the same kind. As with any placement, `apply` refuses
- * an assignment if something has changed.
+ * Returns assignments of the next jobs in fair-share order to a hosted runner that asks for a job. The assignments
+ * after the first may exceed the runner's `maxJobs`, because they are meant for other runners of the same kind. As with
+ * any placement, `apply` refuses an assignment if something has changed.
  */
 export function jobsForHosted(
   state: ClusterState,

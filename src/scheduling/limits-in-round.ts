@@ -8,9 +8,7 @@ import type { ClusterState } from '../state/index.ts';
 type Limited = Pick<ClusterState, 'cluster' | 'queues' | 'projects' | 'use' | 'projectUse'>;
 type Change = (use: ResourceUse, demand: JobPlan['demand']) => ResourceUse;
 
-/**
- * The owner of a limit that keeps a job from starting. `lane` stands for the limit that a queue sets for each project.
- */
+/** The owner of a limit that keeps a job from starting. `lane` means the limit that a queue sets for each project. */
 export interface LimitOwner {
   readonly of: 'queue' | 'lane' | 'project';
   readonly name: string;
@@ -40,12 +38,12 @@ export class LimitsInRound {
     }
   }
 
-  /** Returns the owner of the limit that keeps such a job from starting now, or null if no limit does. */
+  /** Returns the owner of the limit that keeps a job with this demand from starting now, or null if no limit does. */
   inTheWay(owner: JobOwner, demand: JobPlan['demand']): LimitOwner | null {
     return this.#find(owner, (limits, account, of) => this.#exceeds(of, this.#useOf(account), limits, demand));
   }
 
-  /** Whether such a job may start if nothing else runs. */
+  /** Whether the limits would allow a job with this demand if nothing else ran. */
   couldAllow(owner: JobOwner, demand: JobPlan['demand']): boolean {
     return this.#find(owner, (limits, _, of) => this.#exceeds(of, NO_USE, limits, demand)) === null;
   }

@@ -45,7 +45,9 @@ const MOST_LOANS = 128;
 const MAX_CHECKS = 200_000;
 /** Examining one of many runners costs as much as this many comparisons. */
 const RUNNER_CHECKS = 5;
-/** The cost between two ranks of runners. It exceeds any difference in their free processors, in thousandths. */
+/**
+ * The weight of one step in a runner's rank. It exceeds any difference in free `cpuMilli`, so the rank decides first.
+ */
 const BETWEEN_RANKS = 2 ** 40;
 
 export interface LoanOptions {
@@ -57,7 +59,9 @@ export interface LoanOptions {
   readonly reserved: readonly Allocation[];
 }
 
-/** The first of some equal jobs, with the share of its top-level project when it was last compared. */
+/**
+ * The next job of a list in `NestedJobs.pending`, with the share of its top-level project when it was last compared.
+ */
 interface Candidate {
   readonly job: QueuedJob;
   readonly rest: Iterator<QueuedJob | WaitingJob, undefined>;
@@ -68,7 +72,10 @@ function hasBorrowers(state: ClusterState): boolean {
   return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && lends(state);
 }
 
-/** Assigns nested jobs for which a round found no room to lent resources, in the order of priority, share and age. */
+/**
+ * Lets nested jobs for which a round found no room borrow processors, in the order of priority, share and age.
+ * @returns the assignments of the jobs that can borrow enough
+ */
 export function lendProcessors(state: ClusterState, options: LoanOptions): Assign[] {
   if (!hasBorrowers(state)) return [];
   const loans = new Loans(state, options);
@@ -174,8 +181,8 @@ export class Loans {
   }
 
   /**
-   * Places nested jobs on the workers of their lenders, where those run a limited number of jobs. Equal jobs differ in
-   * their hosts, so one that fits nowhere says nothing about the nested jobs of other lenders.
+   * Places nested jobs on their hosts (see `hostsOf`). The jobs of each lender are tried separately, because otherwise
+   * equal jobs have different hosts: one may fit where another does not.
    */
   *borrowAtHosts(assigned: Set<JobId>): Generator<Assign, undefined> {
     for (const host of this.#promising.filter(({ record }) => record.worker?.jobsLeft !== undefined)) {
@@ -186,7 +193,7 @@ export class Loans {
         const job = this.#state.jobs.get(id);
         if (job?.state !== 'queued' || assigned.has(id)) continue;
         const command = this.borrow(job, depthOf(job), [host]);
-        // The end of a job there causes another round.
+        // The host also runs jobs that are not lenders. The end of one starts another round, so stop trying this host.
         if (command === null && this.#roomAt(host).attempts > lenders.length) break;
         if (command === null) continue;
         assigned.add(id);
@@ -196,7 +203,7 @@ export class Loans {
     return undefined;
   }
 
-  /** Places a job on the resources that jobs above this depth lend. Returns null if those are not enough. */
+  /** Places a job on the resources that lenders with a smaller depth lend. Returns null if those are not enough. */
   borrow(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
     const { plan } = job;
     if (queueSettingsOf(this.#state, plan.queue).state !== 'open') return null;
@@ -234,7 +241,8 @@ export class Loans {
       const offered = hosts.includes(allocation) ? asHost(allocation, room.attempts) : allocation;
       if (!fitsWithLoan(offered, room, lenders, plan) || !acceptsLoan(allocation, lenders, plan)) continue;
       if (!this.#devices.areFree(allocation, plan)) continue;
-      // A reservation stands while it frees the runner. It cannot do so if the large job waits for lenders.
+      // A reserved runner is skipped while it drains for the large job. Lenders there are an exception, because they
+      // end only after their nested jobs have run.
       if (this.#reserved.has(allocation) && lenders.length === 0 && room.free.cpuMilli < record.total.cpuMilli)
         continue;
       const isOwn = lenders.some(({ id }) => ancestors.has(id));

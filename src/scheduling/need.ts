@@ -5,10 +5,16 @@ import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
 
-/** Indexes compare the remaining time of workers as it was at the beginning of such a period. */
+/**
+ * The period for which a view of the runners is cached. The view uses the workers' remaining time at the period's
+ * start.
+ */
 const PERIOD_MS = 60_000;
 
-/** What decides on which runners a job may start: its class, and its project and timeout if workers ask for them. */
+/**
+ * The requirements that decide on which runners a job may start: its class, and also its project and timeout if any
+ * worker is restricted in these.
+ */
 export interface PlacementNeed extends Wanted {
   /** A key that is equal for equal needs within one period. It is the key of the class if nothing else matters. */
   readonly key: string;
@@ -39,14 +45,14 @@ export function needOf(
 }
 
 /**
- * Returns the need for a view that is kept. The result matches every runner that meets the need at any time in this
- * period.
+ * Returns the need for a cached view (see `RunnerIndex`). The result matches every runner that meets the need at any
+ * time in the current `PERIOD_MS`.
  */
 export function needForPeriod(need: PlacementNeed): PlacementNeed {
   return { ...need, now: need.timeoutMs === null ? 0 : periodOf(need.now) };
 }
 
-/** Whether the runner accepts such a job now or when its other jobs have ended. */
+/** Whether the runner would accept a job with this need, apart from its free resources. */
 export function admits(allocation: Allocation, job: Omit<PlacementNeed, 'key' | 'now'>, now: Timestamp): boolean {
   const { record, jobs } = allocation;
   return (

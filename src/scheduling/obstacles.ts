@@ -23,6 +23,7 @@ import { type Resources, toMilli } from '../resources/resources.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
 import { holdingsAt } from '../state/placement/index.ts';
 
+/** The kinds of `RunnerObstacle` that carry no details besides the number of runners. */
 export const PLAIN_OBSTACLES = [
   'otherProjects',
   'executor',
@@ -47,7 +48,7 @@ export type RunnerObstacle = { readonly runners: number } & (
       readonly resource: string;
       readonly wanted: number;
       readonly most: number;
-      /** The devices that the amounts count, such as `with abi == x86`. Absent: all. */
+      /** Describes which devices the amounts count, such as `with abi == x86`. If absent, they count all devices. */
       readonly condition?: string;
     }
 );
@@ -119,8 +120,8 @@ function check(kind: (typeof PLAIN_OBSTACLES)[number], excludes: Check['excludes
 }
 
 /**
- * Returns a check for each constraint. One that selects among the devices of a runner is left to `deviceChecks`, whose
- * obstacle names them.
+ * Returns a check for each constraint. A constraint that selects among the devices of a runner is left to
+ * `deviceChecks`, whose obstacle describes the devices.
  */
 function constraintChecks(plan: JobPlan): readonly Check[] {
   return plan.constraints.map((one) =>

@@ -24,7 +24,8 @@ export interface RunnerOffer extends Offer {
 }
 
 /**
- * The search for runners for one need: random probes while most runners have room, then a list of those that may have.
+ * The search for runners for one need. It probes random runners until that fails, and then uses a list of the runners
+ * that may have room.
  */
 export interface Search {
   readonly need: PlacementNeed;
@@ -40,7 +41,7 @@ export type Runners = Pick<ClusterState, 'cluster' | 'runnerIndex' | 'allocation
 export interface OffersOptions {
   readonly random: Random;
   readonly loadOf: LoadOf;
-  /** Offers only this runner, which need not be one of the state. */
+  /** If set, only this runner is offered. It may be a modified copy of an allocation in the state. */
   readonly only: Allocation | undefined;
 }
 
@@ -62,8 +63,8 @@ export function placementAt({ record }: Allocation): Placement {
 /** The base cost of a pool's machine, which exceeds the cost of any other runner. */
 const POOL_MACHINE_COST = 16;
 /**
- * The weight of a machine's tie-breaker. It orders equal machines in the same way each time, and counts less than their
- * files do.
+ * The weight of a machine's tie-breaker, which orders equal machines in the same way each time. It is so small that
+ * having the job's files counts for more.
  */
 const TIE_BREAKER_COST = 1e-20;
 
@@ -82,7 +83,7 @@ export function costOf(demand: Resources, strategy: Strategy, warm: ReadonlyMap<
   };
 }
 
-/** Adds to the drawn runners those that have files of the job and room for it. */
+/** Returns the sampled runners, plus the runners that probably have files of the job and can take it. */
 export function withWarm(
   { allocations, runnerIndex }: Runners,
   drawn: readonly Allocation[],
@@ -132,7 +133,7 @@ export class Offers implements Effort {
     }
   }
 
-  /** Whether such a job fits anywhere. */
+  /** Whether a job with the need of this search fits on any runner. */
   hasRoom(search: Search): boolean {
     return this.#draw(search).length > 0;
   }
@@ -151,7 +152,9 @@ export class Offers implements Effort {
     return this.#place(best, need);
   }
 
-  /** Allocates resources that are claimed only by jobs that come after this one. Returns null if there are none. */
+  /**
+   * Allocates resources that were claimed by jobs which the given job comes before. Returns null if there are too few.
+   */
   allocateClaimedByLater(job: QueuedJob): Placement | null {
     for (const allocation of this.#claims.keys()) {
       if (this.#fitsAmongClaims(allocation, job)) return this.#place(this.#offer(allocation), job.plan);
@@ -196,7 +199,7 @@ export class Offers implements Effort {
     offer.free = subtract(add(offer.free, freed), taken);
   }
 
-  /** Reserves a runner: it accepts no job with a smaller demand until one with this demand fits. */
+  /** Reserves a runner for a demand, so that the runner accepts no job that needs less of any resource. */
   reserve(allocation: Allocation, demand: Resources): void {
     this.#kept.set(allocation, [...(this.#kept.get(allocation) ?? []), demand]);
     this.#keptDemands.add(demand);
@@ -272,7 +275,7 @@ export class Offers implements Effort {
   #hasRoom(allocation: Allocation, wanted: Wanted): boolean {
     const offer = this.#offers.get(allocation);
     const free = offer?.free ?? unclaimed(allocation);
-    // As in `roomFor`, loans do not keep out jobs without processors.
+    // Loans can make the free processors negative. As in `roomFor`, that must not keep out jobs that need none.
     const isOverdrawn = free.cpuMilli < 0 && (allocation.borrowers ?? 0) > 0;
     if (!fits(wanted.demand, isOverdrawn ? { ...free, cpuMilli: 0 } : free)) return false;
     if ((offer?.attempts ?? allocation.jobs.size) >= attemptLimitOf(allocation)) return false;
@@ -298,8 +301,8 @@ export class Offers implements Effort {
 }
 
 /**
- * Returns the attempt limit for placements. A hosted runner stands for all of its kind, so its own limit does not
- * count.
+ * Returns the attempt limit for placements. A hosted runner's own limit does not count, because `jobsForHosted` also
+ * chooses jobs for other runners of the same kind.
  */
 function attemptLimitOf({ record }: Allocation): number {
   return record.hosted === undefined ? attemptLimit(record) : LIMITS.runnerAttempts;

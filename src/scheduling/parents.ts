@@ -17,8 +17,9 @@ export function isHeldByParents({ jobs, relations }: ClusterState, allocation: A
 }
 
 /**
- * Whether jobs may be deadlocked. In a cluster that does not lend yet: jobs are queued, the first ones fit nowhere, and
- * all runners are held by parents.
+ * Whether jobs may be deadlocked because they wait for nested jobs. With the feature `lending`, `Deadlocks` decides.
+ * Without it, this holds if jobs are queued, the first job of each lane fits nowhere, and all runners are held by
+ * parents.
  */
 export function isAllHeldByParents(state: ClusterState): boolean {
   if (lends(state)) return new Deadlocks(state, 'presumed').stuck.size > 0;

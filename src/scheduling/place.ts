@@ -20,8 +20,8 @@ import { type QueueState, type JobTurn, FairShareOrder } from './fair-share-orde
 /** The maximum number of comparisons of a job class with a runner in one call, about ten milliseconds. */
 const MAX_CHECKS = 2_000_000;
 /**
- * The maximum number of comparisons in a call about the runner of one member. The leader considers what that call
- * leaves out.
+ * The maximum number of comparisons in a call that considers only one member's runner or one worker. The leader's own
+ * round considers the jobs that such a call leaves out.
  */
 const MAX_CHECKS_ALONE = 50_000;
 /** Looking at a class costs as much as this many comparisons. */
@@ -109,8 +109,8 @@ export function schedule(state: Schedulable, options: ScheduleOptions): Assign[]
 }
 
 /**
- * Gives each queued job the best runner with room, in fair-share order. Smaller jobs may pass a job that fits nowhere.
- * Once it has waited for long, they may not use the runners that are reserved for it.
+ * Gives each queued job the best runner with room, in fair-share order. Smaller jobs may overtake a job that fits
+ * nowhere. Once that job has waited for long, runners are reserved for it, which the smaller jobs may not use.
  */
 function placeQueued(state: Schedulable, options: ScheduleOptions): Round {
   const round = beginRound(state, options);
@@ -190,8 +190,8 @@ function searchFor(need: PlacementNeed, { searches }: Round): Search {
 }
 
 /**
- * Whether no queued job fits anywhere, so that the other queues and projects need not be considered: what is free only
- * shrinks during a round, except for claims. Preemption still gets as many jobs as it considers.
+ * Whether the round can stop early because no queued job fits anywhere. Free resources only shrink during a round,
+ * except through claims. The round continues until it has collected `MOST_UNPLACED` jobs for preemption.
  */
 function isFutile({ state, offers, fitNowhere, unplaced }: Round): boolean {
   return fitNowhere.size === state.queue.classCount && unplaced.length >= MOST_UNPLACED && !offers.hasClaims;
@@ -208,12 +208,13 @@ function exceedsChecks({ state, options: { only }, offers, order }: Round): bool
 function reserveRunners(round: Round, { job }: JobTurn): void {
   const { state } = round;
   const { only, limit } = round.options;
-  // Hosted runners are not in the list of runners that reservations compare, so each would be reserved at once.
+  // Hosted runners are never reserved: they are not in the list that reservations compare, so each would be chosen at
+  // once.
   if (only?.record.hosted !== undefined) return;
   const { priority } = job.plan;
   if (priority === round.priority) return;
   round.priority = priority;
-  // Jobs of the same class do not pass each other.
+  // Jobs of the same class do not overtake each other, so a single class needs no reservation.
   const near = state.queue.classCount > 1 ? round.order.near() : null;
   if (near === null) return;
   if (only === undefined) {
@@ -230,7 +231,7 @@ function placeOutOfTurn(round: Round): void {
   placeClaimants(round);
 }
 
-/** Lets other jobs of a class use workers that end before the timeout of the job that was passed. */
+/** Places jobs with shorter timeouts on workers that end too soon for the skipped job of the same class. */
 function placeShorter(round: Round, { job: passed, jobClass }: JobTurn): void {
   const { state, options, order, offers, commands } = round;
   const { project } = passed.plan;

@@ -29,7 +29,10 @@ import { LimitsInRound } from './limits-in-round.ts';
 import { lendProcessors } from './loans.ts';
 import { PoolHistory } from './pool-history.ts';
 
-/** The timeouts of this many jobs of a class are read. Later jobs are assumed to be like the last of them. */
+/**
+ * The number of jobs of a class whose timeouts are read. Later jobs are assumed to have the timeout of the last one
+ * read.
+ */
 const TIMED_JOBS = 256;
 /** A machine must outlast a job by this much when it joins, because the job is not placed in the same instant. */
 const PLACING_MS = 1000;
@@ -41,7 +44,7 @@ interface Borrower {
 
 type Room = RunnerRoom & { readonly jobs: number };
 
-/** Queued jobs of one lane, class, timeout and depth. Depths differ in what they may borrow of a limit. */
+/** Queued jobs of one lane, class, timeout and depth. The depth matters because it decides what a job may borrow. */
 interface QueuedGroup {
   /**
    * The job that represents the group. It may be of another depth, if no job of this depth was among those that were
@@ -53,10 +56,10 @@ interface QueuedGroup {
 }
 
 /**
- * Builds the input of `decide`. The cost depends on the machines and on the classes of queued jobs, not on the number
- * of jobs.
- * @param history a manager passes the same one in each round, and this call updates it. Without one, no duration is
- *   known, and nothing about machines that have ended.
+ * Builds the input of `decideScaling`. The cost depends on the machines and on the classes of queued jobs, not on the
+ * number of jobs.
+ * @param history a manager passes the same object in each round, and this call updates it. Without it, nothing is known
+ *   about the durations of jobs or about machines that have ended.
  */
 export function buildPoolInput(state: ClusterState, now: Timestamp, history = new PoolHistory()): PoolInput {
   history.observe(state, now);
@@ -109,7 +112,8 @@ export function buildPoolInput(state: ClusterState, now: Timestamp, history = ne
 }
 
 /**
- * Returns the key of a queued job in `Decision.waiting`. The key may be missing there for a job far back in its class.
+ * Returns the key of a queued job in `ScalingDecision.waiting`. The key may be missing there for a job far back in its
+ * class.
  */
 export function waitingClassKey(state: ClusterState, plan: JobPlan): string {
   return `${plan.queue}\n${plan.project}\n${timeoutsMatter(state) ? plan.timeoutMs : ''}\n${classKey(plan)}`;
@@ -169,7 +173,7 @@ function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size 
       }),
     );
   const lenders = depth > 0 && lends(state) ? lendersAmong(state, state.nested.lenders, depth) : [];
-  // Lenders keep their memory.
+  // Lenders keep their memory, so only the rest of their demand is taken off the limits.
   const loans = lenders.map((lender) => ({ owner: lender.plan, lent: { ...lender.plan.demand, memoryBytes: 0 } }));
   for (const { owner, lent } of loans) limits.count(owner, lent, withOneLess);
   let admitted = 0;
@@ -203,8 +207,8 @@ function choosePools(
 }
 
 /**
- * Returns why a new machine like this one would not take the job, or null if it would. Other projects can read the
- * text, so it describes only the machine.
+ * Returns why a new machine like the given runner would not take the job, or null if it would. Other projects can read
+ * the text, so it describes only the machine.
  */
 function whyUnlike({ total, labels, worker, registeredAt }: RunnerRecord, plan: JobPlan): string | null {
   if (!servesProject({ worker }, plan.project)) return 'their token is not for all projects of the pool';

@@ -13,7 +13,10 @@ const PACED_CLASSES = 1024;
 const LEAST_SAMPLES = 5;
 /** The minimum weight of the newest job in the mean duration. */
 const NEWEST_WEIGHT = 0.1;
-/** How long the offers of ended machines count. Their image may be repaired without a change of the pool's settings. */
+/**
+ * How long the labels and resources of ended machines are remembered. They expire because the machines' image may be
+ * repaired without a change of the pool's settings.
+ */
 const OFFERS_KEPT_MS = 3_600_000;
 
 /**
@@ -41,12 +44,18 @@ export class PoolHistory {
     this.#observeJobs(state, joined, now);
   }
 
-  /** Returns the runners of the pool's machines with its present settings, or the last such runners that it had. */
+  /**
+   * Returns the runners of the machines that have the pool's current settings. If none is left, returns the runners
+   * that were seen last, for up to `OFFERS_KEPT_MS`.
+   */
   offersOf(pool: string): readonly RunnerRecord[] {
     return this.#offers.get(pool)?.runners ?? [];
   }
 
-  /** Returns the usual duration of such jobs and the number that are running, or undefined if too few have ended. */
+  /**
+   * Returns the mean duration of jobs with the plan's queue, project and class, and how many of them are running.
+   * Returns undefined if too few have ended.
+   */
   paceOf(plan: JobPlan): WaitingClass['pace'] {
     const key = paceKey(plan);
     const known = this.#durations.get(key);
@@ -77,7 +86,7 @@ export class PoolHistory {
     for (const [name, { revision, seenAt }] of this.#offers) {
       if (pools.get(name)?.revision !== revision || now - seenAt >= OFFERS_KEPT_MS) this.#offers.delete(name);
     }
-    // A broken machine says nothing about the next one, which is tried after the pool's pause.
+    // A machine with broken isolation is left out, because the pool's next machine may work.
     const current = joined.filter(
       ({ machine, allocation }) =>
         machine.revision === pools.get(machine.pool)?.revision &&

@@ -100,8 +100,9 @@ export function lowestPriority({ queues, use }: QueueState): number {
 }
 
 /**
- * Returns the runner where preemption does the least harm. If many runners have victims of the lowest priority, only a
- * sample is compared. Returns null if there is no such runner, or if resources are about to be freed anyway.
+ * Returns the runner where preemption does the least harm, with its victims. If many runners have victims of the lowest
+ * priority, only a sample is compared. Returns null if preemption helps on no examined runner, or if enough resources
+ * are about to be freed anyway.
  */
 function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch): Choice | null {
   const { offers, stopping, lowest } = search;
@@ -138,7 +139,10 @@ function chooseRunner(state: Preemptable, job: QueuedJob, search: VictimSearch):
   return best;
 }
 
-/** Adds to the holders of the needed devices the victims that free the other resources. */
+/**
+ * Returns the holders of the needed devices, plus the victims that free the other resources. Returns null if the
+ * candidates are not enough, or if more than `MAX_VICTIMS` are needed.
+ */
 function completeVictims(
   holders: readonly LiveJob[],
   candidates: readonly LiveJob[],

@@ -18,7 +18,7 @@ export interface Offer {
  * even, at a constant cost.
  */
 export const COMPARE_ALL_UP_TO = 32;
-/** How many random runners are probed for two with room, before an index is asked. */
+/** The maximum number of random probes to find two runners with room. If none is found, the caller uses an index. */
 const PROBES = 16;
 /** When spreading, a runner counts as this much less used for each large image, tree or cache of a job that it has. */
 const LARGE_SAVING = 0.25;

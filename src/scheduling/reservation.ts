@@ -29,8 +29,8 @@ const MOST_KINDS = 8;
 export interface NearTurns {
   readonly next: Lane;
   /**
-   * Returns the turn of the jobs of this class, or null if the lane is not near or a limit forbids them. The jobs of
-   * the next lane are `near` while a limit keeps them waiting.
+   * Returns whether the jobs of this class are next or nearly next, or null if they are neither or a limit forbids
+   * them. Jobs of the next lane that a limit holds back only for now count as `near`.
    */
   turnOf(lane: Lane, jobClass: Wanted): 'next' | 'near' | null;
 }
@@ -54,9 +54,9 @@ interface Kind {
 type Cluster = Pick<ClusterState, 'cluster' | 'queue' | 'turns' | 'allocationList' | 'runnerIndex'>;
 
 /**
- * Chooses runners to reserve for jobs that smaller jobs keep passing: those with the smallest shortfall. Their free
- * resources are kept, so they still have the smallest shortfall in the next call. Jobs with the same demand may use
- * them in their turn.
+ * Chooses runners to reserve for large jobs that smaller jobs keep overtaking. It picks the runners with the smallest
+ * shortfall (see `shortfallOf`). A reserved runner keeps its free resources, so it is picked again in the next call.
+ * Any job that needs at least the reserved demand may use the runner in its turn.
  * @param limit the maximum number of placements in this call: a job that fits on more runners than this needs no
  *   reservation
  */
@@ -119,9 +119,9 @@ function mostOf(able: number): number {
 }
 
 /**
- * Whether to reserve the only runner that could run such jobs, although other jobs may have nowhere else to go. Unless
- * one of these jobs is next, the runner alternates: it is reserved for one minute, then open for two, then reserved for
- * four, and so on. Both sides get it eventually, however long the current jobs run.
+ * Whether to reserve the only runner that could run this kind of job, although other jobs may have nowhere else to go.
+ * Unless a job of the kind is next, the runner alternates: it is reserved for one minute, then open for two, then
+ * reserved for four, and so on. So both large and small jobs get it eventually, however long the current jobs run.
  */
 function isKeptAlone({ turn, waitingSince }: Kind, now: Timestamp): boolean {
   return turn === 'next' || Math.floor(Math.log2((now - waitingSince) / RESERVE_AFTER_MS)) % 2 === 0;
@@ -177,7 +177,7 @@ function kindsThatWait(state: Cluster, near: NearTurns, priority: number, since:
   const nextKeys = new Set(next.map(({ key }) => key));
   const kinds: Kind[] = [];
   for (const sameClass of state.turns.frontClasses().ofPriority(priority)) {
-    // Workers may distinguish jobs of one class by their project and timeout.
+    // Workers may distinguish jobs of one class by their project and timeout, so a class can yield several kinds.
     const byNeed = new Map<string, Kind>();
     let jobs = 0;
     for (const { lane, jobClass, first } of sameClass.values()) {

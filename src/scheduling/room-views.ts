@@ -31,8 +31,8 @@ class Selection implements IndexView<Allocation> {
 /** The views of the runners that have room for one need. */
 const BY_NEED = { most: 64, type: Selection };
 /**
- * The views of the runners that have some amount of one resource free. Similar needs share them, so there may be any
- * number of needs.
+ * The views of the runners that have some amount of one resource free. Similar needs share a view, so these views also
+ * help when there are more needs than `BY_NEED` keeps.
  */
 const BY_AMOUNT = { most: 64, type: Selection };
 /** Amounts are rounded down to one of this many steps between two powers of two. */
@@ -45,8 +45,8 @@ export interface Effort {
 }
 
 /**
- * Returns all runners that have room for such a job, and usually few others. Claims and reservations are ignored. The
- * list is valid until the state changes.
+ * Returns all runners that have room for a job with this need, and usually few others. Claims and reservations are
+ * ignored. The list is valid until the state changes.
  */
 export function mayHaveRoom(
   index: ClusterState['runnerIndex'],

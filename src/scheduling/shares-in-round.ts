@@ -15,7 +15,7 @@ import type { LimitsInRound } from './limits-in-round.ts';
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
 
-/** The turn of one project in one queue after the decisions of this round. */
+/** A mutable copy of a `LaneTurn`, which reflects the decisions of this round. */
 export interface OpenedLane extends Mutable<Rank> {
   readonly before: LaneTurn;
   readonly above: OpenedShare;
@@ -30,7 +30,7 @@ export interface OpenedLane extends Mutable<Rank> {
   order: LaneOrder | null;
 }
 
-/** The turn of a share after the decisions of this round. */
+/** A mutable copy of a `ShareTurn`, which reflects the decisions of this round. */
 export interface OpenedShare extends Mutable<Rank> {
   readonly before: ShareTurn;
   /** The parent, or null for the whole cluster. */
@@ -45,8 +45,8 @@ type Opened = OpenedLane | OpenedShare;
 type Before = LaneTurn | ShareTurn;
 
 /**
- * The lanes in fair-share order after the decisions of a round. The order before the round is kept by `TurnOrder`; only
- * what is reached is copied from there.
+ * The lanes in fair-share order after the decisions of a round. `TurnOrder` keeps the order from before the round. A
+ * lane or share is copied from there ("opened") only when the round reaches it.
  */
 export class SharesInRound {
   readonly #turns: TurnOrder;
@@ -86,7 +86,10 @@ export class SharesInRound {
     }
   }
 
-  /** Removes the first lane, or a share that contains it, and all shares that contain that, until they are put back. */
+  /**
+   * Takes the first lane, or a share above it, out of the order together with all its ancestors. `putBack` reverses
+   * this.
+   */
   takeOut(first: Opened): void {
     for (let one = first; one.above !== null; one = one.above) {
       assert(this.#below(one.above).pop() === one, 'the first lane is below the first shares');
@@ -109,8 +112,8 @@ export class SharesInRound {
   }
 
   /**
-   * Whether the first job of the lane has this priority, and no share that contains it exceeds the next one beside it by
-   * more than their two jobs add.
+   * Whether the lane is nearly next. Its first job must have this priority. At each level of the tree, its share may
+   * exceed that of the first sibling by no more than the next jobs of the two add.
    */
   isNear(lane: LaneTurn, priority: number): boolean {
     const { head, priority: own } = (this.#opened.get(lane) as OpenedLane | undefined) ?? lane;
@@ -120,7 +123,7 @@ export class SharesInRound {
       const now = this.#opened.get(one) ?? one;
       const least = this.#leastBelow(one.above);
       if (least === undefined || least.priority !== priority) return false;
-      // Most owners have no larger share, because nothing of theirs runs. Their demands need not be compared.
+      // Most owners run nothing and so have no larger share. This shortcut saves comparing their demands.
       if (now.share <= least.share) continue;
       if (now.share - least.share > cost / weightOf(now) + this.#costOfNext(least)) return false;
     }

@@ -28,7 +28,7 @@ class Shortfalls implements IndexView<Allocation> {
     for (const allocation of among) this.put(allocation);
   }
 
-  /** The number of runners that could ever run such jobs. */
+  /** The number of runners that could ever run this kind of job. */
   get able(): number {
     return this.#entries.size;
   }
@@ -85,7 +85,7 @@ export function shortfallsIn(index: ClusterState['runnerIndex']): (need: Placeme
     }
     const sample = new Shortfalls([], need);
     const step = Math.ceil(among.length / SAMPLE);
-    // If few runners could run such jobs, it takes further samples to find them.
+    // If few runners could run this kind of job, one sample may miss them, so sampling goes on until two are found.
     for (let first = 0; first < step && sample.able < 2; first += 1) {
       for (let at = first; at < among.length; at += step) sample.put(among[at] as Allocation);
     }

@@ -107,8 +107,8 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
 }
 
 /**
- * Stops at a command that this program does not know. Members of version 0.1 refuse such a command as malformed
- * instead. They exist only in clusters of level 1, where every replica must therefore do the same.
+ * Throws for a command that this program does not know, unless the cluster has level 1. Such a cluster may have members
+ * of version 0.1, which refuse the command as malformed, so every replica must do the same.
  * @throws Rejection `wrongVersion`
  */
 function expectNotNewer(state: ClusterState, command: Command): void {

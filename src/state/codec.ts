@@ -44,7 +44,10 @@ const COUNT_OFFSET = 9;
 const HEADER_BYTES = 13;
 const LENGTH_BYTES = 4;
 
-/** Plain maps can be read by any MessagePack reader, and a damaged message cannot define record structures. */
+/**
+ * Uses plain maps instead of msgpackr's record extension, so that any MessagePack reader can read them and a damaged
+ * message cannot define record structures.
+ */
 const packr = new Packr({ useRecords: false, int64AsType: 'number' });
 
 export interface DecodedEntry extends EntryPayload {

@@ -58,7 +58,7 @@ export function finishLoading(state: ClusterState): void {
   for (const record of state.runners.values()) allocate(state, record);
   for (const job of state.jobs.values()) if (holdsRunner(job)) enterJob(state, job);
   for (const { semaphores } of state.leasedPermits.values()) state.relations.countLeased(semaphores, 1);
-  // Queued jobs were loaded before all settings were known.
+  // Queued jobs were loaded before all settings were known, so their shares are determined again.
   state.use.regroup();
   dropMetDependencies(state);
   for (const [key, { at }] of state.followUps) state.followUpOrder.set({ kind: 'followUp', key, at });

@@ -20,7 +20,10 @@ const MAX_REFUSING = 256;
 
 const NOTHING: ProposerRecord = { floor: 0, applied: [], refusing: [], refusingFloor: 0, index: 0 };
 
-/** Whether a proposal was applied before. A `forgotten` one has no effect, and its result is no longer known. */
+/**
+ * Whether a proposal was applied before. A `repeated` proposal gets its first results again. A `forgotten` one is too
+ * old, or had a refused command, so its results are unknown. Neither changes the state.
+ */
 export type ProposalStatus = 'new' | 'repeated' | 'forgotten';
 
 export function classifyProposal(record: ProposerRecord | undefined, sequence: number): ProposalStatus {

@@ -59,7 +59,8 @@ export function fromStoredCommand(stored: unknown): unknown {
     case 'holdJob': {
       const { job, change } = stored;
       if (change === 'letGo') return { kind: 'removeWaiter', job };
-      // Without a job, `apply` refuses the command as malformed. It would stop the node at an unknown kind.
+      // An unknown `change` becomes a command without a job, which `apply` refuses as malformed. An unknown kind would
+      // stop the node instead.
       return change === 'hold' ? { kind: 'addWaiter', job } : { kind: 'addWaiter' };
     }
     case 'wishMember':

@@ -7,9 +7,10 @@ import type { ClusterState } from '../tables/state.ts';
 import type { Caller, JobCaller } from './permissions.ts';
 
 /**
- * Returns the principal with whose rights the work that a caller starts continues. This is the caller's token or, for a
- * job with access to its project, the token of the job's submitter. That token may allow more than the job, so the
- * result of `limitedRightsOf` for the caller must be stored too.
+ * Returns the principal that owns work which continues after the caller's request, such as a pipeline. This is the
+ * caller itself or, for a job with access to its project, the job's submitter. Other jobs and the cluster are refused.
+ * The submitter's token may allow more than the job, so the result of `limitedRightsOf` for the caller must be stored
+ * too.
  */
 export function ownerFor(_state: ClusterState, caller: Caller): Principal | Refusal {
   if (caller.kind === 'system') return refuse('forbidden', 'only a client can own work');

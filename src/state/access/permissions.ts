@@ -107,6 +107,7 @@ export function withoutAccess(job: LiveJob): JobCaller {
   return { kind: 'job', id: jobPrincipalId(job.id), scopes: JOB_SCOPES, until: null, job };
 }
 
+/** The refusal for a job that uses its token on anything other than its own children and groups. */
 export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
 
 /**
@@ -160,8 +161,8 @@ export function isLimited(caller: Caller): boolean {
 }
 
 /**
- * Returns whether the caller has the scope in a project. Only tokens are checked here, and the rights of jobs
- * elsewhere.
+ * Returns whether the caller has the scope in a project. Callers other than tokens always pass, because their rights
+ * are checked elsewhere.
  */
 export function mayIn(caller: Caller, scope: Scope, project: string): boolean {
   return caller.kind !== 'token' || allowsIn(caller, scope, project);

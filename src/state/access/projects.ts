@@ -61,7 +61,7 @@ export function refuseSimilarProjects(state: ClusterState, caller: Caller, names
     const unknown = withProjectsAbove(name).find((other) => !known.has(other));
     if (unknown === undefined) continue;
     const similar = byLowerCase.get(unknown.toLowerCase()) ?? [];
-    // The order in which names are found depends on when a replica was started.
+    // The order in which names are found differs between replicas, so they are sorted.
     const [first] = similar.filter((other) => mayKnow(caller, other)).toSorted();
     if (first === undefined) continue;
     return refuse('conflict', `${unknown} differs only in case from the existing project ${first}`);
@@ -79,7 +79,7 @@ export function projectsIn(grants: readonly Grant[]): readonly string[] {
  */
 function* namesOfAdministrators({ projects, tokens, identityProviders }: ClusterState): Generator<string, void> {
   yield* projects.keys();
-  // The rights of an identity follow from the rules of its provider.
+  // Tokens of logins are skipped, because their rights come from the rules of their provider, which are read below.
   const made = tokens.values().filter(({ provider }) => provider === undefined);
   const rules = identityProviders.values().flatMap((provider) => provider.rules);
   for (const { grants = [] } of [...made, ...rules]) {

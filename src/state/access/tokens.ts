@@ -29,7 +29,7 @@ export function withCreated(
   const all: readonly Created[] = [...tokens.values(), ...joinTokens.values()];
   const createdWith = Map.groupBy(all, (token) => token.createdWith);
   const found = new Set(ids);
-  // The set grows while it is read.
+  // The loop also visits the ids that it adds, and so finds indirectly created tokens.
   for (const parent of found) {
     for (const { id } of createdWith.get(parent) ?? []) if (id !== kept) found.add(id);
   }
@@ -52,7 +52,10 @@ function withCreator<One extends Created>({ createdWith: _, ...rest }: One, crea
   return creator === undefined ? rest : { ...rest, createdWith: creator };
 }
 
-/** Refuses control of a token that the caller could not have created, so that it cannot lock out a stronger one. */
+/**
+ * Refuses to revoke or rotate a token that has rights which the caller lacks, so that no token can lock out a stronger
+ * one.
+ */
 export function permitControl(caller: Rights, token: TokenRecord | JoinTokenRecord): Refusal | null {
   const missing = scopeLacked(caller, token);
   if (missing === null) return null;
@@ -79,7 +82,8 @@ export function refuseLastAdmin({ cluster, tokens }: ClusterState, ending: Reado
 }
 
 /**
- * Refuses a login as the owner of a schedule. A login expires after some hours, and the schedule would stop with it.
+ * Refuses a login as the owner of long-lived work, such as a schedule or a GitLab connection. A login expires after
+ * some hours, and the work would stop with it.
  */
 export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null {
   if (!clusterHas(state, 'schedulesRefuseLogins') || caller.kind !== 'token' || !isOfLogin(state, caller.token))
@@ -113,7 +117,7 @@ export function usesOf(state: ClusterState, ids: ReadonlySet<TokenId>): TokenUse
   };
 }
 
-/** Lets everything that uses one token continue with another one that has the same name and rights. */
+/** Moves everything that uses the token `from` to the token `to`, which has the same name and rights. */
 export function moveUses(changes: ChangeSet, from: TokenId, to: TokenId): void {
   const { state, now } = changes;
   const moved = (principal: Principal): Principal =>

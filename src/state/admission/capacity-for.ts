@@ -26,7 +26,9 @@ export interface PlatformCapacity {
   readonly os: string;
   readonly arch: string;
   readonly runners: number;
-  /** The number of such jobs that the runners and the machines of `pools` hold together when they are idle. */
+  /**
+   * The number of jobs with the spec that the runners and the machines of `pools` can run at once when they are idle.
+   */
   readonly jobs: number;
   /** The pools that can add machines. It is absent if there are none. */
   readonly pools?: readonly PoolRoom[];
@@ -85,7 +87,8 @@ export function capacityFor(
   }
   const rooms = roomInPools(state, plan);
   const growing = rooms.filter(({ pool }) => mayGrow(pool, now));
-  // A pool that cannot grow at present must not draw a caller away from a platform that works.
+  // Pools that cannot grow now count only if nothing else does, so that they draw no caller away from a working
+  // platform.
   for (const room of growing.length > 0 || platforms.size > 0 ? growing : rooms) {
     const { os = '', arch = '' } = declaredBy(room.pool).labels;
     const { runners = 0, jobs = 0, pools = [], ...shared } = platforms.get(`${os} ${arch}`) ?? {};
@@ -94,7 +97,7 @@ export function capacityFor(
   return [...platforms.values()].sort((a, b) => b.jobs - a.jobs);
 }
 
-/** Returns, for each requested kind of device, how many such jobs the suitable devices of a runner serve at once. */
+/** Returns, for each requested kind of device, how many jobs with this plan the runner's devices can serve at once. */
 function jobsOnDevices(runner: RunnerRecord, plan: JobPlan): number[] {
   return requestedKinds(runner, plan).map((kind) =>
     Math.floor(suitableDevices(runner, plan, kind).length / deviceCount(plan.demand.custom, kind)),
@@ -127,11 +130,11 @@ export interface PoolRoom {
   readonly pool: Pool;
   /** The number of further machines, including those that are starting and those that would replace draining ones. */
   readonly machines: number;
-  /** The number of such jobs that these machines hold together. */
+  /** The number of jobs with the given requirements that these machines can run at once. */
   readonly jobs: number;
 }
 
-/** Returns the pools that could run such a job and have fewer than their `max` of ready machines. */
+/** Returns the pools that could run a job with these requirements and have fewer than their `max` of ready machines. */
 export function roomInPools({ pools, machines, runners }: ClusterState, wanted: WantedOfPool): PoolRoom[] {
   const fitting = pools.size === 0 ? [] : poolsFor(pools.values(), wanted);
   if (fitting.length === 0) return [];

@@ -65,7 +65,8 @@ function sharesSecrets({ plan, spec }: LiveJob, child: JobSpec): boolean {
 export function isolateChild(parent: Omit<Enclosure, 'secrets'>, child: JobSpec): JobSpec | Refusal {
   const own = parent.isolation;
   const chosen = isolationOf(child);
-  // If the parent has not chosen either, its machine has, and the state does not know how.
+  // If the parent chose no isolation, its machine may have sandboxed it without the state knowing. So only a parent
+  // that explicitly asked for `process` may submit such a child.
   if (chosen === 'process' && own !== 'process') {
     return refuse(
       'forbidden',

@@ -29,8 +29,8 @@ export interface KeptContent {
   /** The bytes in the inputs of jobs and schedules, for each project that has any. */
   readonly inputs: ReadonlyMap<string, number>;
   /**
-   * This member's part of all such content, and its capacity. With a bucket, it is all such content and the space of
-   * the bucket.
+   * The unevictable bytes that this member holds, and its capacity. With a bucket, these are the unevictable bytes of
+   * the whole cluster and the space of the bucket.
    */
   readonly store: Fill;
 }
@@ -49,7 +49,10 @@ export interface Measurements {
 /** The fraction of a limit at which a warning begins. deploy/monitoring/alerts.yml has the same values. */
 const WARNING_PARTS = {
   refuses: 0.8,
-  /** Nothing is lost below the limit, but records that expire keep a full table slightly below it. */
+  /**
+   * Such a limit does no harm until it is reached. The value is below 1 because expiry keeps a full table slightly
+   * under it.
+   */
   cutsHistory: 0.99,
 } as const;
 
@@ -61,10 +64,10 @@ const CORE_COUNTS: LayerHooks['limitUses'] = {
   groups: ({ holdings }) => holdings.groups.total,
   schedules: ({ holdings }) => holdings.schedules.total,
   secrets: ({ holdings }) => holdings.secrets.total,
-  // Only lasting names count towards these two limits, because the others are evicted before a limit is reached.
+  // Only lasting content counts towards these two limits, because other content is evicted before a limit is reached.
   contentNames: ({ names }) => names.lasting.contentNames,
   allContentParts: ({ names }) => names.lasting.allContentParts,
-  // The limit applies to both kinds separately.
+  // The limit applies to tokens and join tokens separately, so the larger count is reported.
   tokens: ({ holdings, joinTokens }) => Math.max(holdings.tokens.total, joinTokens.size),
   exchangedTokens: ({ holdings }) => holdings.exchangedTokens.total,
   workers: ({ workerCredentials }) => workerCredentials.size,
@@ -119,7 +122,7 @@ function* quotaUses(state: ClusterState, ownInputs: KeptContent['inputs']): Gene
   const inputs = withProjectsBelow(ownInputs);
   for (const [project, { limits }] of state.projects) {
     const { files, logs } = state.storedBytes.get(project) ?? NOTHING_STORED;
-    // Only lasting names count, because the others are evicted before the limit is reached.
+    // Named content counts only if it is lasting, because the rest is evicted before the limit is reached.
     const used = files + state.names.lasting.bytes.of(project) + (inputs.get(project) ?? 0);
     if (limits.storageBytes !== null) yield { limit: 'storage', project, used, max: limits.storageBytes };
     if (limits.logBytes !== null) yield { limit: 'logs', project, used: logs, max: limits.logBytes };

@@ -89,7 +89,10 @@ export function limitedRightsOf(state: ClusterState, caller: Caller, project: st
   return { scopes: caller.scopes, grants: caller.grants ?? [] };
 }
 
-/** Limits of any kind keep the jobs of a pipeline that a job starts, and their descendants, in its project. */
+/**
+ * Limits that allow everything. Having limits at all keeps the jobs of a pipeline that a job starts, and their
+ * descendants, in the project of that job.
+ */
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
 
 /** Returns the rights for work that is submitted on behalf of a job, which may do no more than the job's children. */
@@ -228,7 +231,7 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
     if (secrets === undefined || other === undefined) return null;
     return refuse('forbidden', `secrets: only ${secrets.join(', ')} may be used here, not ${other.name}`, other.field);
   },
-  // `complete` keeps the job on these runners, whatever it asks for itself.
+  // Nothing is refused here, because `complete` adds a constraint that keeps the job in the allowed pools.
   pools: () => null,
   access(limit, { access }) {
     if (limit === undefined || access !== 'project') return null;
@@ -245,8 +248,8 @@ function refusalBy(limits: JobLimits, spec: JobSpec): Refusal | null {
 }
 
 /**
- * Refuses images whose name could be that of another project, whether there is one or not: the answer must not depend
- * on what other projects have.
+ * Refuses images whose name could refer to a project that the caller may not read. Whether that project or image exists
+ * is not checked, because the answer must reveal nothing about other projects.
  */
 function refuseImages(
   spec: JobSpec,
@@ -280,7 +283,10 @@ export function scopePriority(
     : { plan };
 }
 
-/** Refuses a token whose high priorities count everywhere to a caller whose own count only within its project. */
+/**
+ * Refuses to create a token whose high priorities would count in the whole cluster, if the caller's own high priorities
+ * count only within its project. See `scopePriority`.
+ */
 export function refuseWiderPriority(
   state: ClusterState,
   caller: Caller,

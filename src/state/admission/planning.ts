@@ -148,8 +148,8 @@ function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infea
 const FEW = 32;
 
 /**
- * Returns whether any runner meets the condition and could run such a job if it were idle. Earlier matches only decide
- * where the search begins, so all replicas get the same answer.
+ * Returns whether any runner meets the condition and could run a job with these requirements if it were idle. The cache
+ * of earlier matches only decides where the search begins, so all replicas get the same answer.
  */
 export function someRunnerCouldHold(
   { runners, runnerIndex, recentlyFound }: ClusterState,

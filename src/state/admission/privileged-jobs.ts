@@ -10,9 +10,11 @@ import type { Caller } from '../access/permissions.ts';
  * runs also depends on the variables, caches and images of its project, so the job trusts everyone who can write those.
  */
 
+/** The refusal of a privileged service in work that a job submits. */
 export const PRIVILEGED_BY_JOB = forbid(
   'in what a job starts: give the command a token that was created with --privileged, or use quorate test --local',
 );
+/** The refusal of a privileged service in a job from a GitLab server that was connected without `--privileged`. */
 export const PRIVILEGED_BY_SERVER = forbid(
   'for this GitLab server; an administrator can add --privileged to quorate gitlab connect',
 );

@@ -36,8 +36,8 @@ export function isUnprotectedCaller(state: ClusterState, caller: Caller): boolea
 }
 
 /**
- * Returns the spec so that the job is protected only if its submitters are. Refuses protected caches that an
- * unprotected job requests for a child.
+ * Returns the spec with the label of protected refs removed or inherited, so that a job is protected only if its
+ * submitters are. Refuses protected caches that an unprotected job requests for a child.
  * @param author the author of the job's pipeline, if it belongs to a pipeline whose rights are limited
  */
 export function limitProtection(
@@ -51,12 +51,12 @@ export function limitProtection(
   const caches = Array.isArray(spec.caches) ? spec.caches : [];
   const open = caches.filter((cache) => !isProtectedKey(cache?.key));
   const usesProtected = open.length < caches.length;
-  // A job can claim any ref for a pipeline that it starts. The pipeline's jobs lose the protected caches but still run,
-  // as they do when a cache is missing.
+  // A job can claim any ref for a pipeline that it starts, so a pipeline from an unprotected CI job is never protected.
+  // Its jobs lose the protected caches but still run, as after a cache miss.
   if (author?.job?.inCi && !author.job.ofProtectedRef)
     return withoutLabel(usesProtected ? { ...spec, caches: open } : spec);
   if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutLabel(spec);
-  // A child continues the work of its parent, while a pipeline has a ref of its own.
+  // A child continues the work of its parent, so it inherits the label. A pipeline has a ref of its own, and does not.
   const inherits = keyScope === undefined && caller.kind === 'job' && isOfProtectedRef(caller.job.spec);
   return inherits && spec.access === 'project'
     ? { ...spec, labels: { [PROTECTED_LABEL]: 'true', ...spec.labels } }

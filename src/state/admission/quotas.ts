@@ -36,7 +36,7 @@ export function refuseOverShare(
   if (wanted.reduce((sum, [, amount]) => sum + amount, shares.total) <= value) return null;
   const code = name === 'liveJobs' ? 'queueFull' : 'tooManyRequests';
   const full = `the cluster holds ${value} ${COUNTED[name]} (${name})`;
-  // Lower levels name the limit in a field only for jobs.
+  // Lower cluster levels return the limit's name as a field only for `liveJobs`, and every replica must refuse alike.
   if (!clusterHas(state, 'sharedLimits'))
     return name === 'liveJobs' ? refuseOver(code, { name, value }, full) : refuse(code, full);
   if (shares.hasRoom(value, wanted)) return null;

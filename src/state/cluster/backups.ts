@@ -9,7 +9,8 @@ import type { ChangeSet } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /**
- * Returns the last successful and the last failed backup of this cluster, but none of a cluster that it was made from.
+ * Returns the last successful and the last failed backup of this cluster. Backups of a cluster from which it was
+ * restored or recovered do not count.
  */
 export function lastBackupsOf({ lastBackups, cluster }: Pick<ClusterState, 'lastBackups' | 'cluster'>): LastBackups {
   const clusterId = cluster?.clusterId ?? '';

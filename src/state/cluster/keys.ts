@@ -28,7 +28,7 @@ export function beginRotation(changes: ChangeSet): void {
   putKeys(changes, { ...keys, rotations: keys.rotations + 1, phase: 'distributing' });
 }
 
-/** Lets a rotation that is under way begin again, with another key. */
+/** Restarts the key rotation with another key, if one is under way. */
 export function restartRotation(changes: ChangeSet): void {
   if (keysOf(changes.state).phase !== 'done') beginRotation(changes);
 }
@@ -43,7 +43,7 @@ export function refuseWhileRotating(state: ClusterState): Refusal | null {
   return refuse('changeInProgress', `the cluster key is being rotated: ${next}`);
 }
 
-/** Returns whether something that was issued with this key can still be presented. */
+/** Returns whether a retired key must be kept, because a credential that was issued with it may still be presented. */
 export function isKeyNeeded(state: ClusterState, key: RetiredKey, now: Timestamp): boolean {
   const { jobs, machines } = state;
   return (

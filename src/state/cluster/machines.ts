@@ -44,7 +44,10 @@ function intersect(a: readonly string[] | undefined, b: readonly string[] | unde
   return [...new Set([...a.filter((name) => isAmong(b, name)), ...b.filter((name) => isAmong(a, name))])];
 }
 
-/** Gives the runner of a machine, if there is one, the projects of its pool, and begins or cancels its drain. */
+/**
+ * Copies the pool's projects to the machine's runner, and starts or cancels the runner's drain to match the machine's
+ * state. Does nothing if the machine has no runner.
+ */
 export function updateMachineRunner(changes: ChangeSet, { name, worker: id, state: wanted }: PoolMachine): void {
   const { state } = changes;
   const credential = id && state.workerCredentials.get(id);

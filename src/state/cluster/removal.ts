@@ -49,7 +49,7 @@ export function removeWorkerCredential(changes: ChangeSet, id: NodeId): void {
   if (token !== undefined) countWorkers(changes, token, { used: 0, present: -1 });
 }
 
-/** Adds to the counts in the token of a pool. */
+/** Adds to the numbers of workers that the token of a pool has ever admitted (`used`) and that remain (`present`). */
 export function countWorkers(changes: ChangeSet, token: TokenRecord, more: { used: number; present: number }): void {
   const { workers } = token;
   if (workers === undefined) return;

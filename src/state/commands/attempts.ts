@@ -53,8 +53,8 @@ export const assign = defineLogCommand({
     /** The job whose attempt on this runner leaves its resources to the new attempt, which has none until then. */
     takesOverFrom: optional(isAnyJobId),
     /**
-     * The depth at which the attempt borrows: it may use what the jobs above this depth lend. Such an attempt has no
-     * predecessor.
+     * The depth at which the attempt borrows: it may use the processors of lenders with a smaller depth. It cannot be
+     * combined with `takesOverFrom`.
      */
     borrowsAt: optional(isPositive),
   },
@@ -174,8 +174,8 @@ export function isJob<J extends Job>(job: J | Refusal): job is J {
 }
 
 /**
- * Returns the end of an attempt with only the fields that all members know at this level, because the record of the job
- * keeps them for a long time.
+ * Returns the end of an attempt with only the fields that all members know at this level. The result is stored in the
+ * job's record, which every member must compute alike.
  */
 export function toStoredEnd(end: AttemptEnd, level: number): AttemptEnd {
   const { outcome, exitCode, signal, reason, usage, outputs, silent, logBytes = 0, cut, causedBy } = end;

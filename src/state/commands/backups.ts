@@ -33,7 +33,7 @@ export const noteBackup = defineLogCommand({
 /** The maximum length of the encrypted settings, which are five texts with the escapes of JSON, in base64. */
 const SEALED_LENGTH = 50 * LIMITS.nameLength;
 
-/** Replaces the schedule. A running backup is stopped, and the first one with these settings is due at once. */
+/** Replaces the backup schedule. A running backup is stopped, and the first one with these settings is due at once. */
 export const setBackupSchedule = defineLogCommand({
   kind: 'setBackupSchedule',
   fields: {

@@ -12,8 +12,9 @@ import { defineLogCommand } from './definition.ts';
 const SEALED_LENGTH = 16 * LIMITS.nameLength;
 
 /**
- * The step by which a round advances if a wrong clock has moved it far ahead. Such rounds must still close. They
- * advance more slowly than the time, which therefore catches up.
+ * The step by which the round of garbage collection (`BucketRecord.round`) advances after a wrong clock has moved it
+ * far into the future. Old rounds must still close then. The step is smaller than the time between two rounds, so the
+ * clock catches up.
  */
 const FUTURE_ROUND_STEP_MS = 60 * 60_000;
 

@@ -125,7 +125,8 @@ export const retry = defineLogCommand({
   keeps: ({ record }) => keptBySpec(record.spec),
   apply(changes, { job: id, record, outcomes = [], readAt = Infinity }, caller) {
     const { state, now } = changes;
-    // A job that was deleted meanwhile would return with outputs that its project is no longer charged for.
+    // The job may have been deleted since it was read. It would return with outputs that its project is no longer
+    // charged for, so the retry is refused.
     const outdated = refuseIfPurgedSince(state, readAt);
     if (outdated !== null) return outdated;
     const { cluster } = state;

@@ -95,8 +95,8 @@ function handleDueJob(changes: ChangeSet, id: JobId): void {
 export const SET_BACK_FROM_MS = 10_000;
 
 /**
- * Sets the time of the log back, which nothing else does. The leader proposes this when that time is far ahead of the
- * clocks of most voters, and then restarts the waits of jobs with `restartWaits`.
+ * Sets the cluster's clock (`ClusterRecord.clock`) back, which nothing else does. The leader proposes this when that
+ * clock is far ahead of the clocks of most voters, and then restarts the waits of jobs with `restartWaits`.
  */
 export const setClock = defineLogCommand({
   kind: 'setClock',
@@ -107,7 +107,7 @@ export const setClock = defineLogCommand({
   apply(changes, { at }) {
     const { state, now } = changes;
     if (state.cluster === null) return refuse('wrongState', 'there is no cluster yet');
-    // Another leader may have set the clock back meanwhile.
+    // Another leader may have set the clock back meanwhile, so the difference is checked again.
     if (state.cluster.clock - at < SET_BACK_FROM_MS) return DONE;
     const { lostPace: _, ...cluster } = state.cluster;
     state.cluster = { ...cluster, clock: at };

@@ -77,7 +77,7 @@ export const raiseLevel = defineLogCommand({
     expectKnownLevel(level);
     const before = levelOf(state);
     if (level <= before) return DONE;
-    // An older node may have joined after the leader asked all members.
+    // An older node may have joined after the leader asked all members, so the versions are checked again.
     const old = [...state.nodes.values()].filter(({ version }) => levelOfVersion(version) < level);
     if (old.length > 0)
       return refuse('needsUpgrade', `these members do not support the level: ${old.map(({ id }) => id).join(', ')}`);
@@ -156,11 +156,12 @@ export const forkCluster = defineLogCommand({
       if (node !== keep) removeMember(changes, node, 'atOnce');
     }
     changes.readmitNode(keep);
-    // The machines belong to the original cluster, which may still run. If it does not, they end by themselves.
+    // The machines belong to the original cluster, which may still run, so they are forgotten but not stopped. If the
+    // original is gone, they end by themselves.
     for (const pool of [...state.pools.keys()].toSorted()) abandonMachines(changes, pool);
-    // The text of a join token names the cluster as it was.
+    // A join token names the original cluster, so all of them are removed.
     for (const id of state.joinTokens.keys()) changes.put(state.joinTokens, id, null);
-    // A restored node does not have the key of a rotation that was under way.
+    // A restored node does not have the key of a rotation that was under way, so the rotation starts again.
     restartRotation(changes);
     if (secrets === 'forget') {
       forgetValues(changes);

@@ -32,7 +32,7 @@ export function definitionOf(state: Pick<ClusterState, 'layers'>, value: unknown
   const definitions: CommandsOfLayer['commands'] = Object.hasOwn(CORE_COMMANDS, kind)
     ? CORE_COMMANDS
     : layers.find(({ commands = {} }) => Object.hasOwn(commands, kind))?.commands;
-  // `apply` gives a definition only commands that its own `isValid` has accepted.
+  // The cast is safe, because `apply` gives a definition only commands that its own `isValid` has accepted.
   return (definitions?.[kind as CommandKind] as CommandDefinition<Command> | undefined) ?? null;
 }
 

@@ -40,7 +40,7 @@ export type KeptByCommand =
       readonly deleted: readonly NameReference[];
     };
 
-/** Returns the `keeps` of a command that carries the spec of a job. */
+/** Returns the inputs that a command with this job spec protects from eviction, or null if the spec has none. */
 export function keptBySpec(spec: JobSpec | undefined): KeptByCommand | null {
   return spec?.inputs?.rootDigest === undefined ? null : { kind: 'spec', spec };
 }

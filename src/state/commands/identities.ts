@@ -36,8 +36,8 @@ import type { ClusterState } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 
 /**
- * This file has the commands for the identities of other systems in this cluster, and for those of its jobs in other
- * systems.
+ * This file has the commands for OpenID Connect in both directions: logins to this cluster through identity providers,
+ * and the identity tokens with which its jobs log in to other systems.
  */
 
 const isRule = shape({
@@ -209,7 +209,7 @@ function deriveToken(
   }
   const expiresAt = Math.min(Math.max(now.at + provider.ttlMs, until), now.at + LIMITS.exchangedTokenTtlMaxMs);
   return {
-    // A name that is cut within a character would be stored as another one.
+    // `slice` may split a surrogate pair, which would not survive encoding, so `toWellFormed` replaces the lone half.
     name: `${name}:${subject}`.slice(0, LIMITS.nameLength).toWellFormed(),
     scopes,
     ...(grants.length > 0 && { grants }),

@@ -27,7 +27,10 @@ export const rotateKey = defineLogCommand({
 const isRotationStep = variants({
   /** Every member has stored the new key. */
   switch: { keyId: isId, previousId: isId },
-  /** Every member uses the new key. The signing key replaces those that the old cluster key revealed. */
+  /**
+   * Every member uses the new key. `signingKey` replaces all signing keys, because the old cluster key can decrypt
+   * them.
+   */
   close: { signingKey: isSigningKey },
   /** Every member refuses the old key, and everything is encrypted with the new one. */
   finish: {},
@@ -72,8 +75,8 @@ function advance(changes: ChangeSet, keys: KeysRecord, step: RotationStep): Keys
       return { ...keys, phase: 'closing' };
     }
     case 'finish': {
-      // Members may have used the old key until just now. An identity token that was exchanged with it must lead to
-      // the same token for as long as it is valid.
+      // Members may have used the old key until just now. An identity token that was exchanged with it must lead to the
+      // same token for as long as it is valid, so the old key is kept until the last exchange expires.
       const keptUntil = state.exchanges
         .values()
         .reduce((latest, { until }) => Math.max(latest, until), now.at + LIMITS.retiredKeyKeptMs);

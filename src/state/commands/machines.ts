@@ -58,8 +58,8 @@ const isMachineChange = variants({
   /** The engine has the machine. */
   accept: { name: isMachineName, id: optional(isName) },
   /**
-   * Accepts an anonymous machine, and is repeated when its addresses change. This is refused if the machine has another
-   * id, or if another machine has this id.
+   * Accepts a machine that the engine identifies only by its own id and addresses. It is repeated when the addresses
+   * change. It is refused if the machine has another id, or if another machine has this id.
    */
   bind: { name: isMachineName, id: isName, addresses: listOf(LIMITS.machineAddresses, isName) },
   message: { name: isMachineName, message: orNull(isString) },
@@ -111,7 +111,7 @@ export const changeMachines = defineLogCommand({
 });
 type ChangeMachinesCommand = CommandOf<typeof changeMachines>;
 
-/** The changed machines by name, as they will be after the command. Null stands for a machine that is forgotten. */
+/** The changed machines by name, as they will be after the command. A machine that is forgotten has the value null. */
 type Plan = Map<string, PoolMachine | null>;
 
 function withReport(pool: Pool, change: MachineChange): Pool {

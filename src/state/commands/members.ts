@@ -71,7 +71,8 @@ export const useJoinToken = defineLogCommand({
   apply(changes, command): CommandResult {
     const { id, node, addresses, version } = command;
     const { joinTokens } = changes.state;
-    // Every version has level 1, which is that of all clusters with members of version 0.1.
+    // Members of version 0.1 lack this check. They exist only at level 1, where it never refuses, so all replicas
+    // agree.
     if (levelOfVersion(version) < levelOf(changes.state)) {
       return refuse('wrongVersion', `version ${version} does not support the level of this cluster`);
     }
@@ -161,7 +162,8 @@ export const forgetNode = defineLogCommand({
   system: 'may',
   audit: ({ node }) => ({ action: 'removeMember', kind: 'member', objects: [node] }),
   apply(changes, { node }) {
-    // The node may have received the key of a rotation that is under way.
+    // The node may have received the key of a rotation that is under way, so the rotation starts again with another
+    // key.
     if (changes.state.nodes.has(node)) restartRotation(changes);
     removeMember(changes, node, 'afterLease');
     return DONE;

@@ -80,7 +80,7 @@ export const changeNames = defineLogCommand({
   addsHistory: ({ set }) => set.length > 0,
   projectsOf: (_, { set, deleted }) => [...set, ...deleted].map(({ project }) => project),
   audit({ set, deleted }) {
-    // The registry's marks on layers that no image has yet are not audited.
+    // The registry names uploaded layers that belong to no image yet. These temporary names are not audited.
     const named = [...set, ...deleted].filter(({ space }) => space !== UPLOAD_SPACE);
     if (named.length === 0) return null;
     const objects = named.map(({ space, name }) => `${space}/${name}`);
@@ -91,7 +91,8 @@ export const changeNames = defineLogCommand({
     const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...given, ...deleted]);
     if (forbidden !== null) return forbidden;
     const isUnprotected = isUnprotectedCaller(state, caller);
-    // A branch may build the same image as a protected ref. Its push succeeds, but must not make the image its own.
+    // An unprotected ref may push the same image as a protected ref. The push succeeds but leaves the existing names
+    // unchanged, because jobs of unprotected refs could otherwise replace or delete them later.
     const set = isUnprotected ? given.filter((name) => !isKnownImage(state, name)) : given;
     const denied = isUnprotected ? refuseProtectedNames(state, [...set, ...deleted]) : null;
     if (denied !== null) return denied;
@@ -251,7 +252,8 @@ export const deleteUnusedImage = defineLogCommand({
     const manifest = state.names.get(nameKey(nameOfImage(repository, digest)));
     const image = manifest === undefined ? null : findUnusedImage(state, manifest, reason, now.at);
     if (image === null || image.usedAt !== usedAt) return DONE;
-    // What stays of a replaced image has been pushed again by its digest, and must not be marked.
+    // Any manifest that remains of a replaced image was pushed again by its digest. `deleteImage` would mark it as
+    // replaced, so the names are removed directly.
     if (reason === 'replaced') for (const name of image.names) changes.put(state.names, nameKey(name), null);
     else deleteImage(changes, image.names);
     return DONE;

@@ -156,8 +156,8 @@ export function refusePool(state: ClusterState, name: string, settings: PoolSett
 }
 
 /**
- * Refuses to change the engine or the place of a pool that has machines. The new driver would not list them, so they
- * would be forgotten while they run.
+ * Refuses to change the engine, or where it creates machines (`DriverSettings.place`), while the pool has machines. The
+ * new driver would not list them, so they would be forgotten while they run.
  */
 function refuseMove(state: ClusterState, { name, settings }: Pool, driver: DriverSettings): Refusal | null {
   const placeOf = ({ kind, engine, place }: DriverSettings): Record<string, unknown> => ({ kind, engine, ...place });

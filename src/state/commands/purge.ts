@@ -60,7 +60,8 @@ export const purge = defineLogCommand({
     // Another leader may have purged some of the jobs already, and their stored bytes would be subtracted twice.
     const outdated = counted ? refuseIfPurgedSince(changes.state, readAt) : null;
     if (outdated !== null) return outdated;
-    // Replicas of level 1 report a job as often as it is named.
+    // Duplicates are removed only if bytes are subtracted, because replicas of level 1 report a job as often as it is
+    // named.
     const purged = counted ? new Map(jobs.map((entry) => [entry.job, entry])).values() : jobs;
     for (const { job, index, project, stored } of purged) {
       if (live.has(job) || (revived.get(job)?.index ?? 0) > index) continue;
@@ -72,7 +73,10 @@ export const purge = defineLogCommand({
   },
 });
 
-/** Refuses a command with a final job that was read at this index, if that job may have been purged since. */
+/**
+ * Refuses a command that carries a final job which was read at the index `readAt`, if jobs with stored bytes have been
+ * purged since.
+ */
 export function refuseIfPurgedSince({ cluster }: ClusterState, readAt: number): Refusal | null {
   return (cluster?.purgedAt ?? 0) > readAt ? refuse('conflict', 'other jobs were purged meanwhile') : null;
 }

@@ -183,7 +183,7 @@ export const drainRunner = defineLogCommand({
     if (known.worker?.machine !== undefined) {
       if (mode === 'undrain' && changes.state.machines.get(known.worker.machine)?.state === 'draining')
         return refuse('wrongState', `the pool ${known.worker.pool} is removing the machine of this worker`);
-      // The pool can no longer cancel this drain.
+      // The drain is now the user's, so `drainedByPool` is removed and the pool can no longer cancel it.
       const { drainedByPool, ...worker } = known.worker;
       if (drainedByPool) changes.putRunner({ ...known, worker });
     }

@@ -55,7 +55,8 @@ export const planSchedule = defineLogCommand({
     if (isRefusal(schedule)) return schedule;
     const { timing } = schedule;
     const isUnplanned = timing.state === 'unplanned' && timing.after === after;
-    // The cron expression may turn out to be unreadable only when the schedule is due.
+    // The cron expression may turn out to be unreadable only when the schedule is due, so a problem is accepted then
+    // too.
     const isDue = timing.state === 'planned' && timing.at === after && problem !== null;
     if (!isUnplanned && !isDue) return refuse('wrongState', 'the schedule is not waiting to be planned from that time');
     if (next !== null && next <= after) return refuse('invalidRequest', 'the next time must be after the previous one');

@@ -118,7 +118,7 @@ export const setSchedule = defineLogCommand({
     const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
     if (isRefusal(limited)) return limited;
     const refusal = refuseLogin(changes.state, caller);
-    // A login may pause a schedule or change its times, and the schedule then keeps its owner.
+    // A login may not replace the job. It may pause the schedule or change its times, and the schedule keeps its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
     const from = projectOfSpec(schedule.spec);
     const to = projectOfSpec(change.spec ?? schedule.spec);
@@ -132,8 +132,8 @@ export const setSchedule = defineLogCommand({
 });
 
 /**
- * Returns whether the caller has read the current settings. Planning and firing raise the index of a schedule, but do
- * not change them.
+ * Returns whether the caller has read the current settings. Planning and firing raise the `index` of a schedule without
+ * changing its settings, so any index since the last edit counts.
  */
 function isReadSinceLastEdit(state: ClusterState, { revision, index }: Schedule, ifIndex: number | undefined): boolean {
   if (ifIndex === undefined || !clusterHas(state, 'scheduleIndexOutlastsFirings')) return false;

@@ -61,7 +61,7 @@ export const submit = defineLogCommand({
     batch: optional(isBatchKey),
     /** The outcomes of the job's dependencies that are already final. */
     outcomes: optional(listOf(LIMITS.dependencies, isKnownOutcome)),
-    /** Names equal work: if an unfinished job was submitted under the same key, the proposer gets that job. */
+    /** A key for deduplication: if an unfinished job was submitted under the same key, the proposer gets that job. */
     shareKey: optional(isId),
     /** See `Job.traceparent`. */
     traceparent: optional(isTraceparent),
@@ -225,8 +225,8 @@ function depthInPipeline(state: ClusterState, command: SubmitCommand, ownDepth: 
 }
 
 /**
- * Returns whether a job belongs to a CI run, as those of pipelines do, which submit under the keys of their group. A
- * client that imitates these signs only restricts its own job.
+ * Returns whether a job belongs to a CI run: it is submitted under a key of its group (as the jobs of pipelines are),
+ * its parent is in CI, or a layer says so. A client that fakes one of these conditions only restricts its own job.
  */
 function isInCi(state: ClusterState, { spec, keyScope }: SubmitCommand, by: Caller): boolean {
   if (keyScope === 'group' || (by.kind === 'job' && by.job.inCi === true)) return true;

@@ -177,7 +177,9 @@ export const revokeToken = defineLogCommand({
   },
 });
 
-/** Replaces a token by one with the same name and rights, which takes over what used it. */
+/**
+ * Replaces a token by a new one with the same name and rights. Everything that used the old token moves to the new one.
+ */
 export const rotateToken = defineLogCommand({
   kind: 'rotateToken',
   fields: {

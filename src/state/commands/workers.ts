@@ -43,7 +43,7 @@ export const admitWorker = defineLogCommand({
   feature: 'workers',
   scope: null,
   system: 'may',
-  // Pools that grow and shrink all day must not push entries out of the chain of settings.
+  // The entry goes to the chain `activity`, because pools that scale all day would push entries out of `settings`.
   audit: ({ token, hash }) => ({
     action: 'admitWorker',
     kind: 'runner',
@@ -79,7 +79,8 @@ export const admitWorker = defineLogCommand({
     const isManaged = state.pools.has(pool);
     const matching = isManaged ? machinesOf(state, pool).filter((candidate) => hostsWorker(candidate, command)) : [];
     const machine = matching.find(awaitsWorker);
-    // The jobs of a further worker would end with that machine, which would count as idle.
+    // A machine admits only one worker. The pool would not see the jobs of a second one, and would stop the machine as
+    // idle.
     if (machine === undefined && matching[0] !== undefined)
       return refuse(
         'wrongState',
@@ -146,8 +147,8 @@ export const admitMachine = defineLogCommand({
 });
 
 /**
- * Records that a worker has connected to a member from a new place. If there are several copies of the worker, only the
- * first succeeds.
+ * Records that a worker has connected from another data folder or boot (`WorkerCredentialRecord.place`). This is a
+ * compare-and-set, so if there are several copies of the worker, only the first succeeds.
  */
 export const moveWorker = defineLogCommand({
   kind: 'moveWorker',
@@ -190,7 +191,10 @@ export const registerWorker = defineLogCommand({
     labels: isLabels,
     /** The jobs whose attempts ended at an earlier incarnation, as in `registerRunner`. */
     ended: optional(listOf(LIMITS.runnerAttempts, isAnyJobId)),
-    /** The silence after which the worker's jobs have stopped. By default the leader's configuration decides. */
+    /**
+     * The time without contact after which the worker has stopped its jobs. By default the leader's configuration
+     * decides.
+     */
     lostAfterMs: optional(isPositive),
     /**
      * The time until the worker's machine ends, if it is known. It is relative because the worker's clock may be wrong.
@@ -230,7 +234,7 @@ export const registerWorker = defineLogCommand({
       ...(remainingMs !== undefined && { endsAt: now.at + Math.min(remainingMs, LONGEST_MS) }),
       ...(jobsLeft !== Infinity && { jobsLeft }),
     };
-    // A worker that connects again while it stops must not get jobs.
+    // A worker that reconnects while it stops must not get jobs, so it stays marked as stopped.
     const stopped = known?.incarnation === incarnation ? known.stopped : undefined;
     if (credential.expiresAt !== null) changes.put(state.workerCredentials, id, { ...credential, expiresAt: null });
     putRegistration(

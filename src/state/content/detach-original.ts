@@ -30,14 +30,14 @@ export interface RestoreTerms {
 }
 
 /**
- * Stops everything by which a restored cluster would act in other systems in place of an original that may still run.
- * Also stops what cannot continue without the original's secrets. Only a restore may call this, because the changes do
- * not pass through the log.
+ * Keeps a restored cluster from acting in other systems, such as the engines of pools, while the original may still
+ * run. Also stops what cannot continue without the original's secrets. Only a restore may call this, because the
+ * changes do not pass through the log.
  */
 export function detachOriginal(changes: ChangeSet, { clusterId, original, secrets, bucket }: RestoreTerms): Detached {
   const { backupSchedules } = changes.state;
   const continues = original === 'gone' && secrets === 'keep';
-  // A schedule runs only in the cluster that it names.
+  // A backup schedule runs only in the cluster that it names, so it continues only if it gets the new id.
   const schedule = activeBackupSchedule(changes.state);
   if (schedule !== null && continues)
     changes.put(backupSchedules, ONLY_RECORD_KEY, { ...schedule, clusterId, run: null });
@@ -64,7 +64,7 @@ function replaceBucket(changes: ChangeSet, next: BucketRecord | null): string | 
 
 function holdPools(changes: ChangeSet): readonly string[] {
   const { pools } = changes.state;
-  // The fork of the cluster removes the pools that are being deleted, without asking their engines.
+  // Pools that are being deleted are skipped, because `forkCluster` removes them without asking their engines.
   const kept = [...pools.values()].filter(({ state }) => state !== 'deleting');
   for (const pool of kept) changes.put(pools, pool.name, { ...pool, state: 'paused', manager: null, isHeld: true });
   return kept.map(({ name }) => name);

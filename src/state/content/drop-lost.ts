@@ -101,7 +101,7 @@ async function endJobs(changes: ChangeSet, { lost, lacksOutputs }: DropDependenc
   const ids: JobId[] = [];
   for (const job of state.jobs.values()) if (await lacksInputs(job)) ids.push(job.id);
   for (const id of ids) {
-    // The end of one job can change others.
+    // The end of one job can change others, so each job is read again.
     const job = state.jobs.get(id);
     if (job === undefined) continue;
     const loss = { reason: LOST_INPUTS, runnersLost: null, lostWith: undefined, waitMs: 0 };

@@ -1,6 +1,6 @@
-// This file keeps `ContentName.replaced` up to date. A manifest is held by its tags, by the indexes that list it and by
-// its subject, and is replaced when the last of these is gone or replaced. A manifest that nothing has ever held is not
-// replaced, because its users know it by its digest.
+// This file keeps `ContentName.replaced` up to date. A manifest is held (kept alive) by its tags, by the indexes that
+// list it and by its subject. It becomes replaced when the last of these is gone or replaced. A manifest that nothing
+// has ever held is not replaced, because its users know it by its digest.
 import { type ContentName, IMAGE_SPACE, nameKey } from '../../content/content-name.ts';
 import { isIndex, type RepositoryLinks } from '../../content/images/manifest-links.ts';
 import { isManifestName, pathOfImage, prefixesOf } from '../../content/images/repository.ts';
@@ -10,7 +10,7 @@ import type { NameTable } from '../tables/name-table.ts';
 type Image = Pick<ContentName, 'project' | 'name' | 'digest' | 'parts' | 'attributes'>;
 
 /**
- * Returns the manifest for which a name of the registry stands or, with `digest`, another manifest of the same
+ * Returns the manifest that a name of the registry points to or, with `digest`, another manifest of the same
  * repository.
  */
 export function manifestOf(names: NameTable, image: Image, digest = image.digest): ContentName | undefined {
@@ -22,7 +22,7 @@ export function linksOf(names: NameTable, { project, name }: Image): RepositoryL
   return names.images.of(project, pathOfImage(name));
 }
 
-/** Returns the manifest to which this one refers, for example as its signature, if the repository has it. */
+/** Returns the manifest's subject, such as the image that a signature signs, if the repository has it. */
 export function subjectOf(names: NameTable, manifest: ContentName): ContentName | undefined {
   const subject = manifest.attributes['subject'];
   return subject === undefined ? undefined : manifestOf(names, manifest, subject);
@@ -42,7 +42,9 @@ export function restoredWith(names: NameTable, image: Image): readonly ContentNa
   return restored;
 }
 
-/** Updates the marks of manifests. Call this after tags or manifests were pushed, even if they existed already. */
+/**
+ * Updates `replaced` and `usedAt` of manifests. Call this after tags or manifests were pushed, even if they existed.
+ */
 export function notePushedImages(changes: ChangeSet, pushed: readonly Image[]): void {
   const { state, now } = changes;
   for (const image of pushed) {
@@ -51,7 +53,7 @@ export function notePushedImages(changes: ChangeSet, pushed: readonly Image[]): 
     if (manifest.replaced === true || manifest.usedAt < now.at) restore(changes, manifest);
     for (const held of restoredWith(state.names, manifest)) restore(changes, held);
   }
-  // A signature may arrive after its image has lost its tag.
+  // A signature may arrive after its image has lost its tag, and is then marked as replaced too.
   for (const image of pushed) {
     const manifest = manifestOf(state.names, image);
     if (manifest !== undefined && subjectOf(state.names, manifest)?.replaced === true) {
@@ -61,9 +63,9 @@ export function notePushedImages(changes: ChangeSet, pushed: readonly Image[]): 
 }
 
 /**
- * Marks the manifests that nothing holds any more. Call this after tags were moved or deleted, or manifests were
- * deleted.
- * @param former these names as they were before the change
+ * Marks the manifests that nothing holds any more as replaced. Call this after tags were moved or deleted, or manifests
+ * were deleted.
+ * @param former the changed names as they were before the change
  */
 export function noteRemovedImages(changes: ChangeSet, former: readonly ContentName[]): void {
   const { names } = changes.state;
@@ -110,7 +112,7 @@ function restore(changes: ChangeSet, { replaced: _, ...manifest }: ContentName):
   changes.put(changes.state.names, nameKey(manifest), { ...manifest, usedAt });
 }
 
-/** Returns whether a manifest has neither a mark nor anything that holds it. */
+/** Returns whether nothing holds a manifest, and it is not yet `replaced` or `pinned`. */
 function isUnheld(names: NameTable, manifest: ContentName): boolean {
   if (manifest.replaced === true || manifest.pinned === true) return false;
   const { tags, lastingIndexes } = linksOf(names, manifest);
@@ -119,7 +121,10 @@ function isUnheld(names: NameTable, manifest: ContentName): boolean {
   return subject === undefined || subject.replaced === true;
 }
 
-/** Returns the digests of the manifests that this one lists or is the subject of, in the same order at every member. */
+/**
+ * Returns the digests of the manifests that the given manifest lists or is the subject of, in the same order at every
+ * member.
+ */
 function heldBy(names: NameTable, manifest: Image): readonly string[] {
   const referrers = Array.from(linksOf(names, manifest).referrers.of(manifest.digest), (name) =>
     name.slice(name.indexOf('@') + 1),

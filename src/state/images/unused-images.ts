@@ -63,7 +63,8 @@ export function findUnusedImage(
   if (links.indexes.of(digest).size > 0 || subjectOf(state.names, manifest) !== undefined) return null;
   const deletion = manifestDeletion(state.names.in(IMAGE_SPACE, project), links, pathOfImage(name), digest);
   if (deletion.kind !== 'possible') return null;
-  // A manifest that only a replaced index lists may have been pushed again by its digest.
+  // A manifest that only a replaced index lists may have been pushed again by its digest, so only replaced ones are
+  // deleted.
   const names = reason === 'replaced' ? deletion.names.filter(({ replaced }) => replaced === true) : deletion.names;
   const usedAt = names.reduce((latest, part) => Math.max(latest, part.usedAt), 0);
   return reason === 'replaced' || hasExpired(state, { project, usedAt }, now) ? { names, usedAt } : null;

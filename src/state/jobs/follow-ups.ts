@@ -12,10 +12,10 @@ import type { FollowUpRecord } from '../tables/records.ts';
  * next entry at once.
  */
 export const FOLLOW_UPS_PER_ENTRY = 1000;
-/** A job that waits for others costs one unit for each this many of them. */
+/** The number of a job's unmet dependencies that count as one job towards `FOLLOW_UPS_PER_ENTRY`. */
 const DEPENDENCIES_PER_FOLLOW_UP = 16;
 
-/** Continues work for many jobs that this entry or earlier ones have begun. */
+/** Carries out the next part of the pending follow-ups (see `FollowUpRecord`), up to `FOLLOW_UPS_PER_ENTRY` jobs. */
 export function carryOutFollowUps(changes: ChangeSet): void {
   const { followUpOrder, followUps } = changes.state;
   let left = FOLLOW_UPS_PER_ENTRY;
@@ -29,7 +29,7 @@ export function carryOutFollowUps(changes: ChangeSet): void {
   }
 }
 
-/** Cancels a job and, in later entries, all jobs that it submitted. */
+/** Cancels a job. A follow-up cancels its children, except detached ones, in this entry or later ones. */
 export function cancelWithChildren(changes: ChangeSet, id: JobId, by: string): void {
   const job = changes.state.jobs.get(id);
   if (job !== undefined) {
@@ -86,8 +86,8 @@ function nextPart(
 }
 
 /**
- * Returns whether a follow-up applies to a job. A member that was retried after its group was cancelled is not
- * cancelled, nor are the members after it.
+ * Returns whether a follow-up applies to a job. The cancellation of a group does not apply to a job that was retried
+ * after it, nor to the jobs of the group with a later sequence.
  */
 function isAffected({ state }: ChangeSet, record: FollowUpRecord, { sequence }: UnfinishedJob): boolean {
   if (record.kind !== 'members') return true;

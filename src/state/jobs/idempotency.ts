@@ -31,7 +31,7 @@ export function idempotencyKey(state: ClusterState, { id, token }: KeyOwner, key
   const byName = `${id}\0${key}`;
   const isByName = token === undefined || token === null || !clusterHas(state, 'idempotencyPerToken');
   if (isByName || state.idempotency.has(byName)) return byName;
-  // A pipeline that is retried logs in again, and has another token.
+  // A retried pipeline logs in again and gets another token, so the keys of a login belong to its identity.
   const login = state.exchanges.get(token);
   if (login !== undefined) return `identity:${login.identity}\0${key}`;
   return `tokenId:${state.tokens.get(token)?.firstId ?? token}\0${key}`;
@@ -182,7 +182,7 @@ export function noteLine(changes: ChangeSet, given: BatchKey, by: KeyOwner, proj
   // The key counts for the project of its first line.
   const charged = chargedTo(state, before?.project ?? project);
   const record = { batch: before?.batch ?? base, lines, expiresAt, ...charged };
-  // Later lines reuse the strings that are stored already.
+  // Only the first line needs `ownCopy`, because later lines reuse the strings that are stored already.
   if (before === null) changes.put(state.idempotency, ownCopy(key), ownCopy(record));
   else changes.put(state.idempotency, key, record);
   return null;

@@ -26,7 +26,7 @@ const INTERVAL_MS = 1000 / LOST_PER_SECOND;
  */
 export type Requeue = 'afterLease' | 'atOnce';
 
-/** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
+/** Ends the attempts at a lost runner, or at an earlier incarnation of a runner, as lost. */
 export function loseAttempts(changes: ChangeSet, runner: NodeId, reason: string): void {
   const stale = staleAttempts(changes.state, runner);
   for (const job of stale.slice(0, LOST_PER_COMMAND)) loseWithRunner(changes, job.id, reason);
@@ -51,8 +51,9 @@ function leaseMsOf(state: ClusterState, runner: NodeId): number {
 }
 
 /**
- * Ends all attempts at a hosted runner or worker that leaves as planned. Their jobs are queued again at once, except
- * those of a worker that may run only once: a worker starts an attempt before it reports that.
+ * Ends all attempts at a hosted runner or worker that leaves as planned, and queues their jobs again at once. On a
+ * worker, a job that may run only once is lost instead, because the worker may have started it without reporting that
+ * yet.
  */
 export function releaseAttempts(changes: ChangeSet, runner: NodeId): void {
   const reason = 'its runner left the cluster';
@@ -154,7 +155,7 @@ function leasePermits(changes: ChangeSet, { id, plan, current }: LiveJob, leaseM
   const semaphores = relations.keysOf(plan);
   if (semaphores.length === 0) return;
   const key = `${id} ${current.attempt}`;
-  // The id of a purged job can be used again.
+  // The id of a purged job can be used again, so permits that are still leased under this key are released first.
   releasePermits(changes, key);
   changes.put(leasedPermits, key, { semaphores, leaseMs, until: changes.now.at + leaseMs });
   relations.countLeased(semaphores, 1);

@@ -5,7 +5,10 @@ import type { Allocation } from '../tables/state.ts';
 
 type Claimant = Pick<QueuedJob, 'claim' | 'id' | 'plan' | 'sequence'>;
 
-/** Returns the free resources of a runner, without those that are claimed by jobs that come before this one. */
+/**
+ * Returns the resources that a job may use at a runner: the free ones, minus the claims that come before the job. A
+ * claim holds resources that preemption has freed for one queued job.
+ */
 export function roomFor(job: Claimant, allocation: Allocation): Resources {
   const room = withoutClaims(job, allocation);
   // Loans can make the free processors negative, which must not keep out a job that needs none.

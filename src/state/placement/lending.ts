@@ -34,9 +34,9 @@ export function lendersAmong({ jobs, nested }: ClusterState, ids: Iterable<JobId
 }
 
 /**
- * Returns the workers with a limit of jobs on which a job of the same project waits for this one. The limit keeps
- * unrelated jobs apart, so it does not apply to this job. All machines of a pool could otherwise be held by jobs that
- * wait.
+ * Returns the hosts of a nested job. A host is a worker with a limit of jobs (`jobsLeft`) on which a job of the same
+ * project waits for the nested job. The limit is meant to keep unrelated jobs apart, so the nested job may exceed it
+ * there. Otherwise waiting jobs could occupy all machines of a pool.
  */
 export function hostsOf(state: ClusterState, { parent, awaitedBy, project }: JobPlan): Allocation[] {
   if (!clusterHas(state, 'nestedJobsOnFullWorkers')) return [];
@@ -83,7 +83,7 @@ export function fitsWithLoan(
  * the jobs that they wait for.
  */
 export function acceptsLoan({ record, claims }: Allocation, lenders: readonly LiveJob[], plan: JobPlan): boolean {
-  // Attempts were preempted for the room that is claimed, and claims do not last long.
+  // A runner with claims accepts no borrower, because attempts were preempted for that room. Claims do not last long.
   if (claims !== undefined) return false;
   return accepts(record.state === 'draining' && lenders.length > 0 ? { ...record, state: 'ready' } : record, plan);
 }
@@ -148,7 +148,8 @@ export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted):
 }
 
 /**
- * Returns why a job may not be assigned to a runner now with what the jobs above this depth lend, or null if it may.
+ * Returns why a job may not be assigned to a runner now with the processors of lenders that have a smaller depth, or
+ * null if it may.
  */
 export function checkLoan(
   state: ClusterState,

@@ -15,9 +15,9 @@ import { projectLimitInTheWay, countingOf } from './project-limits.ts';
 import { type Allocation, type ClusterState, isLive, queueSettingsOf } from '../tables/state.ts';
 
 /**
- * With up to this many lanes, and classes in each, a submission checks whether limits of projects hold back all queued
- * jobs. With more it assumes that they do not, because all replicas must decide alike, in whatever order they know the
- * queues.
+ * Up to these numbers of lanes, and of classes in each lane, a submission checks whether limits of projects hold back
+ * all queued jobs. With more, it assumes that they do not. Checking only a part would not be deterministic, because
+ * replicas know the queues in different orders.
  */
 const FEW_LANES = 64;
 const FEW_CLASSES = 4;
@@ -64,7 +64,7 @@ export function checkSuccession(
   return hasFreeDevices(state, allocation, plan) ? checkQueue(state, plan) : NO_FREE_DEVICES;
 }
 
-/** Returns the allocation of a runner, or why the runner accepts no such job at all. */
+/** Returns the allocation of a runner, or why the runner would refuse the job even with enough free resources. */
 export function acceptingAllocation(state: ClusterState, plan: JobPlan, placement: Placement): Allocation | Refusal {
   const allocation = currentAllocation(state, placement);
   if (isRefusal(allocation)) return allocation;
@@ -101,8 +101,8 @@ export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
 }
 
 /**
- * Returns whether no queued job that could start if there were room comes before a job that is submitted now with this
- * plan.
+ * Returns whether a new job with this plan may skip the queue. It may if every queued job has a lower priority, or is
+ * held back by a pause or a limit.
  */
 export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   if (state.queue.highestPriority < plan.priority) return true;

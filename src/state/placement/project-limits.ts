@@ -17,6 +17,7 @@ import type { ClusterState } from '../tables/state.ts';
 type ProjectState = Pick<ClusterState, 'projects' | 'projectUse'>;
 type CountingState = Pick<ClusterState, 'cluster' | 'use'>;
 
+/** Returns how jobs count against the limits of queues and projects at the cluster's level. */
 export function countingOf(state: Pick<ClusterState, 'cluster'>): UseCounting {
   return clusterHas(state, 'roundedUpDemand') ? 'roundedUp' : 'requested';
 }
@@ -40,8 +41,8 @@ export interface ProjectLimitInTheWay extends LimitInTheWay {
 }
 
 /**
- * Returns the first limit of the project, or of one that contains it, that keeps such a job from starting, or null if
- * there is none.
+ * Returns the first limit of the project, or of a project that contains it, that keeps a job with this demand from
+ * starting. Returns null if there is none.
  */
 export function projectLimitInTheWay(
   state: ProjectState & CountingState,

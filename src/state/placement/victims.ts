@@ -57,7 +57,7 @@ export function comingFree(state: Pick<ClusterState, 'successors'>, jobs: Iterab
 
 export function isEndingSoon(state: Pick<ClusterState, 'successors'>, job: LiveJob, at: Timestamp): boolean {
   const stoppedAt = job.cancel?.at ?? job.preempt?.at;
-  // A later time is from before the time of the log was set back.
+  // A stop time in the future dates from before the cluster's clock was set back, so it is not recent.
   const isRecent = stoppedAt !== undefined && stoppedAt <= at && at - stoppedAt <= ENDS_WITHIN_MS;
   return isRecent && !isInSuccession(state, job);
 }

@@ -6,7 +6,7 @@ import { NO_PROJECT, Shares, withReserve } from '../../base/shares.ts';
 import type { TokenRecord } from './records.ts';
 import { Table } from './table.ts';
 
-/** An entry of the audit log that is kept even if the limit of its chain has passed it. */
+/** An entry of the audit log that is kept even when it is older than the limit of its chain allows. */
 export interface ReservedEntry {
   readonly chain: AuditChain;
   readonly number: number;
@@ -60,8 +60,8 @@ export class AuditReserve extends Table<'auditReserve', string, ReservedEntry> {
 }
 
 /**
- * Returns the project of an action. If it has none, returns that of the token that performed the action, or that a
- * login has created.
+ * Returns the project whose share of the reserve an action uses. This is the action's own project, or else that of the
+ * acting token. For a login, it is that of the new token.
  */
 export function holderOfAction(
   tokens: ReadonlyMap<TokenId, TokenRecord>,

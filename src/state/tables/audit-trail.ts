@@ -33,7 +33,7 @@ type Draft = { -readonly [Field in keyof AuditAction]: AuditAction[Field] } & {
 /** Collects what one entry of the log adds to the audit log. */
 export class AuditTrail {
   readonly #drafts: Draft[] = [];
-  /** The last draft for each thing that one principal does to many objects. */
+  /** The latest draft for each combination of principal, action, kind and project. Further objects are added to it. */
   readonly #open = new Map<string, Draft>();
   /** The draft that was used last. It is usually needed again, because the commands of a proposal follow each other. */
   #newest: { readonly by: AuditedPrincipal; readonly draft: Draft } | null = null;

@@ -56,6 +56,7 @@ export type CommandResult =
     }
   | Refusal;
 
+/** The result of a command that succeeded and has nothing to return. */
 export const DONE: CommandResult = { ok: true };
 
 /** How a layer continues a change of the core, within the same entry. */
@@ -112,7 +113,7 @@ export class ChangeSet extends TableChanges {
     // The rest are the consequences for other records. Their order decides that of the events, so it must stay.
     this.#countInGroup(before, after);
     if (isFinal(after)) this.#notifyDependents(after);
-    // Only the cancellation of its group makes a job final while it is admitted.
+    // If `admit` made the job final, its group was cancelled, so its children are cancelled too.
     if (isFinal(after) && !isFinal(job)) this.#cancelChildren(after);
     const hasLeftRunner = before !== null && isLive(before) && !isLive(after);
     if (hasLeftRunner) for (const layer of this.#layers) layer.attemptEnded?.(this, after.id);
@@ -125,7 +126,7 @@ export class ChangeSet extends TableChanges {
 
   /** Updates the jobs in memory, their indexes and what they use. Returns the job as `admit` has left it. */
   #replaceInMemory(before: Job | null, job: Job): Job {
-    // The account of the queue stays open while the job changes its state.
+    // The job is counted once more during the change, so that its accounts are not deleted and lose their virtual time.
     if (before !== null) this.state.use.open(job.plan);
     if (before !== null && !isFinal(before)) leaveJob(this.state, before);
     const after = this.admit(before, job);

@@ -80,8 +80,8 @@ export function deallocate(state: ClusterState, id: NodeId): void {
 }
 
 /**
- * Returns when a queued job gives up its precaution, or else expires. A precaution gets only half of a short
- * `queueTimeout`.
+ * Returns when a queued job drops its precaution or, if it has none, when it expires. A precaution lasts for
+ * `precautionMs`, but at most for half of the `queueTimeout`.
  */
 export function waitEndsAt({ queuedAt, plan }: QueuedJob): Timestamp {
   const timeoutMs = plan.queueTimeoutMs ?? Infinity;

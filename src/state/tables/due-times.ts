@@ -18,9 +18,8 @@ interface HeapItem<Kind> {
 
 /**
  * The times at which things become due, one for each kind and key. The order is total, so that every replica processes
- * them in the same order. This is a binary heap in which each element knows its index, so that changes and deletions
- * leave nothing behind. The times are in an array of their own, because V8 allocates an object for each such number in
- * a field.
+ * them in the same order. This is a binary heap in which each element knows its index, so it can be moved or deleted in
+ * place. The times are in an array of their own, because V8 would box each timestamp that is stored in a field.
  */
 export class DueTimes<Kind extends string = string> {
   readonly #known = new Map<Kind, Map<string, HeapItem<Kind>>>();

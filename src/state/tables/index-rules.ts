@@ -5,11 +5,13 @@ import type { ContentName } from '../../content/content-name.ts';
 import { type Group, heldLeaseMs } from '../../jobs/group.ts';
 import type { IndexRule } from './record-index.ts';
 
+/** The definitions of a table's indexes, by the name of the index. */
 export type Rules<Value> = Readonly<Record<string, IndexRule<Value>>>;
 
-/** The term of an index that needs only one. */
+/** The index term under which an index lists all its records, if it does not distinguish between them. */
 export const ALL = '';
 
+/** The number of leading characters of a hash that form its index term. */
 export const BEGINNING_LENGTH = 3;
 
 /** Returns the index term for a hash that is searched by its beginning. */

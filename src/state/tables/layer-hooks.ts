@@ -56,7 +56,10 @@ export interface LayerHooks extends ChangeHooks {
 
   // The restore of a backup.
 
-  /** Stops acting in other systems, because the original cluster may still run or the secrets are gone. */
+  /**
+   * With `stop`, stops the layer from acting in other systems, because the original cluster may still run or the
+   * secrets are gone.
+   */
   detach?(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport;
   /** Changes the records whose content was not in the backup. */
   dropLost?(changes: ChangeSet, lost: LostContent): Promise<RestoreReport>;
@@ -73,11 +76,12 @@ export type ContentRules<Records> = {
   readonly [Name in keyof Records]: ((record: Records[Name]) => readonly ContentRoot[]) | null;
 };
 
-/** The name under which a text is encrypted. It is null for a signing key, which is encrypted under its id. */
+/** The name to which the encryption of a text is bound. It is null for a signing key, which is bound to its id. */
 export type SealedName = Pick<Secret, 'project' | 'name'> | null;
 
 /**
- * A rule for each table whose records have an encrypted field, which must be named `sealed`. The log names these keys.
+ * For each table whose records have an encrypted field, a function that returns the record's `SealedName`. The field
+ * must be named `sealed`. The command `reseal` stores the keys of this object in the log, so they must not change.
  */
 export type SealedRules<OwnTables> = {
   readonly [Field in keyof OwnTables as 'sealed' extends keyof RecordOf<OwnTables[Field]> ? Field : never]: (

@@ -2,7 +2,10 @@ import { levelHas } from '../../base/features.ts';
 import { type LimitName, LIMITS } from '../../base/limits.ts';
 import { type ClusterPart, levelOf } from './cluster-level.ts';
 
-/** The values below the level of `raisedLimits`. Members of earlier versions enforce them in `apply`, so all must. */
+/**
+ * The limits of clusters without the feature `raisedLimits`. Members of earlier versions enforce them in `apply`, so
+ * all members must.
+ */
 const EARLIER_LIMITS: Readonly<Partial<Record<LimitName, number>>> = {
   groups: 100_000,
   invocations: 10_000,

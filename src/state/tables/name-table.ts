@@ -16,7 +16,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly images = new ManifestLinks();
   readonly caches = new CachesByUse(this);
   readonly bytes = new NamedBytes();
-  /** How much the lasting names use of the limits on names, and of the storage limits of their projects. */
+  /** How much the names of lasting content use of the limits on names, and of the storage limits of their projects. */
   readonly lasting = { contentNames: 0, allContentParts: 0, bytes: new NamedBytes() };
   readonly #groups = new Map<string, Map<string, ContentName>>();
 

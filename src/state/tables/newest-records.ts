@@ -101,7 +101,7 @@ export function withSimilarId<Value extends Listed>(
       yield value;
     }
   }
-  // All records with this beginning match, so none is read in vain.
+  // The prefix source claims the size 0, because all its records match and so none is read in vain.
   return [by.idEnd.of(idEndTerm(text)), { size: 0, before: withBeginning }];
 }
 

@@ -39,8 +39,8 @@ export interface RunnerRecord {
    */
   readonly stopped?: { readonly since: Timestamp };
   /**
-   * The silence after which the runner's jobs have stopped, as its member is configured. It is absent for hosted
-   * runners, and below level 3.
+   * The time without contact after which the runner has stopped its jobs, as its node or worker is configured. It is
+   * absent for hosted runners, and below level 3.
    */
   readonly lostAfterMs?: number;
   /** Whether the runner has registered with the label `android.exposed`, which means nothing below level 4. */
@@ -129,7 +129,7 @@ export interface TokenRecord {
   readonly grants?: readonly Grant[];
   /** The token with which this one was created. It is absent if there was none, and for tokens from level 1. */
   readonly createdWith?: TokenId;
-  /** The first of the tokens that this one has replaced by rotation, if any. */
+  /** The id of the original token, if this token descends from it through one or more rotations. */
   readonly firstId?: TokenId;
   /** The identity provider whose identity token was exchanged for this token, if any. */
   readonly provider?: string;
@@ -197,8 +197,8 @@ export interface RevivedRecord {
 }
 
 /**
- * Work that one event causes for many jobs, and that later entries do in parts. `after` is the sequence of the last job
- * that is done.
+ * A follow-up: work that one event causes for many jobs, such as cancelling all children. It is done in parts, over as
+ * many log entries as needed. `after` is the sequence of the last job that is done.
  */
 export type FollowUpRecord =
   | {
@@ -224,7 +224,7 @@ export type FollowUpRecord =
       readonly after: number;
       readonly at: Timestamp;
     }
-  /** Ends the attempts at a lost runner, or at an earlier start of it, as lost. */
+  /** Ends the attempts at a lost runner, or at an earlier incarnation of a runner, as lost. */
   | { readonly kind: 'runner'; readonly runner: NodeId; readonly reason: string; readonly at: Timestamp }
   /** Cancels the jobs of a schedule up to the sequence `upTo`. */
   | {

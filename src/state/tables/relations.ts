@@ -8,7 +8,9 @@ import { JobSemaphore } from '../../queue/semaphore.ts';
 import { SortedRun } from '../../queue/sorted-run.ts';
 import type { SemaphoreKey } from './records.ts';
 
-/** A semaphore that a job acquires before it is queued. They are acquired in the order of `why`. */
+/**
+ * A semaphore that a job must acquire before it is queued. That of the resource group comes before that of the group.
+ */
 export interface Passage {
   readonly why: SemaphoreKey['why'];
   readonly semaphore: JobSemaphore<WaitingJob>;
@@ -160,7 +162,7 @@ export class Relations {
     if (resourceGroup !== null) {
       keys.push({ why: 'resourceGroup', key: `resourceGroup ${project} ${resourceGroup}`, capacity: 1 });
     }
-    // Leased permits can outlive their group, whose id may then be used with another capacity.
+    // The key includes the capacity, because leased permits can outlive their group, whose id may then be reused.
     if (maxRunning !== null) keys.push({ why: 'group', key: `group ${group} ${maxRunning}`, capacity: maxRunning });
     return keys;
   }

@@ -19,7 +19,7 @@ const REMEMBERED_MAX = 16;
 export function expectRestart(state: ClusterState, { total, labels, worker }: RunnerRecord, now: Timestamp): void {
   const { cluster } = state;
   if (cluster === null || !clusterHas(state, 'spec.services.privileged')) return;
-  // A pool declares what its future machines offer.
+  // Workers of managed pools need not be remembered, because the pool declares what its future machines offer.
   if (worker === undefined || state.pools.has(worker.pool) || !(isolationLabel('privileged') in labels)) return;
   const others = restartingWorkers(cluster, now).filter(
     ({ worker: { name, pool } }) => name !== worker.name || pool !== worker.pool,

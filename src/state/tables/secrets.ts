@@ -18,7 +18,7 @@ const NONE: never[] = [];
  */
 export function secretsOf({ secrets = NONE, image, services: given }: JobSpec): readonly NamedSecret[] {
   if (secrets === NONE && image === undefined && given === undefined) return NONE;
-  // A malformed spec in the log is refused only later.
+  // A malformed spec in the log is refused only later, so `services` may have any type here.
   const services = Array.isArray(given) ? given : [];
   const containers = [
     ...(typeof image === 'object' ? [{ ...image, field: 'image' }] : []),

@@ -22,14 +22,14 @@ import { type StateTable, Tables } from './tables.ts';
 /** The states of the jobs that are kept in memory. */
 export type HeapState = 'waiting' | 'queued' | 'assigned' | 'running';
 
-/** What one runner holds, derived from the jobs. */
+/** A runner's record together with its current jobs and free resources, which are derived from the jobs. */
 export interface Allocation {
   record: RunnerRecord;
   /** A number that is derived from the runner's id, so that all nodes order equal runners in the same way. */
   readonly tieBreaker: number;
   /**
-   * The runner's total minus the resources of its live attempts, among which successors have none yet. It is negative
-   * if the runner returned with less, or while jobs borrow processors.
+   * The runner's total minus the resources of its live attempts, not counting successors. It is negative if the runner
+   * registered again with fewer resources, or while jobs borrow processors.
    */
   free: Resources;
   readonly jobs: Set<JobId>;
@@ -96,7 +96,7 @@ export class ClusterState extends Tables {
     const tables: readonly AnyTable[] = [this, ...this.#ofLayers.values()]
       .flatMap((owner) => Object.values(owner))
       .filter((value) => value instanceof Table);
-    // This order numbers the events at the end of an entry. Released versions have those of schedules last.
+    // This order decides that of the events at the end of an entry. Schedules come last, as in released versions.
     const ordered = tables.toSorted((a, b) => Number(a.name === 'schedule') - Number(b.name === 'schedule'));
     this.tables = new Map(ordered.map((table) => [table.name, table]));
   }
@@ -121,6 +121,7 @@ export function projectSettingsOf({ projects }: Pick<ClusterState, 'projects'>, 
   return projects.get(project) ?? DEFAULT_PROJECT;
 }
 
+/** Returns whether the job has a live attempt, which is one that is assigned to a runner or running. */
 export function isLive(job: Job): job is LiveJob {
   return job.state === 'assigned' || job.state === 'running';
 }

@@ -55,7 +55,7 @@ export class TableChanges {
     const { machines, poolUse, cluster } = this.state;
     const machine = machines.get(name);
     const ended = after.past.at(-1);
-    // A job that was handed back has no such attempt.
+    // A job that was handed back has no ended attempt with this number, so nothing is counted.
     if (machine === undefined || ended?.attempt !== before.current.attempt) return;
     const hasWorked = ended.exitCode !== null && ended.causedBy === undefined && ended.outcome !== 'lost';
     const isNoted = isInterrupted(ended) && clusterHas(this.state, 'interruptions');

@@ -56,7 +56,8 @@ export class Table<Name extends TableName, Key extends string, Value> extends Ma
   }
 
   /**
-   * Returns the form in which a record is put into the table. Tables with indexes grow with history, so memory counts.
+   * Returns the key and value to store. In tables with indexes, which grow with history, they are compacted to save
+   * memory.
    */
   compact(key: Key, value: Value): { readonly key: Key; readonly value: Value } {
     if (this.#indexes.length === 0) return { key, value };

@@ -96,7 +96,9 @@ export class Tables {
     counts: [{ limit: 'idempotencyKeys', projectOf: ({ project = NO_PROJECT }) => project }],
     expiresAt: ({ expiresAt }) => expiresAt,
   });
-  /** Starts of nodes that have proposed something. Key: the origin of the proposals. */
+  /**
+   * The applied proposals of each run of a node, by which duplicates are detected. Key: the origin of the proposals.
+   */
   readonly proposers = new Table<'proposer', string, ProposerRecord>('proposer', { newest: 10_000 });
   /** Key: job id. */
   readonly revived = new Table<'revived', string, RevivedRecord>('revived', { newest: 100_000 });
