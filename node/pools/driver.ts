@@ -12,7 +12,7 @@ export interface Driver {
    * Set if the engine chooses the ids of machines and stores no name. `start` then reports no id, and `list` no names.
    */
   readonly isAnonymous?: true;
-  /** The shortest time between two calls of `list`, for engines that limit requests. */
+  /** The minimum interval between two calls of `list`, for engines with rate limits. */
   readonly listIntervalMs?: number;
   /** How long `start` may take, for engines that answer only when the machine exists. Other calls have a minute. */
   readonly startCallMs?: number;
@@ -61,7 +61,7 @@ export interface EngineMachine {
   /**
    * Set for a pending machine if the engine's reason shows that this is no ordinary wait.
    * - `refused`: the machine can never start, and is removed.
-   * - `shortage`: the machine keeps its place, but other pools take its jobs at once.
+   * - `shortage`: the machine keeps waiting in the engine, but other pools take its jobs at once.
    */
   readonly problem?: 'refused' | 'shortage';
   /** The network addresses of an anonymous machine, by which its worker is recognised. */

@@ -33,7 +33,7 @@ export function lastLines(output: string): string {
 }
 
 /**
- * Applies `lastError` to the end of a file. Jobs can replace the file, so a link or a pipe is not read.
+ * Applies `lastError` to the end of a file. Jobs can replace the file, so a symlink or a pipe is not read.
  * @throws a system error
  */
 export async function lastErrorInFile(path: string): Promise<string> {

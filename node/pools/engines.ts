@@ -94,7 +94,7 @@ const ec2Engine = z.strictObject({
 
 export type Ec2Engine = z.output<typeof ec2Engine>;
 
-/** One instance group. The settings of plugins can name files and programs, so none of them comes from a pool. */
+/** The engine for one instance group. Plugin settings can name files and programs, so pools cannot set any of them. */
 export const fleetingEngine = z.strictObject({
   /** The only pool that may use the group: a pool removes every instance that it does not know. */
   pool: z.string().min(1),
@@ -172,7 +172,7 @@ export const namedEngines: z.ZodType<Engines> = z
   .record(identifier, engine, 'must be an object with an engine for each name')
   .refine((all) => Object.keys(all).length <= ENGINES_MAX, `must be at most ${ENGINES_MAX} engines`);
 
-/** Parses a list of driver kinds. Each kind stands for an engine of that name with the default settings. */
+/** Parses a list of driver kinds into engines with default settings, each named after its kind. */
 export const enginesOfKinds: z.ZodType<Engines> = z.array(kind).transform((kinds, context) => {
   const result = namedEngines.safeParse(Object.fromEntries(kinds.map((kind) => [kind, { kind }])));
   if (result.success) return result.data;

@@ -16,8 +16,9 @@ export interface WorkerScriptOptions {
 }
 
 /**
- * Prints a word for each exported variable that differs from `quorate_before`: `,NAME` if `NAME=VALUE` is among its
- * arguments, or else `,?NAME`. A line of `env` may also be part of a value.
+ * A shell function that prints a word for each exported variable that differs from `quorate_before`: `,NAME` if
+ * `NAME=VALUE` is among its arguments, or else `,?NAME`. It reads each value from the shell, because a line of `env`
+ * may be part of a multi-line value.
  */
 const LIST_CHANGED = `quorate_changed() {
   command -p env | while IFS='=' read -r quorate_name quorate_value; do
@@ -76,11 +77,12 @@ export function workerScript(request: MachineRequest, options: WorkerScriptOptio
 }
 
 /**
- * Shell text that sets `quorate_scope` to the words that run a command in a systemd scope of its own, or to nothing
- * where that does not work. At a shutdown, systemd sends one TERM to the scope while the network is still up. cloud-init
- * passes no signal on, and a login session may end at the logout, and then gets both TERM and HUP.
+ * Shell text that sets `quorate_scope` to the command prefix that runs a program in its own systemd scope, or to
+ * nothing where that does not work. At a shutdown, systemd sends one TERM to the scope while the network is still up.
+ * Without a scope, cloud-init would pass no signal on, and a login session may end at the logout, sending both TERM and
+ * HUP.
  *
- * The scopes of a user other than root last only if that user lingers.
+ * The script enables lingering for users other than root, because their scopes would otherwise end with the logout.
  */
 export const FIND_SCOPE = `quorate_scope='systemd-run --scope --quiet -p Delegate=yes -p TasksMax=infinity -p After=network-online.target'
 {

@@ -13,7 +13,7 @@ export type BackupClient = Pick<QuorateClient, 'call'> & {
 
 export interface SentBlob {
   readonly size: number;
-  /** The bytes of the blob, which are verified only once they have ended. */
+  /** The bytes of the blob. Their checksum is verified only when the stream ends. */
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 

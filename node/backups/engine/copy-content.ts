@@ -46,7 +46,10 @@ export interface CopiedContent {
   readonly damagedPacks: readonly string[];
 }
 
-/** Copies the blobs that a backup file refers to, unless the target has them in a pack that is not found damaged. */
+/**
+ * Copies the blobs that the downloaded state refers to. A blob is skipped if the target already has it in a pack that
+ * is not known to be damaged.
+ */
 export async function copyContent(
   dependencies: BackupDependencies,
   state: Pick<TakenState, 'head' | 'read'>,
@@ -111,7 +114,8 @@ async function copyAbsent(
   const readFolders: ReadFolders = async (names, maxBytes) => {
     const all: (Uint8Array | null | 'larger')[] = [];
     const onFolder = async (name: BlobName, blob: SentBlob | null): Promise<void> => {
-      // The cluster may have evicted a folder that the target has, or is about to get.
+      // The cluster may have evicted a folder that this backup already has, so it is read from the target once its pack
+      // is written.
       const isEvicted = blob === null && use(name);
       if (isEvicted) await Promise.all([files, folders].map((writer) => writer.settle(compactName(name))));
       const isLarger = (blob?.size ?? catalog.find(name)?.size ?? 0) > maxBytes;

@@ -4,7 +4,7 @@ import { INDEXES, PACKS } from '../format/layout.ts';
 import { compactName, encodeIndex, PACK_BLOBS } from '../format/pack-index.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
-/** Collects blobs in a pack, and writes it while the next one is collected. */
+/** Collects blobs in a pack, and writes a full pack in the background while the next pack is collected. */
 export class PackWriter {
   readonly #target: StorageTarget;
   readonly #catalog: BackupCatalog;
@@ -23,9 +23,7 @@ export class PackWriter {
     this.#packBytes = packBytes;
   }
 
-  /**
-   * Returns whether the blob is in the pack that is being collected. It enters the catalog when that pack is written.
-   */
+  /** Returns whether the blob is in the pack that is being collected. Such blobs are not in the catalog yet. */
   has(key: string): boolean {
     return this.#blobs.has(key);
   }

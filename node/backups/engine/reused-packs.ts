@@ -8,7 +8,7 @@ import { isDamage, listBackupIds, readIndex, readManifest, retirePack } from '..
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 
 const INDEXES_AT_ONCE = 16;
-/** However large a target is, about this many backups together read all the packs that they reuse. */
+/** However large a target is, all reused packs are read back and verified within about this many backups. */
 const BACKUPS_PER_ROUND = 30;
 const ID_BYTES = 64;
 
@@ -47,8 +47,8 @@ export class ReusedPacks {
   /** Returns a catalog of the packs that are not retired, have an intact index, and have the right size. */
   async load(): Promise<BackupCatalog> {
     const catalog = new BackupCatalog();
-    // A pack's mark as retired is deleted after the pack, and its index is written after the pack. Marks and indexes
-    // are therefore listed before the packs.
+    // A removal deletes a pack before its `retired/` marker, and a backup writes a pack before its index. Listing
+    // markers and indexes before packs therefore keeps concurrent work from looking like damage.
     const retired = await this.#sizes(RETIRED);
     if (retired.size > 0) await this.#recallDamage(new Set(retired.keys()));
     const ids = [...(await this.#sizes(INDEXES)).keys()].filter((id) => !retired.has(id) && !this.damaged.has(id));
@@ -76,7 +76,7 @@ export class ReusedPacks {
   }
 
   /**
-   * Reads back the reused packs whose turn it is, or all of them once any damage is known.
+   * Reads back this backup's share of the reused packs, or all reused packs once any damage is known.
    * @returns null if the catalog uses a damaged pack, which the next catalog from `load` leaves out
    */
   async check(catalog: BackupCatalog): Promise<ReusedTotals | null> {
@@ -85,7 +85,7 @@ export class ReusedPacks {
     const reused = used.filter((id) => this.#earlier.has(id)).toSorted();
     if (this.damaged.size === 0) await this.#readInTurn(reused);
     if (this.damaged.size > 0) await this.#read(reused);
-    // A backup that runs beside this one may have found damage.
+    // A concurrent backup may have retired a damaged pack meanwhile, so the markers are listed again.
     const retired = await this.#sizes(RETIRED);
     for (const id of used) if (retired.has(id)) this.damaged.add(id);
     if (used.some((id) => this.damaged.has(id))) return null;
@@ -114,7 +114,8 @@ export class ReusedPacks {
   }
 
   /**
-   * Reads this backup's share of the packs, continuing after the one at which the cluster's previous backup stopped.
+   * Reads this backup's share of the packs in round-robin order, continuing after the pack that the cluster's previous
+   * backup read last.
    */
   async #readInTurn(sorted: readonly string[]): Promise<void> {
     const bytes = this.#bytesOf(sorted);

@@ -29,8 +29,8 @@ export interface TakenState extends DownloadedState, AsyncDisposable {
 }
 
 /**
- * Downloads the state to a temporary file. The download is repeated, with delays, until the logs are archived of the
- * attempts that had recently ended in the first one.
+ * Downloads the state to a temporary file. If recently ended attempts have no archived log yet, it waits and downloads
+ * again, a limited number of times. Attempts that end after the first download are not waited for.
  */
 export async function takeState(
   client: Pick<BackupClient, 'cluster'>,

@@ -85,7 +85,10 @@ export function hasBit(bits: Uint8Array, at: number): boolean {
   return (((bits[at >> 3] ?? 0) >> (at & 7)) & 1) === 1;
 }
 
-/** @throws Rejection `tooLarge` */
+/**
+ * Checks a number of blobs against the limit `backupBlobs`.
+ * @throws Rejection `tooLarge`
+ */
 export function expectFewBlobs(count: number): void {
   if (count <= LIMITS.backupBlobs) return;
   const limit = { name: 'backupBlobs', value: LIMITS.backupBlobs };

@@ -17,7 +17,7 @@ const manifestSchema = z.object({
   madeAt: z.iso.datetime(),
   state: z.object({ sha256, bytes: count, index: count, records: count }),
   content: z.object({ blobs: count, bytes: count }),
-  /** `used` has one bit for each blob of the pack's index, the lowest first: whether it belongs to this backup. */
+  /** `used` is a bitmap, least significant bit first, of the blobs in the pack's index that belong to this backup. */
   packs: z.array(z.object({ id: sha256, used: z.base64() })),
   missing: z.object({ sha256, blobs: count }).nullable(),
   /** The number of attempts that had ended when the backup began, and whose logs were not archived. */

@@ -48,7 +48,7 @@ export function decodeIndex(bytes: Uint8Array): readonly Digest[] {
   return blobs;
 }
 
-/** Returns a blob's name as a key for maps, which needs half the memory of its usual text. */
+/** Returns a blob's name as a binary string for use as a map key. It needs half the memory of the hexadecimal name. */
 export function compactName({ function: by, hash: digits }: BlobName): string {
   return Buffer.from(`0${DIGEST_FUNCTIONS[by].code}${digits}`, 'hex').toString('latin1');
 }

@@ -56,7 +56,7 @@ export interface BackupPackBlob {
   readonly digest: Digest;
   /** The position of the blob in the index of its pack. */
   readonly position: number;
-  /** The bytes of the blob. They are verified only once they have ended, and must be read before the next blob. */
+  /** The bytes of the blob. They are verified only when the stream ends, and must be read before the next blob. */
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 

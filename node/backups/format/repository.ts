@@ -13,14 +13,15 @@ const MARKER_BYTES_MAX = 4096;
 const MANIFEST_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Marks an empty target as one for backups. Other targets are refused, because old backups are deleted there.
+ * Writes the marker file to an empty target. A non-empty target without a marker is refused, because pruning would
+ * delete files there.
  * @throws Rejection `conflict`, `wrongVersion`; Fault
  */
 export async function prepareRepository(target: StorageTarget): Promise<void> {
   if (await hasMarker(target)) return;
   for await (const { key } of target.list('')) {
     if (key.startsWith(LOCKS)) continue;
-    // Another backup may have begun meanwhile.
+    // A concurrent backup may have initialised the target meanwhile, so the marker is checked again.
     if (await hasMarker(target)) return;
     throw new Rejection('conflict', `${target.name} contains ${key} but no ${MARKER_KEY}: choose an empty target`);
   }
@@ -131,7 +132,7 @@ async function readList(target: StorageTarget, prefix: string, id: string, blobs
 }
 
 /**
- * Yields the bytes of a backup's state file, which are verified only once they have ended.
+ * Yields the bytes of a backup's state file. Their checksum is verified only when the stream ends.
  * @throws Fault `corrupt`
  */
 export async function* readState(target: StorageTarget, { state }: BackupManifest): AsyncGenerator<Uint8Array, void> {
@@ -158,8 +159,8 @@ export async function openObject(
 }
 
 /**
- * Returns whether an error in reading an object shows that it is damaged. A bad sector does, unlike other errors of a
- * disk.
+ * Returns whether a read error shows that the object is damaged: it is corrupt, or the disk reports EIO, as for a bad
+ * sector. Other disk errors do not count.
  */
 export function isDamage(error: unknown): error is Fault {
   if (!(error instanceof Fault)) return false;

@@ -14,7 +14,7 @@ const TAG_BYTES = 16;
 
 const KEY_BYTES = 32;
 
-/** The cost of scrypt, with which one guess takes 128 MiB. Other values would need another format of the manifest. */
+/** The cost of scrypt: one guess of the passphrase takes 128 MiB. Changing it would need a new manifest format. */
 const COST = { N: 2 ** 17, r: 8, p: 1, maxmem: 256 * 1024 * 1024 };
 
 export async function sealKeys(keys: readonly string[], passphrase: string): Promise<string> {
@@ -37,7 +37,7 @@ export async function openKeys(sealed: string, passphrase: string): Promise<read
     const text = Buffer.concat([decipher.update(bytes.subarray(start, -TAG_BYTES)), decipher.final()]);
     return z.array(z.string()).parse(JSON.parse(text.toString()));
   } catch {
-    // The manifest has a checksum, so the bytes are not damaged.
+    // The manifest's checksum rules out damage, so a failed decryption means a wrong passphrase.
     throw new Rejection('forbidden', 'the passphrase is not the one with which this backup was made');
   }
 }

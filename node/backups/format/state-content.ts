@@ -60,12 +60,12 @@ export async function* blobsOfState(
   }
 }
 
-/** Returns the end times of the attempts that wrote a log for which the state has no location, by `logKey`. */
+/** Maps the `logKey` of each attempt whose log is not archived to the time at which the attempt ended. */
 export async function unarchivedLogs(file: AsyncGenerator<Uint8Array, void>): Promise<Map<string, number>> {
   const archived = new Set<string>();
   const unarchived = new Map<string, number>();
   for await (const records of recordsOf(file)) {
-    // The locations of logs precede the jobs.
+    // The records of archived logs precede those of the jobs, so one pass is enough.
     for (const { table, key, value } of records) {
       if (table === 'log') archived.add(key);
       if (table !== 'job' || value === null) continue;

@@ -57,7 +57,7 @@ export async function verifyBackup(
   const ofPacks = problems.some((problem) => problem.includes(PACKS))
     ? '. Make a new backup and verify it; only if that has the same damaged pack, delete the pack and make another'
     : '';
-  // A network file system reports a timeout like a bad sector.
+  // A network file system reports a timeout like a bad sector, so after a disk error the advice is to retry.
   const cure = codes.has('diskFailed') ? '. The error may be temporary: check the storage, and verify again' : ofPacks;
   throw new Fault('corrupt', `the backup ${backup.id} is damaged: ${named}${more}${cure}`);
 }

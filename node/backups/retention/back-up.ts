@@ -56,7 +56,8 @@ async function makeLocked(dependencies: BackupDependencies, options: BackUpOptio
     await lock.confirm(signal);
     return made;
   } catch (error) {
-    // A write that fails may still have stored the manifest, and without the lock its objects may have been deleted.
+    // A failed write may still have stored the manifest, and if the lock was lost, a removal may have deleted the
+    // backup's data. So the manifest is deleted.
     for (const id of written) await withdraw(target, id, error);
     throw error;
   }

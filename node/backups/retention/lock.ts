@@ -22,7 +22,7 @@ export interface LockTimes {
 
 export const LOCK_TIMES: LockTimes = { renewMs: 60_000, expiryMs: 10 * 60_000, pollMs: 2000, now: Date.now };
 
-/** The time limit for a deletion after the work has ended, which it may have because the storage does not answer. */
+/** The timeout of a deletion during cleanup. The work may have failed because the storage does not answer. */
 export const CLEAN_UP_MS = 5000;
 const LOCK_BYTES_MAX = 4096;
 /** For each kind of lock, the keys of the other locks that exclude it. */
@@ -41,8 +41,8 @@ export async function hasRecentLock(target: StorageTarget, { now, expiryMs }: Lo
 }
 
 /**
- * An object that announces work in a target. Each holder writes its own and then lists the others, so that of two
- * holders at least one sees the other.
+ * A lease-like lock, stored as an object in a target. Each holder writes its own lock object and then lists the others,
+ * so that of two holders at least one sees the other.
  */
 export class Lock {
   readonly #target: StorageTarget;
@@ -161,7 +161,7 @@ export class Lock {
 
   async #write(signal: AbortSignal): Promise<void> {
     const startedAt = this.#times.now();
-    // Most full targets still accept an empty object.
+    // The lock has no content, because most full targets still accept an empty object.
     await this.#target.until(signal).put(this.#key, new Uint8Array(0));
     if (this.isHeld()) this.#renewedAt = startedAt;
   }

@@ -33,14 +33,14 @@ export interface Pruned extends OldBackups {
 }
 
 /**
- * Removes old backups like `removeOld`, but without a new backup before.
+ * Removes old backups like `removeOld`, but without making a new backup first.
  * @throws Rejection `conflict` while the target is in use; the errors of `findBackups`
  */
 export async function prune(all: StorageTarget, options: PruneOptions): Promise<Pruned> {
   const { signal } = options;
   await expectRepository(all.until(signal));
   await using lock = await Lock.announce(all, 'removal', LOCK_TIMES, signal);
-  // The newest manifest may be that of a running backup, which can still withdraw it.
+  // Pruning is refused during a backup too, because that backup may fail and delete the newest manifest again.
   if ((await lock.excludedBy(signal)).size > 0) throw inUse(all);
   const target = all.until(AbortSignal.any([signal, lock.signal]));
   return await pruneWith(target, guardOf(lock, target, signal), options);

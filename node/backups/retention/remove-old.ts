@@ -28,8 +28,8 @@ export interface RemovalOptions {
 }
 
 /**
- * Deletes old backups, and then the objects that no backup needs. Each listed backup stays complete wherever this is
- * interrupted. Nothing is deleted unless every manifest can be read.
+ * Deletes old backups, and then the objects that no backup needs. An interruption at any point leaves every listed
+ * backup complete. Nothing is deleted unless every manifest can be read.
  */
 export async function removeOld(
   all: StorageTarget,
@@ -46,12 +46,15 @@ export async function removeOld(
   const old = selectOldBackups(own, { certain: newest.id, keep, uncertain: others.has('backup') ? Infinity : 1 });
   if (!others.has('backup'))
     return { kind: 'done', ...old, bytes: await removeBackups(target, guard, ids, old.backups) };
-  // A running backup needs no manifest, but may reuse any pack.
+  // A running backup may reuse any pack but needs no old manifest, so only the manifests are deleted.
   await step(guard, old.backups, (id) => target.delete(`${MANIFESTS}${id}`));
   return { kind: 'postponed', ...old };
 }
 
-/** Keeps a removal from deleting what another process uses. Its checks throw. */
+/**
+ * Keeps a removal from deleting what another process uses. `beforeStep` and `beforeChange` throw if the removal must
+ * stop.
+ */
 export interface RemovalGuard {
   beforeStep(): Promise<void>;
   beforeChange(): void;
@@ -67,11 +70,11 @@ export function guardOf(lock: Lock, target: StorageTarget, signal: AbortSignal):
 }
 
 /**
- * Selects the backups to delete: all but the first `keep`, except `certain` and the newest ones with secrets. Those
- * stay so that a forgotten passphrase does not cost the only backup of the secrets.
+ * Selects the backups to delete: all but the first `keep`, except `certain` and the newest backups with secrets. The
+ * latter stay so that omitting the passphrase from later backups does not delete the only backup of the secrets.
  * @param certain the ID of the only backup that is certain to stay
- * @param uncertain the number of backups that may yet withdraw their manifests: those that are running, and one whose
- * lock is gone
+ * @param uncertain the number of listed backups that may still fail and delete their manifests: any running backups,
+ * and one that has lost its lock
  */
 export function selectOldBackups(
   own: readonly OwnBackup[],
@@ -124,7 +127,8 @@ async function step(
 }
 
 /**
- * Returns the data objects that none of these backups needs. A pack that one of them lists keeps its mark as retired.
+ * Returns the data objects that none of the given backups needs. The `retired/` marker of a pack counts as needed while
+ * one of these backups lists the pack.
  */
 async function unusedBy(target: StorageTarget, ids: Iterable<string>): Promise<StoredObject[]> {
   const needed = new Set<string>();

@@ -71,7 +71,7 @@ export class BackupScheduler {
     const { replica, logger } = this.#dependencies;
     while (!signal.aborted) {
       try {
-        // A new leader may not have applied yet how the backup of its predecessor ended.
+        // A new leader may not have applied the end of its predecessor's backup yet, so it catches up first.
         await replica.barrier();
         const schedule = activeBackupSchedule(replica.state);
         if (signal.aborted || schedule === null) return;
@@ -118,7 +118,8 @@ export class BackupScheduler {
   async #end(schedule: BackupSchedule, run: ScheduledRun): Promise<void> {
     const own = this.#last?.run === run.id ? this.#last : null;
     const { id, error } = own ?? { id: null, error: `the backup was interrupted, because ${run.node} stopped leading` };
-    // A first interruption is retried at once. Further ones wait, in case it is the backup that ends each leader.
+    // A first interruption is retried at once. Further retries back off, in case the backup is what brings down each
+    // leader.
     const delayMs = own === null && schedule.failures === 0 ? 0 : backoffMs(schedule.failures, RETRY);
     const next = this.#nextTime(schedule);
     const dueAt = id === null ? Math.min(next ?? Infinity, this.#now() + delayMs) : next;
@@ -132,8 +133,8 @@ export class BackupScheduler {
   }
 
   /**
-   * Returns the later of this node's clock and the state's. The latter may be ahead, but stands still while nothing
-   * happens.
+   * Returns the later of this node's time and the cluster's clock in the state. The cluster's clock may be ahead, but
+   * does not advance while the cluster is idle.
    */
   #now(): Timestamp {
     return Math.max(this.#dependencies.replica.state.cluster?.clock ?? 0, this.#dependencies.now());

@@ -11,8 +11,8 @@ import type { BackupResult } from './backup-scheduler.ts';
 import type { BackupCalls, BackupRequest } from './backup-thread.ts';
 
 /**
- * Serves the calls in the thread of a scheduled backup. Like the command, the thread is a client of its node's HTTP
- * API.
+ * Serves the calls in the thread of a scheduled backup. Like `quorate backup`, the thread is a client of its node's
+ * HTTP API.
  */
 export function serveBackups(layers: readonly MemberLayer[]): void {
   connectToParent().serve<BackupCalls>({

@@ -24,7 +24,7 @@ type Context = Pick<DriverContext<Ec2Options, Ec2Engine>, 'options' | 'engine' |
 export function chooseCredentials(context: Context): FindCredentials {
   const find = fromSecrets(context) ?? fromMember(context);
   return async (signal) => {
-    // The library accepts no signal.
+    // The AWS library accepts no signal, so its promise is raced against the abort.
     const aborted = Promise.withResolvers<never>();
     const onAbort = (): void => aborted.reject(new Error('their source did not answer in time'));
     signal.addEventListener('abort', onAbort);
@@ -44,7 +44,7 @@ function fromSecrets(context: Context): (() => Promise<Credentials>) | null {
   if (accessKeyIdSecret === undefined || secretAccessKeySecret === undefined) return null;
   const read = async (name: string): Promise<string> => {
     const value = (await context.secret(name)).trim();
-    // The error for an invalid header would contain the value.
+    // The value is validated here, because the error for an invalid HTTP header would reveal it.
     if (!/^[!-~]+$/.test(value)) throw new Error(`the secret ${name} must be one word of ASCII`);
     return value;
   };

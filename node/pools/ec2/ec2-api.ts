@@ -25,7 +25,7 @@ interface Ec2ApiDependencies extends Clock {
   readonly findCredentials: FindCredentials;
 }
 
-/** The Query API of EC2 in one region. It repeats only requests that were throttled. */
+/** A client of EC2's Query API in one region. It retries only requests that were throttled. */
 export class Ec2Api {
   readonly #http = new EngineHttp({ stallMs: STALL_MS, answerBytes: ANSWER_BYTES });
   readonly #dependencies: Ec2ApiDependencies;
@@ -83,7 +83,7 @@ export class Ec2Api {
     if (code === undefined || !/^[\w.]{1,100}$/.test(code)) {
       throw new EngineError('unreachable', `${this.#url.host} answered ${action} with ${status}, but not as EC2 does`);
     }
-    // EC2's error messages may quote the request, including its secrets.
+    // EC2's error messages may quote the request, so its secrets are masked.
     const secrets = [credentials.sessionToken, parameters['UserData']].filter((secret) => secret !== undefined);
     throw new Ec2Error(status, code, hideSecrets(textAt(error, 'Message') ?? '', secrets).slice(0, MESSAGE_LENGTH));
   }

@@ -50,7 +50,8 @@ export class Instances {
     signal: AbortSignal,
   ): Promise<Ec2Instance> {
     const { name } = request;
-    // Members of all versions must agree on the first token.
+    // Members of all versions must compute the same client token for a machine's first request, so serial 0 adds no
+    // suffix.
     const key = `${this.#owner.clusterId}/${name}${serial === 0 ? '' : `/${serial}`}`;
     const ClientToken = createHash('sha256').update(key).digest('hex');
     const answer = await this.#api.call(
@@ -90,7 +91,8 @@ export class Instances {
       const parameters = { ...filters, ...extent, NextToken };
       const page = await this.#api.call('DescribeInstances', parameters, signal);
       for (const item of itemsOf(page, 'reservationSet').flatMap((each) => itemsOf(each, 'instancesSet'))) {
-        // Whatever is listed may be terminated, so the filter alone is not trusted.
+        // The cluster may terminate any instance in this list, so the tags are checked again instead of trusting the
+        // filter.
         if (tags.every(([key, value]) => tagOf(item, key) === value)) found.set(idOf(item), instanceOf(item));
       }
       NextToken = textAt(page, 'nextToken');

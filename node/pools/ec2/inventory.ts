@@ -6,8 +6,9 @@ import type { Ec2Instance, Instances } from './instances.ts';
 export const LISTED_WITHIN_MS = 60_000;
 
 /**
- * Lists the instances of a pool. While a zone is disrupted, EC2 answers only requests that name instances of other
- * zones. The inventory then asks for the known instances subnet by subnet, provided that the pool can have no others.
+ * Lists the instances of a pool. During an outage of a zone, EC2 answers only requests that name instances of other
+ * zones. The inventory then asks for the known instances subnet by subnet, provided that no start with an unknown
+ * outcome may have added an instance.
  */
 export class Inventory {
   readonly #instances: Instances;
@@ -77,7 +78,7 @@ export class Inventory {
         const ids = instances.map(({ id }) => id);
         for (const instance of await this.#instances.describe({ ids }, signal)) known.set(instance.id, instance);
       } catch (error) {
-        // Other errors of EC2 than those of its servers are ignored, because an id may be too new for EC2 to know it.
+        // EC2's client errors are ignored, because an id may be too new for EC2 to know it.
         if (!(error instanceof Ec2Error)) throw error;
         if (!isServerError(error)) continue;
         disrupted.add(subnet);

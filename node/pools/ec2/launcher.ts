@@ -28,9 +28,10 @@ interface LauncherDependencies extends Clock {
 /**
  * Chooses the type and subnet of each instance, and starts at most one instance for a machine.
  *
- * A client token stays bound to its request even after a lack of capacity. Each placement therefore needs its own
- * token, which does not prevent a duplicate in another placement. So a request with an unknown outcome is repeated only
- * unchanged, and not at all if its placement is unknown.
+ * EC2's idempotency key, the client token, stays bound to its request even after a lack of capacity. Each combination
+ * of type and subnet (`InstancePlacement`) therefore needs its own token, which does not prevent a duplicate in another
+ * placement. So a request with an unknown outcome is retried only unchanged, and not at all if its placement is
+ * unknown.
  */
 export class InstanceLauncher {
   /** All combinations of instance type and subnet, in the order of preference. */

@@ -31,7 +31,8 @@ export function userData(
   const script = [
     '#!/bin/sh',
     "trap 'poweroff || poweroff -f' EXIT",
-    // A scope gets its own TERM, and a second one would end the worker at once.
+    // A worker in a systemd scope gets its own TERM, and a second would end it at once, so TERM is forwarded only
+    // without a scope.
     `trap '[ -n "$quorate_scope" ] || kill "$!"; wait "$!"; exit' HUP INT TERM`,
     'trap exit ALRM',
     // cloud-init does not set HOME.

@@ -125,7 +125,7 @@ class FleetingDriver implements Driver {
   }
 
   async #startOverSsh(id: string, request: MachineRequest, signal: AbortSignal): Promise<void> {
-    // A key may be valid only for a minute, so each try asks again.
+    // A key may be valid only for a minute, so each try asks the plugin for a key again.
     const target = await this.#call(signal, (caller) => this.#group.accessTo(id, caller));
     await startOverSsh({ ...target, ssh: this.#context.engine.ssh }, request, signal);
   }

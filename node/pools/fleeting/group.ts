@@ -8,7 +8,9 @@ import { type Access, type Instance, InstanceGroup } from './protocol/gen/instan
 /** How long the effect of a change may be missing from the plugin's list. */
 const LISTED_WITHIN_MS = 60_000;
 
+/** The state code, in the plugins' protocol, of an instance that is being deleted. */
 export const DELETING = 2;
+/** The state code of a deleted instance. */
 export const DELETED = 3;
 
 const { update, increase, decrease, connectInfo } = InstanceGroup.method;
@@ -41,8 +43,8 @@ type Outcome =
   | { readonly kind: 'failed' | 'unknown'; readonly at: number; readonly message: string };
 
 /**
- * An instance group, behind one process of its plugin. Plugins keep the group's size in a variable without a lock, which
- * a list refreshes. So lists and changes take turns, and each increase follows a list.
+ * An instance group, managed through one process of its plugin. Plugins cache the group's size without a lock, and
+ * refresh it when they list instances. So lists and changes are serialised, and each increase follows a list.
  */
 export class FleetingGroup {
   readonly #dependencies: GroupDependencies;
@@ -67,8 +69,8 @@ export class FleetingGroup {
   }
 
   /**
-   * Returns the plugin's session and the size of the group. A running plugin is never replaced: if it has other
-   * credentials than the caller, `size` is missing.
+   * Returns the plugin's session and the size of the group. This call never restarts a running plugin: if the plugin's
+   * credentials differ from the caller's, `size` is missing.
    */
   async inspect(caller: GroupCallOptions): Promise<PluginSession & { readonly size?: number }> {
     const session = this.#running ?? (await this.#turns.run(async () => this.#running ?? this.#connect(caller)));

@@ -22,9 +22,9 @@ const HANDSHAKE_VARIABLES = {
 };
 
 /**
- * The script that starts a plugin. A plugin does not notice the end of its parent, so a second process in its process
- * group waits for the end of the standard input. That comes when the plugin exits or the node dies in any way. The
- * watcher then removes the folder and kills the process group.
+ * The script that starts a plugin. A plugin does not notice when its parent dies, so a watcher process in its process
+ * group waits for EOF on standard input. EOF comes when the plugin exits or the node dies in any way. The watcher then
+ * removes the folder and kills the process group.
  */
 const WATCHED = `exec 3<&0
 (read -r line <&3; rm -rf "$1"; kill -s KILL 0) >/dev/null 2>&1 &

@@ -23,7 +23,7 @@ const MESSAGE_LENGTH = 2000;
 
 type Method<Input, Output> = DescMethod & { readonly input: Input; readonly output: Output };
 
-/** A running plugin. One that fails to answer within `CALL_MS` is killed, and its owner starts another. */
+/** A running plugin. It is killed if a call exceeds `CALL_MS`, and its `FleetingGroup` then starts a new process. */
 export class Plugin {
   readonly process: PluginProcess;
   readonly #client: Client;
@@ -89,7 +89,7 @@ export class Plugin {
       create(input, request),
       { deadline: Date.now() + CALL_MS },
     );
-    // Cancelling a call that has been abandoned emits another error.
+    // Cancelling an abandoned call emits another error event, which must not go unhandled.
     call.on('error', () => undefined);
     const cancel = (): void => call.cancel();
     signal.addEventListener('abort', cancel);

@@ -55,7 +55,7 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
     await writeFile(keyFile, login.privateKey, { mode: 0o600 });
     const command = [...ssh.command, ...SSH_OPTIONS, '-T', ...destination, '--', host, 'sh -s'];
     const { exitCode, stdout, stderr } = await runProgram(command, { signal, input: scriptOf(request, ssh.quorate) });
-    // Some images answer the wrong user with a hint and the exit code 0.
+    // Some images answer the wrong user with a hint and the exit code 0, so the output is checked too.
     if (exitCode === 0 && stdout.includes(`started ${request.name}`)) return;
     const said = hideSecrets(stderr || stdout.trim().slice(-200), [request.token]);
     throw new EngineError('unreachable', `ssh to ${host} started no worker (exit code ${exitCode}): ${said}`);

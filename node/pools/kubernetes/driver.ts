@@ -69,7 +69,8 @@ class KubernetesDriver implements Driver {
 
   async stop({ id, name }: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     const isNamed = name !== null;
-    // The list proves that the Pod is of this pool, and the uid that it has not been replaced since.
+    // The list proves that the Pod belongs to this pool, and the uid precondition proves that it has not been replaced
+    // since.
     const found = isNamed ? await this.#find(name, signal) : (await this.list(signal)).find((one) => one.id === id);
     if (!found?.name) return;
     const body = { preconditions: { uid: found.id } };
@@ -96,7 +97,7 @@ class KubernetesDriver implements Driver {
     const machines: EngineMachine[] = [];
     for (let pages = 0; pages < PAGES_MAX; pages += 1) {
       const page = await this.#api.send({ method: 'GET', query }, podList, signal);
-      // Whatever is listed may be deleted, so the selector alone is not trusted.
+      // The cluster may delete any Pod in this list, so the labels are checked again instead of trusting the selector.
       const own = page?.items.filter(({ metadata }) =>
         labels.every(([key, value]) => metadata.labels?.[key] === value),
       );

@@ -127,7 +127,7 @@ export class Kubeconfig implements AccessSource {
     try {
       return parse(text, { logLevel: 'error' });
     } catch {
-      // The library's message quotes the text. The schema refuses this value instead.
+      // The parser's message would quote credentials, so null is returned, which the schema then refuses.
       return null;
     }
   }

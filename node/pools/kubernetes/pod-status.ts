@@ -6,7 +6,7 @@ import { WORKER_CONTAINER } from './worker-pod.ts';
 const MESSAGE_LENGTH = 1000;
 /** The reasons for which every Pod waits for a moment. */
 const ORDINARY_WAITS = new Set(['ContainerCreating', 'PodInitializing']);
-/** The reasons for which the kubelet keeps trying, although only another Pod could succeed. */
+/** The reasons that the kubelet retries forever, although this Pod can never start. */
 const ENDLESS_WAITS = new Set(['InvalidImageName', 'ErrImageNeverPull']);
 
 const explained = z.object({ reason: z.string().nullish(), message: z.string().nullish() });
@@ -59,8 +59,9 @@ export function machineOf({ metadata, status }: Pod): EngineMachine {
 function stateOf(status: Status): EngineMachine['state'] {
   const { phase = 'Pending', containerStatuses } = status;
   if (phase === 'Succeeded' || phase === 'Failed') return 'ended';
-  // An injected container keeps the phase from changing after the worker has ended. Without such a container it is
-  // better to wait: the phase follows soon, and the reason of an eviction is published only then.
+  // An injected sidecar keeps the phase from changing after the worker has ended, so the machine counts as ended here.
+  // Without a sidecar it is better to wait: the phase follows soon, and the reason of an eviction is published only
+  // then.
   if (endedWorkerOf(status) && containerStatuses.some(({ state }) => !state?.terminated)) return 'ended';
   return phase === 'Pending' ? 'pending' : 'running';
 }
@@ -89,7 +90,8 @@ function reasonOf(status: Status): string | undefined {
     const { waiting, terminated } = state ?? {};
     if (waiting?.reason && !ORDINARY_WAITS.has(waiting.reason)) return sentence(waiting.reason, waiting.message);
     if (terminated && terminated.exitCode !== 0) {
-      // The message is the end of the container's log, whose last lines matter most, unless a signal ended it.
+      // The message is the end of the container's log. It is left out after a signal (exit code above 128), which the
+      // log does not explain.
       const log = terminated.exitCode > 128 ? null : lastError(terminated.message ?? '');
       return sentence(`container ${name} exited with ${terminated.exitCode}`, terminated.reason, log);
     }

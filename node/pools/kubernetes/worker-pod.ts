@@ -98,7 +98,7 @@ function workerContainer(context: Context, request: MachineRequest): object {
     ...(request.ca === undefined ? [] : [{ name: 'quorate-ca', mountPath: CA_FOLDER, readOnly: true }]),
   ];
   const ca = request.ca === undefined ? [] : ['--ca', `${CA_FOLDER}/ca.pem`];
-  // The kubelet replaces $(NAME) in arguments, and $$ by $.
+  // The kubelet replaces $(NAME) in arguments, and $$ by $, so each $ is doubled.
   const literal = request.workerArguments.map((argument) => argument.split('$').join('$$'));
   const merged = merge(defaults, given ?? {});
   const env = joinByName(diskLimitOf(context, limitOf(merged, DISK)), given?.env);
@@ -108,7 +108,7 @@ function workerContainer(context: Context, request: MachineRequest): object {
     args: ['worker', ...literal, '--data', `${DATA_FOLDER}/data`, ...ca, ...(given?.args ?? [])],
     env: joinByName(env, [
       { name: 'QUORATE_TOKEN', value: request.token },
-      // The kubelet drops the reason of an eviction if the container exits with 0.
+      // The kubelet drops the reason of an eviction if the container exits with 0, so an interrupted worker must fail.
       { name: FAIL_IF_INTERRUPTED_VARIABLE, value: 'true' },
       { name: SOURCES_VARIABLE, value: formatSources({ ...sourcesOf(given?.env ?? []), others }) },
     ]),
@@ -119,7 +119,8 @@ function workerContainer(context: Context, request: MachineRequest): object {
 function sizeOf({ options, settings }: Context): Record<string, string> {
   const { total } = settings.machine;
   const given = options.template?.spec?.containers?.[0];
-  // With the reserve, the request could exceed a limit of the template, which Kubernetes refuses.
+  // Memory and disk get no reserve for the worker if the template limits them, because Kubernetes refuses a request
+  // above the limit.
   const amountsFor = (resource: string) => (limitOf(given, resource) ? total : withWorkerReserve(total));
   return {
     cpu: `${total.cpuMilli}m`,

@@ -11,8 +11,8 @@ import { workerScript } from '../worker-script.ts';
 import { MachineFolders } from './machine-folders.ts';
 
 /**
- * The variables that a worker inherits. The member's others may hold credentials, or settings that are not meant for a
- * worker.
+ * The variables that a worker inherits. The member's other variables may hold credentials, or settings that are not
+ * meant for a worker.
  */
 const PASSED_VARIABLES =
   /^(PATH|HOME|USER|LOGNAME|LANG|LC_\w+|TZ|XDG_RUNTIME_DIR|NODE_EXTRA_CA_CERTS|(HTTPS?|NO)_PROXY)$/i;
@@ -40,8 +40,8 @@ export function openDriver({ engine, folder, settings }: DriverContext<object, L
   ];
 
   /**
-   * Throws if sandboxes would see the member's data folder. A worker hides only its own data folder from them, and not
-   * that of the member around it.
+   * Throws if sandboxes would see the member's data folder. A worker hides only its own data folder from sandboxes, not
+   * the member's data folder that contains it.
    */
   function expectHiddenData(): void {
     if (process.platform !== 'linux') return;

@@ -12,7 +12,7 @@ import { lastErrorInFile } from '../engine-output.ts';
 
 const PROCESS_FILE = 'process.json';
 const LOG_FILE = 'worker.log';
-/** From TERM to KILL. A worker needs up to 15 s to end its jobs and to send their logs. */
+/** The time between TERM and KILL. A worker needs up to 15 s to end its jobs and to send their logs. */
 const GRACE_MS = 20_000;
 const POLL_MS = 50;
 
@@ -68,7 +68,7 @@ export class MachineFolders {
   async remove(name: string, signal: AbortSignal): Promise<void> {
     const path = join(this.#root, name);
     await end(await this.#workerOf(name), signal);
-    // A worker that was killed has left its runner process behind.
+    // A worker that was killed leaves its runner process behind, so that process is ended too.
     for (const data of await namesIn(path)) {
       await end(readRunnerFile(runnerLayout(runnerRoot(join(path, data))).lockFile), signal);
     }

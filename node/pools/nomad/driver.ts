@@ -85,7 +85,7 @@ export function openDriver(context: Context): Driver {
   return new NomadDriver(context);
 }
 
-/** Each machine is a job that was dispatched from a parameterized one. Its payload is the worker's script. */
+/** Runs each machine as a job that is dispatched from a parameterized job. The payload is the worker's script. */
 class NomadDriver implements Driver {
   readonly #context: Context;
   readonly #api: NomadApi;
@@ -158,12 +158,15 @@ class NomadDriver implements Driver {
     return explained;
   }
 
-  /** Nomad ends the task of a purged job like that of a stopped one, and then removes its folder. */
+  /**
+   * Purges the machine's job. Nomad ends the task of a purged job as if it were stopped, and then removes its folder.
+   */
   async stop(target: Pick<EngineMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     await this.#lock.run(this.#parent, async () => {
       const machines = await this.#listMachines(signal);
       const ids = machines.filter(({ id, name }) => id === target.id || name === target.name).map(({ id }) => id);
-      // The parent goes first, so that a failure leaves a machine for which `stop` is repeated.
+      // The parent job is purged with the last machine, and before it, so that a failure leaves a machine for which
+      // `stop` is retried.
       if (ids.length === machines.length && this.#context.options.job === undefined) ids.unshift(this.#parent);
       for (const id of ids)
         await this.#api.text({ method: 'DELETE', path: jobPath(id), query: { purge: 'true' } }, signal);
@@ -183,7 +186,8 @@ class NomadDriver implements Driver {
         throw new EngineError('unreachable', 'Nomad lists the jobs of this pool without their metadata; upgrade it');
       if (!owner.startsWith(this.#prefix)) return [];
       let state: EngineMachine['state'] = Status === 'pending' ? 'pending' : 'running';
-      // Nomad replaces an allocation that it has evicted, but only the first allocation can join the cluster.
+      // Nomad replaces an evicted allocation, but only the first allocation can join the cluster. So the machine has
+      // ended once an allocation has.
       const groups = Object.values(JobSummary?.Summary ?? {});
       const hasRun = groups.length > 0 && groups.every(({ Complete, Failed, Lost }) => Complete + Failed + Lost > 0);
       if (Status === 'dead' || hasRun) state = 'ended';

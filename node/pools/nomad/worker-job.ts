@@ -62,7 +62,7 @@ export function workerJob(
     TaskGroups: [
       {
         Name: 'worker',
-        // The token of a machine admits one worker, so a second run could not join.
+        // The token of a machine admits one worker, so restarts are disabled: a second run could not join.
         RestartPolicy: { Attempts: 0, Mode: 'fail' },
         ReschedulePolicy: { Attempts: 0, Unlimited: false },
         ...(total.diskBytes > 0 && { EphemeralDisk: { SizeMB: Math.ceil(total.diskBytes / MIB) } }),

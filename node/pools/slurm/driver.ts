@@ -22,7 +22,7 @@ type NamedMachine = EngineMachine & { readonly name: string };
 const COMMAND_MS = 50_000;
 /** The variables that are not passed on, because they would change a request or hide jobs from the list. */
 const OPTION_VARIABLES = /^(?:SBATCH|SQUEUE|SCANCEL)_/;
-/** Texts of slurm_errno.c after which the controller may have created the job. */
+/** Matches the errors of slurm_errno.c after which the controller may have created the job nevertheless. */
 const UNKNOWN_OUTCOME =
   /unable to contact|timed out|zero bytes|connection|communication|socket|standby|message (?:send|receive|length)/i;
 const SHORTAGE =
@@ -43,7 +43,9 @@ const STATES: ReadonlyMap<string, EngineMachine['state']> = new Map([
     .split(' ')
     .map((state) => [state, 'ended'] as const),
 ]);
-/** A repeated request can leave two jobs of one name. The job whose state comes first here stands for the machine. */
+/**
+ * A retried request can leave two jobs of one name. The job whose state comes first here is reported as the machine.
+ */
 const PRECEDENCE: readonly EngineMachine['state'][] = ['running', 'pending', 'stopping', 'ended'];
 
 export function openDriver(context: Context): Driver {
@@ -199,7 +201,7 @@ function linesOf({ stdout, stderr }: ProgramResult, prefix: string): string[] {
   const lines = stdout.split('\n');
   if (lines.pop() !== '') refuse('printed an incomplete line');
   const hasFormat = (line: string): boolean => /^\s*\d[^|]*\|[A-Z_]+\|/.test(line);
-  // A line of another job may be the rest of a name with a line break.
+  // A job name can contain a line break, so malformed lines of other jobs are tolerated.
   const isDamaged = (line: string): boolean => line.includes(prefix) && !hasFormat(line);
   const unknown = lines.some(hasFormat) ? lines.find(isDamaged) : lines.find((line) => line.trim() !== '');
   return unknown === undefined ? lines : refuse(`did not use the requested format: ${lastLines(unknown)}`);
@@ -214,7 +216,7 @@ function machineIn(line: string, prefix: string, { partition = '' }: SlurmOption
   const reason = rest.join('|');
   const message = `Slurm job ${id} is ${state}${reason === 'None' || reason === '' ? '' : ` (${reason})`}`;
   if (machine.state !== 'pending') return { ...machine, message };
-  // Slurm shows the reason for only one of several partitions.
+  // Slurm shows the reason for only one of several partitions, so the job may still start in another partition.
   if (NEVER_STARTS.test(reason))
     return { ...machine, message, problem: partition.includes(',') ? 'shortage' : 'refused' };
   return { ...machine, message, ...(BLOCKED.test(reason) && { problem: 'shortage' }) };

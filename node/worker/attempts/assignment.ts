@@ -74,7 +74,8 @@ function requestDevices(
 }
 
 /**
- * Adds the variables of this machine to the spec. A job in an image gets none, because they do not describe its files.
+ * Adds the variables of this machine to the spec. A job in an image gets none, because the variables describe the host
+ * and not the image.
  */
 function addMachineVariables(machine: AssignmentSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
   const { variables, gpuVariables } = machine;

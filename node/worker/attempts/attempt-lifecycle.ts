@@ -121,7 +121,7 @@ export class AttemptLifecycle {
     this.#storing.set(name, event.job);
     const delivery = event.end.silent === true ? undefined : logs.deliver?.(event);
     for (const prerequisite of this.#prerequisites(event)) await prerequisite;
-    // A registration need not wait for the outputs, because it lists the jobs in `#storing`.
+    // A registration need not wait for the outputs, because `uncommittedEnds` keeps it from declaring the attempt lost.
     this.#unreported.delete(name);
     const job = assignments.job(event.job);
     const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
@@ -222,7 +222,7 @@ export class AttemptLifecycle {
     for (const attempt of this.#startQueue.keepOnly(assigned)) this.drop(attempt);
   }
 
-  /** Starts what is assigned here, and stops those of the held attempts that are not. */
+  /** Starts the attempts that are assigned here, and stops the `held` attempts that are no longer assigned. */
   reconcile(held: readonly AttemptKey[]): void {
     const { assignments, supervisor, runner } = this.#dependencies;
     const wanted = new Set<string>();
@@ -256,7 +256,7 @@ export class AttemptLifecycle {
     const pending: Promise<void>[] = [];
     // The cluster must know that the runner process has stopped, or it would assign the job to it again.
     if (end.causedBy === 'stoppedRunner') pending.push(this.plannedEnd.announce(incarnation));
-    // After a restart, the state may not have the job yet, and with it the list of its outputs.
+    // After a restart, the state may not have the job and its list of outputs yet, so it must catch up first.
     if (assignments.job(job) === undefined && !runner.isRegistered()) pending.push(runner.caughtUp());
     return pending;
   }
@@ -299,8 +299,8 @@ function addStopCause(event: EndedEvent): EndedEvent {
 }
 
 /**
- * Whether an ended attempt may have outputs or caches to store. That is not so if the state already has an end for the
- * attempt, because the cluster will refuse another.
+ * Whether an ended attempt may have outputs or caches to store. It has none if the state already records its end,
+ * because the cluster will refuse a second end.
  */
 function mayHaveOutputs({ attempt, startedAt, end, left }: EndedEvent, job: UnfinishedJob): boolean {
   if (job.past.length >= attempt || startedAt === null || end.outcome === 'lost') return false;

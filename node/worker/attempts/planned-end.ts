@@ -69,9 +69,9 @@ export class PlannedEnd {
   }
 
   /**
-   * Gives the jobs their grace period, which does not wait for the cluster, and then waits until their ends are
-   * committed, for at most `stopReportMs`. The caller must start no further attempts.
-   * @param incarnation that of the connected runner process, or null if there is none
+   * Stops the jobs with their grace period, without waiting for the cluster. Then waits until their ends are committed,
+   * for at most `stopReportMs`. The caller must start no further attempts.
+   * @param incarnation the incarnation of the connected runner process, or null if there is none
    */
   async run(incarnation: Incarnation | null): Promise<void> {
     const { supervisor, logger } = this.#dependencies;

@@ -7,7 +7,7 @@ import type { RunnerEvent } from '../../runner/index.ts';
 import type { Assignments, EndedEvent, ReportSink } from '../control/control.ts';
 import { isUnavailable } from '../files/file-failures.ts';
 
-/** A start is delayed by this time, so that the start and end of a short job share one command. */
+/** The report of a start is delayed by this time, so that the start and end of a short job share one command. */
 const START_DELAY_MS = 20;
 /**
  * The start of a shared job waits at most this long for a log entry that is needed anyway. The clients of such jobs do
@@ -207,8 +207,8 @@ export class Reports {
   }
 
   /**
-   * Whether this end may have to wait until its log has enough copies. Such a success fails the whole proposal, so
-   * other ends are proposed without it.
+   * Whether this end is a success that may have to wait until its log has enough copies. It would fail the whole
+   * proposal, so other ends are proposed separately.
    */
   #mayWaitForCopies(event: EndedEvent): boolean {
     if (!this.#delayed.has(event) || event.end.outcome !== 'succeeded' || event.end.silent === true) return false;

@@ -68,7 +68,8 @@ export interface RunnerHostOptions extends WantedIsolation, DeclaredResources {
   readonly labels: Readonly<Record<string, string>>;
   readonly leaseMs: number;
   /**
-   * Whether the runner registers only after all allowed isolations were tried. A pool removes a machine that lacks one.
+   * Whether the runner registers only after all allowed isolations were probed. A pool would remove a machine that
+   * registers without an isolation.
    */
   readonly awaitsProbes?: boolean;
   /**
@@ -278,7 +279,9 @@ export class RunnerHost {
     }
   }
 
-  /** Registers again if the cluster's level has risen, because a registration says more at a higher level. */
+  /**
+   * Registers again if the cluster's level has risen, because a higher level allows more labels in the registration.
+   */
   #followLevel(): void {
     const session = this.#session;
     if (session?.registered !== 'yes' || session.level >= this.#dependencies.assignments.level()) return;
@@ -333,10 +336,10 @@ export class RunnerHost {
     session.isPublishing = true;
     while (!this.#stopped && session === this.#session && !session.isTerminated) {
       const offer = this.#describeOffer(session);
-      // A registration ends a pause, which only `MachineCheck` may do. A registration with an obstacle is allowed,
-      // because it offers nothing.
+      // A registration ends the runner's pause, which only `MachineCheck` may do, so a paused runner waits. A
+      // registration with an obstacle is allowed, because it offers no resources.
       const isPaused = this.obstacle === null && this.#dependencies.assignments.pauseReason() !== null;
-      // A registration in progress may have read the earlier value.
+      // A registration in progress may have read the earlier offer, so the loop waits for it and registers again.
       if (session.registered !== 'yes') await sleep(OFFER_PAUSE_MS);
       else if (isPaused || !(await this.#tryToRegister(session.incarnation))) await sleep(RETRY_PAUSE_MS);
       else if (offer === this.#describeOffer(session)) break;

@@ -38,15 +38,16 @@ interface Waiting {
 
 /**
  * Decides when an attempt that is assigned to this runner starts. An attempt with free capacity starts immediately. A
- * successor (`takesOverFrom`) starts when its predecessor, which must have started here, ends here, before that end is
- * committed. The capacity then belongs to the successor in any case, because only this runner can hand it back.
+ * successor (`takesOverFrom`) starts as soon as its predecessor has ended here, before that end is committed. The
+ * predecessor must also have started here. The early start is safe, because only this runner can hand the successor
+ * back, which means returning it to the cluster's queue.
  *
- * A successor that needs no preparation waits in the runner process, which starts it by itself. Such an attempt is
- * handed back only after that process has confirmed its withdrawal.
+ * A successor that needs no preparation waits in the runner process, which starts it by itself. That successor is
+ * handed back only after the runner process has confirmed its withdrawal.
  *
  * An attempt that is being handed back must not start as long as its job is unchanged: the command may be applied at
  * any time, and the job may then run elsewhere. The same holds for successors found after a restart of this node,
- * because the earlier process may have handed them back.
+ * because the node may have handed them back before the restart.
  */
 export class StartQueue {
   readonly #dependencies: StartQueueDependencies;
@@ -78,7 +79,8 @@ export class StartQueue {
     const known = this.#waiting.get(job.id);
     if (known === undefined) return this.#wait(job, predecessor);
     known.job = job;
-    // The job's former predecessor was removed, and may be assigned here again with other capacity.
+    // If the job's predecessor has changed, the job is withdrawn: the former predecessor may be assigned here again
+    // with other capacity.
     if (known.after !== null && (predecessor === null || known.after !== attemptName(predecessor)))
       this.#withdraw(known);
   }
@@ -125,7 +127,8 @@ export class StartQueue {
   /** Handles the confirmation of the runner process that a waiting attempt will not start there. */
   withdrawn(attempt: AttemptKey): void {
     const job = this.#dependencies.assignments.job(attempt.job);
-    // The predecessor has ended, but the attempt had waited for too long or was dropped with a broken connection.
+    // The predecessor has ended, but the runner process did not start the attempt, which had waited for too long or was
+    // dropped with a broken connection. So the attempt is begun here.
     if (this.#started.has(attemptName(attempt)) && job?.state === 'assigned' && !isToStop(job)) return this.#begin(job);
     const waiting = this.#waiting.get(attempt.job);
     if (waiting?.since !== null) return;

@@ -41,7 +41,7 @@ export interface StarterOptions extends AssignmentSettings {
   readonly hasOverlay: (isolation: Isolation) => boolean;
   /** Returns the incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
-  /** Called for an attempt that could not start because inputs, secrets or an image are missing. */
+  /** Called for an attempt that fails before it reaches the runner process. */
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
 }
 
@@ -52,14 +52,15 @@ const NOTHING = { kind: 'ready' } as const;
 
 /**
  * Passes attempts with their secrets to the runner process. If an attempt needs inputs, an image or the command line,
- * these are prepared first. Repeated calls for the same attempt have no effect.
+ * these are prepared first. `begin` is safe to repeat: a preparation runs once, and the runner process ignores
+ * duplicates.
  */
 export class Starter {
   readonly #dependencies: StarterDependencies;
   readonly #options: StarterOptions;
   /**
-   * The attempts that `begin` ignores: those with secrets or a preparation that were already begun, and all that the
-   * runner process held when it was connected.
+   * The attempts that must not be begun again: begun attempts that need secrets or files, and the attempts that the
+   * runner process already had on connecting.
    */
   readonly #claimed = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
@@ -107,7 +108,7 @@ export class Starter {
         ...('images' in pulled && { images: { ...pulled.images, ...(helper !== null && { helper }) } }),
         ...(installed !== null && { commandLine: installed }),
       };
-      // The files are prepared for this isolation and no other.
+      // The isolation is not chosen again, because the files were prepared for the isolation chosen earlier.
       return this.#handOver(job, prepared, isolation);
     }
     if ('folder' in inputs) await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job))]);
@@ -124,14 +125,15 @@ export class Starter {
     if (spec.inputs === undefined || !hasOverlay(isolation)) return null;
     if (!levelHas(this.#dependencies.assignments.level(), 'inputOverlays')) return null;
     if (isolation === 'image') {
-      // The root of a container is the user of this process. Other users would have to be given each file.
+      // The overlay is used only if the job runs as the container's root, which maps to the user of this process. Any
+      // other user would need a chown of every file.
       const isOwnerRight = pulling.then((pulled) => 'images' in pulled && runsAsRoot(spec, pulled.images.job));
       return { owner: null, isOwnerRight };
     }
     try {
       return { owner: findSandboxAccount(jobUser), isOwnerRight: Promise.resolve(true) };
     } catch {
-      // The runner process refuses the job with the reason.
+      // The user is invalid. The runner process reports that when it refuses the job.
       return null;
     }
   }
@@ -152,7 +154,7 @@ export class Starter {
   /**
    * Passes a successor to the runner process, where it waits for its predecessor.
    * @param offered the isolations that are known to work
-   * @returns false if the successor needs something that `begin` prepares
+   * @returns false if the successor needs files, secrets, devices or an isolation that is not in `offered`
    */
   sendAhead(job: LiveJob, after: AttemptKey, offered: readonly Isolation[]): boolean {
     const { spec } = job;
@@ -190,7 +192,7 @@ export class Starter {
     this.#heldBack.delete(attemptName(attempt));
   }
 
-  /** Awaits the preparation of the inputs or of the image. If it fails, the other one is aborted. */
+  /** Awaits the preparation of the inputs or of the image. If either fails, both preparations are aborted. */
   async #stopIfFailed<Result extends PreparedInputs | PreparedImages>(
     job: LiveJob,
     preparing: Promise<Result>,
@@ -224,10 +226,11 @@ export function isToStop({ cancel, preempt }: LiveJob): boolean {
 }
 
 /**
- * Decides whether a job shares its input files with other jobs. Input files belong to the user of the node and are
- * read-only, which that user and the root of a container can change. Plain processes share them nevertheless, because
- * nothing else separates such processes either.
- * @param jobUser the user as which jobs run; null for that of this process, or `nobody` for a sandbox of root
+ * Decides whether a job shares its input files with other jobs. Shared inputs are read-only, but their owner, the
+ * node's user, or a container's root could make them writable, so jobs that run as either get copies. Plain processes
+ * share inputs nevertheless, because nothing else separates them either.
+ * @param jobUser the user that jobs run as. Null means the default: this process's user or, in a sandbox started by
+ * root, `nobody`.
  */
 export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {
   if (isolation === 'process') return 'shared';
@@ -243,7 +246,7 @@ function isRoot(user: string | null): boolean {
   try {
     return user !== null && findJobAccount(user).uid === 0;
   } catch {
-    // The runner process refuses the job with the reason.
+    // The user is invalid, so the result does not matter: the runner process refuses the job with the reason.
     return true;
   }
 }

@@ -37,7 +37,7 @@ export interface Assignments {
   count(): number;
   /** Returns a job that is or was assigned here, or undefined once it is final. */
   job(id: JobId): UnfinishedJob | undefined;
-  /** Returns the job that takes over the capacity of this one when it ends. */
+  /** Returns the job that takes over the capacity of the given job when that ends. */
   successorOf(id: JobId): JobId | undefined;
   /** Returns why the cluster assigns no jobs to this machine until it registers again, or null if it is not paused. */
   pauseReason(): string | null;
@@ -103,7 +103,10 @@ export interface ReportSink {
 export interface LeaseClient {
   /** Renews the lease, and never throws. `unknown` means that the cluster does not consider this incarnation alive. */
   renew(incarnation: Incarnation, timeoutMs: number): Promise<'renewed' | 'unknown' | 'unreachable'>;
-  /** Returns false if this machine is the whole cluster, so that no other could declare it lost. */
+  /**
+   * Whether the lease can expire. It cannot if this machine is the whole cluster, since no other member could declare
+   * it lost.
+   */
   canExpire(): boolean;
 }
 

@@ -32,7 +32,7 @@ export const execRequest = z.union([
   /** A connection to a port, from level 5. */
   z.object({ ...inAttempt, port: tcpPort }),
 ]);
-/** A request for a process or a port in an attempt, as members send it to the one that runs the attempt. */
+/** A request for a process or a port in an attempt, as it is sent to the member that runs the attempt. */
 export type MemberExec = z.output<typeof execRequest>;
 
 export const EXEC = new MemberProtocol([defineStream('exec', execRequest)]);
@@ -56,8 +56,8 @@ export class ExecHere {
   readonly #options: ExecHereOptions;
   readonly #resumable = new Map<string, ResumableExec>();
   /**
-   * Limits the resumable processes. Unlike the runner process, it also counts those that have not started or have
-   * exited.
+   * Limits the number of resumable processes. Unlike the runner process's own limit, it also counts processes that have
+   * not started yet or have exited.
    */
   readonly #count = new SharedLimit('execProcesses');
 
@@ -127,8 +127,8 @@ export class ExecHere {
 }
 
 /**
- * Connects a client to a process, or sends it the reason why `open` failed. Each of the two streams is closed with
- * the other.
+ * Connects a client to a process, or sends the client the reason why `open` failed. When either stream closes, the
+ * other is closed too.
  */
 export function relayExec(client: Duplex, open: () => Duplex): void {
   let process: Duplex;

@@ -21,16 +21,16 @@ export interface ResumableExecDependencies {
 }
 
 /**
- * Holds the connection to a process while those of its client come and go (docs/internals/formats.md#commands-in-jobs).
- * The process starts only when the client has answered `attached`, so a client that does not know the id may safely ask
- * for another one.
+ * Keeps the connection to a process open while its client disconnects and reconnects
+ * (docs/internals/formats.md#commands-in-jobs). The process starts only when the client has answered `attached`, so a
+ * client that never received the id can safely retry without running the command twice.
  */
 export class ResumableExec {
   readonly id = randomUUID();
   readonly #dependencies: ResumableExecDependencies;
   readonly #output: ReplaySender<Extract<FromProcess, { kind: 'output' }>>;
   readonly #input = new ReplayReceiver();
-  /** The bytes of input that the runner process has accepted, and those of them that the client was told about. */
+  /** The bytes of input that the runner process has accepted, and how many of them were acknowledged to the client. */
   readonly #read = { accepted: 0, reported: 0 };
   #process: Duplex | null = null;
   #client: Duplex | null = null;

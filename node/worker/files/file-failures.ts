@@ -12,8 +12,8 @@ const GONE_INPUTS =
   'it gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
 
 /**
- * Whether a retry on this machine may help soon. A blob may have moved to a member that was already asked, and members
- * of earlier versions remember for two seconds that it was missing.
+ * Whether a retry on this machine may help soon. `notFound` is retryable too: a blob may have moved to a member that
+ * was already asked, and members of earlier versions cache a miss for two seconds.
  */
 export function isRetryable(error: unknown): boolean {
   if (error instanceof Fault) return !isMachineFault(error);

@@ -71,7 +71,8 @@ export class JobCaches {
   async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
     const { logger } = this.#dependencies;
     if (job.spec.caches === undefined) return null;
-    // The mark exists only if the caches of this attempt were stored before.
+    // The marker file exists only if the caches of this attempt are already stored, in which case nothing is left to
+    // do.
     const earlierWarning = await readFile(storedMarkOf(work), 'utf8').catch(() => null);
     if (earlierWarning !== null) return earlierWarning || null;
 
@@ -103,7 +104,7 @@ export class JobCaches {
       return report(err);
     }
     for (const keep of keeps) await keep().catch(report);
-    // Jobs can add folders much faster than the regular trimming would remove them.
+    // Jobs can add folders much faster than the periodic trimming removes them, so trimming starts now.
     void folders.trim(Date.now());
   }
 
@@ -129,9 +130,9 @@ export class JobCaches {
   }
 
   /**
-   * Whether a folder is out of the reach of the processes of `--job-user`. Those could hold a folder open, and replace
-   * its contents by links while root works there. They can reach the folders of every process of that user. A sandbox
-   * never contains such a process, but an image can start one.
+   * Whether the processes of `--job-user` cannot reach a folder. They could otherwise hold it open, and replace its
+   * contents by symlinks while root works there. They can reach the folders of every process of that user. A sandbox
+   * never contains a process of that user, but an image can start one.
    */
   #isPrivate({ spec }: JobWithCaches, { uid }: Stats): boolean {
     const isolation = isolationOf(spec) ?? 'process';

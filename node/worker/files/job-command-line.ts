@@ -109,7 +109,7 @@ async function installProgram(builds: string, staging: string): Promise<string> 
   }
   const build = hash.digest('hex').slice(0, BUILD_DIGITS);
   const installed = join(builds, build);
-  // The files are not synced, so those of an earlier start may be incomplete.
+  // An existing build is replaced, because its files were not synced and may be incomplete.
   if (existsSync(installed)) renameSync(installed, join(staging, 'replaced'));
   renameSync(copy, installed);
   return build;

@@ -97,7 +97,7 @@ export class JobFiles {
 
   /**
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
-   * @param overlay lets large inputs be in a folder of their own, which `release` takes back
+   * @param overlay if set, large inputs may be provided as kept inputs, in a separate folder that `release` takes back
    */
   async prepare(
     job: LiveJob,
@@ -158,8 +158,8 @@ export class JobFiles {
   }
 
   /**
-   * Stores the outputs and caches of an attempt and adds the outputs to its end, which says why if something cannot be
-   * stored.
+   * Stores the outputs and caches of an attempt, and returns its end with the outputs added. If something cannot be
+   * stored, the end's `reason` says why.
    */
   async withOutputs(
     { job, attempt }: AttemptKey,
@@ -272,7 +272,7 @@ export class JobFiles {
     }
   }
 
-  /** Whether this machine can write inputs and store outputs. The check also makes the cache give up space. */
+  /** Whether this machine can write inputs and store outputs. The check also evicts cached files to free space. */
   async canStore(): Promise<boolean> {
     this.#checking ??= this.#checkDisk().finally(() => (this.#checking = null));
     await this.#checking;
@@ -289,8 +289,9 @@ export class JobFiles {
   }
 
   /**
-   * Checks whether the machine is really the cause of an end. It is not if it can store files once those of the attempt
-   * are removed. Otherwise a job that is too large for the disk would pause one runner after another.
+   * Checks whether the machine is really the cause of an end. The machine is not to blame if it can store files once
+   * the attempt's files are removed. Without this check, a job that is too large for the disk would pause one runner
+   * after another.
    */
   async #confirmCause({ causedBy, ...end }: AttemptEnd, folders: readonly string[]): Promise<AttemptEnd> {
     if (causedBy === undefined) return end;

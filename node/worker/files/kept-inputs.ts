@@ -32,8 +32,8 @@ export interface OverlayPlan {
 }
 
 /**
- * Follows the folders that the attempts of this machine borrow as the lower layer of their work folder. Such a folder
- * moves from the staging folder into that of its attempt, and back to the kept ones when the end is committed.
+ * Tracks the kept inputs that the attempts of this machine borrow as the lower layer of their work folder. A borrowed
+ * folder moves from the staging folder into the attempt's folder, and is returned when the attempt's end is committed.
  */
 export class KeptInputs {
   readonly #dependencies: KeptInputsDependencies;
@@ -70,7 +70,7 @@ export class KeptInputs {
 
   /**
    * Moves borrowed inputs out of the work folder, so that they can be mounted below it. If they cannot be mounted, the
-   * job gets them for good, like copies.
+   * job keeps them permanently, as if they were copies.
    * @returns their path; null if they stay in the work folder
    * @throws a system error
    */
@@ -94,8 +94,8 @@ export class KeptInputs {
   }
 
   /**
-   * Completes the caches of an attempt that has ended. Under root, inputs that the job has moved into a cache still
-   * refer to the lower layer.
+   * Makes the caches of an ended attempt independent of its overlay. When the node runs as root, inputs that the job
+   * has moved into a cache still refer to the lower layer.
    * @throws as `JobTreeStore.detachFolders`
    */
   async completeCaches(attempt: AttemptKey, { caches = [] }: JobSpec): Promise<void> {
@@ -126,9 +126,9 @@ export class KeptInputs {
 }
 
 /**
- * Whether the inputs leave the paths of the caches and the working directory free. These are created in the upper
- * layer, where they would hide an input instead of failing because of it. A cache cannot even share its path with a
- * folder of the inputs.
+ * Whether no input occupies the path of a cache or blocks the working directory. Caches and the working directory are
+ * created in the upper layer, where they would hide an input instead of reporting a conflict. A cache cannot even share
+ * its path with a folder of the inputs.
  */
 function leavesRoomFor({ caches = [], workdir = '' }: JobSpec, inputs: string): boolean {
   return caches.every(({ path }) => findIn(inputs, path) === 'nothing') && findIn(inputs, workdir) !== 'obstacle';

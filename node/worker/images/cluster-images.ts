@@ -83,7 +83,7 @@ export class ClusterImages {
     if (manifest !== null) {
       return { storedAs: `${STORED_UNDER}/${canonicalName(repository)}:${manifest.hash}`, manifest };
     }
-    // An image with this digest is the same everywhere.
+    // A digest identifies the same image everywhere, so it may be pulled from another registry.
     if (!isClusterOnly(image) && (isDigest(reference) || !hasRepository)) return null;
     throw new Rejection('notFound', `the registry of this cluster has no ${image}`, { field: 'image' });
   }

@@ -1,4 +1,4 @@
-// This file has what the calls of podman and docker have in common.
+// This file has the code that the calls of podman and docker share.
 import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -52,9 +52,9 @@ export function bindEngineCall(
 }
 
 /**
- * The messages of registries, podman and docker if there is no such image, if it is for another platform or is an artifact,
- * or if the credentials are refused. Everything else, such as a registry that does not answer, may be transient or
- * affect only this machine.
+ * The messages of registries, podman and docker if there is no such image, if it is for another platform or is an
+ * artifact, or if the credentials are refused. Everything else, such as a registry that does not answer, may be
+ * transient or affect only this machine.
  */
 const REFUSALS = [
   /\b(manifest|name) unknown\b/i,
@@ -67,7 +67,8 @@ const REFUSALS = [
 ];
 
 /**
- * Converts a failed call to an error. The last line has the cause, and podman and docker write what they try before it.
+ * Converts a failed call to an error. Only the last line of the standard error is used, because the earlier lines
+ * report progress.
  */
 function classifyFailure({ end, error, stderr }: ToolResult): Rejection | Fault {
   const lastLine = (stderr.trim().split('\n').at(-1) ?? '').replace(/^Error: /, '');
@@ -90,8 +91,8 @@ export async function inspectImage(call: ImageEngineCall, name: string): Promise
 }
 
 /**
- * Writes `config.json` with the credentials for some names of a registry, because every user of the machine can read
- * the arguments of a process.
+ * Writes the credentials for a registry to a temporary `config.json`. They are not passed as arguments, which every
+ * user of the machine can read.
  * @param action gets the folder with the file, which is removed afterwards
  */
 export async function withLogin<Result>(

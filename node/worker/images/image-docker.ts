@@ -67,7 +67,8 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     },
     async remove(id, names) {
       await unpacked.remove(id);
-      // Others may have given a name to another image since, which jobs may use.
+      // Other users of the daemon may have moved a name to another image, so only names that still point to this image
+      // are removed.
       const found = await Promise.all(names.map((name) => inspectImage(call, name)));
       const own = names.filter((_, at) => found[at]?.Id === `sha256:${id}`);
       if (own.length > 0) await call(['image', 'rm', ...own]);
@@ -136,7 +137,7 @@ export class UnpackedImages {
   async remove(id: string): Promise<void> {
     const path = join(this.#folder, id);
     if (!existsSync(path)) return;
-    // A crash must not leave a part of the files where a later job takes them for the image.
+    // The folder is renamed first, so that a crash cannot leave a partial image that a later job would use.
     const removed = join(this.#temporary, `remove-${randomUUID()}`);
     await rename(path, removed);
     await rm(removed, { recursive: true, force: true });
@@ -155,7 +156,8 @@ export class UnpackedImages {
         cwd: join(folder, 'files'),
       });
       await rm(archive);
-      // Nothing verifies the files later, so a loss of power must not keep their names without their contents.
+      // Nothing verifies the files later, so they are synced before the rename: a loss of power must not leave an image
+      // with empty files.
       await readTool(['sync', '-f', folder], { timeoutMs: PULL_TIMEOUT_MS });
       await rename(join(folder, 'files'), path);
     } finally {

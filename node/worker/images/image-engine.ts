@@ -84,7 +84,7 @@ export function temporaryImages(images: string): string {
 export async function readImageMetadata(blobs: Pick<BlobStore, 'open'>, name: BlobName): Promise<Uint8Array> {
   const { manifestBytes } = LIMITS;
   const { size, stream } = await blobs.open(name, { start: 0, end: manifestBytes });
-  // A stream that is not read keeps its first bytes in memory.
+  // The stream is consumed even if the blob is too large, because an unread stream keeps its first bytes in memory.
   const bytes = await concat(stream);
   if (size <= manifestBytes) return bytes;
   const text = `${formatName(name)} is not an image manifest or config: it has more than ${manifestBytes} bytes`;

@@ -63,9 +63,8 @@ const OCI_TYPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the image with a manifest that podman accepts. Podman names images by the SHA-256 of their config, and
- * refuses a config that its manifest names in another way. Such manifests, and those with the types of Docker, are
- * replaced.
+ * Returns the image with a manifest that podman accepts. The manifest is rewritten if it has Docker's media types, or
+ * if it names its config by another hash than SHA-256, which podman uses as the id of an image.
  */
 async function withOciManifest(blobs: LayoutBlobs, image: LayoutImage): Promise<LayoutImage> {
   const { config, layers } = image.manifest;

@@ -76,14 +76,15 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       );
     },
     async load(name, folder, signal) {
-      // Before version 5, podman names the image after the path, which must not contain a colon in any version.
+      // Before version 5, podman names the image after the path, which must not contain a colon in any version. So the
+      // folder gets a fixed name, and is passed as a relative path.
       const path = join(dirname(folder), LOADING);
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
       await leftoverLayers.runPull(async () => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
         await call(['tag', id, name]);
-        // From version 5 on, the image does not have this name.
+        // From podman 5 on, the image does not have this name, so a failure is ignored.
         await call(['untag', id, `localhost/${LOADING}`]).catch(() => undefined);
       });
     },
@@ -140,14 +141,14 @@ async function defaultStorage(options: EngineOptions): Promise<string | null> {
   // A path with a comma cannot be passed, because a comma separates options.
   if (!found.startsWith('overlay:') || found.includes(',')) return null;
   const root = found.slice('overlay:'.length);
-  // Layers for a mount program such as fuse-overlayfs mark removed files differently than the kernel does.
+  // A mount program such as fuse-overlayfs writes other whiteouts than the kernel, so its layers cannot be shared.
   const hasProgram = await readFile(join(root, 'overlay/.has-mount-program'), 'utf8').catch(() => '');
   return hasProgram.trim() === 'true' ? null : root;
 }
 
 /**
- * Reads the fields that podman does not report from the config in its storage. They are only named to the user, so it
- * does no harm that a storage of another layout yields none.
+ * Reads the fields that podman does not report from the config in its storage. The fields are only used to tell the
+ * user what is ignored, so it is harmless if a storage with another layout yields none.
  */
 async function unreportedFields(roots: readonly string[], id: string): Promise<object> {
   for (const root of roots) {

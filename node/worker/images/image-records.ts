@@ -15,8 +15,8 @@ export interface ImageRecord {
 }
 
 /**
- * One file for each image that was pulled for jobs, named after its id. Its time of modification is the last use. Other
- * images of the machine have none, and are never removed.
+ * Keeps one file for each image that was pulled for jobs, named after the image's id. The file's mtime is the last use.
+ * Other images of the machine have no record, and are never removed.
  */
 export class ImageRecords {
   readonly #folder: string;
@@ -30,7 +30,7 @@ export class ImageRecords {
       return parseWithChecksum(await readFile(join(this.#folder, id), 'utf8')) as ImageRecord;
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return null;
-      // A node that ended while it wrote the file leaves an empty one, and a disk may damage it.
+      // A crash or the disk may have damaged the file, so the stricter access is assumed.
       if (error instanceof SyntaxError) return { access: 'credentials', names: [] };
       throw error;
     }

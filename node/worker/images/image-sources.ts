@@ -27,7 +27,7 @@ export async function imageSourcesOf(
   const pushed = await registry.find(name);
   if (pushed !== null) return [{ storedAs: pushed.storedAs, credentials: null, cluster: pushed }];
   const direct: ImageSource = { storedAs: name, credentials, cluster: null };
-  // Every client of the cluster can read what it has, so private images must not get there.
+  // Every client of the cluster can read mirrored images, so images that need credentials are not mirrored.
   const mirrored = credentials === null ? await registry.findMirrored(name) : null;
   if (mirrored === null) return [direct];
   return [{ storedAs: mirrored.storedAs, credentials, cluster: mirrored }, direct];

@@ -220,7 +220,7 @@ export class JobImages {
     try {
       await this.#pullWithRoom(engine, source, signal);
     } catch (error) {
-      // An aborted pull may still have stored the image.
+      // An aborted or timed-out pull may still store the image, so it stays pending.
       if (!signal.aborted && !isTimeout(error)) await this.#pending.remove(pending);
       throw error;
     }
@@ -245,7 +245,7 @@ export class JobImages {
     try {
       return await this.#eviction.free(engine, goal);
     } finally {
-      // The engine may still have an image of which only a copy was removed.
+      // The cached lookups are dropped, because removing only an unpacked copy does not change the engine's version.
       this.#known = null;
     }
   }

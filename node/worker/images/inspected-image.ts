@@ -37,6 +37,7 @@ interface ImageConfig {
 const DESCRIPTIVE =
   /^(?:Labels|OnBuild|Shell|Image|ArgsEscaped|Hostname|Domainname|Tty|OpenStdin|StdinOnce|AttachStd\w+)$/;
 
+/** Converts the engine's description of an image, with the folders of its layers, to a `StoredImage`. */
 export function imageFrom(inspected: InspectedImage, layers: readonly string[]): StoredImage {
   const { Id, Os, Architecture, Variant, Config } = inspected;
   const { User, Env, Entrypoint, Cmd, WorkingDir, ExposedPorts, Volumes, StopSignal, ...others } = Config ?? {};

@@ -24,8 +24,9 @@ interface Image {
 }
 
 /**
- * Removes incompletely pulled or loaded images and their layers. Podman keeps them for the next pull and never removes
- * them, even on a full disk. It removes layers only together with an image, so an image is created from them first.
+ * Removes incompletely pulled or loaded images and their layers. Podman keeps these leftovers for the next pull and
+ * never removes them, even on a full disk. Podman removes layers only together with an image, so a dummy image is first
+ * created from the leftover layers.
  */
 export class LeftoverLayers {
   readonly #call: ImageEngineCall;

@@ -33,7 +33,7 @@ const TLS_SETTINGS =
   /etc/pki/tls/cert.pem /etc/pki/tls/certs/ca-bundle.crt /etc/pki/tls/openssl.cnf /etc/crypto-policies/back-ends`);
 const LIBRARY_INDEX = '/etc/ld.so.cache';
 
-/** The paths of which package managers change at least one when they install a program, a library or a certificate. */
+/** The paths whose mtimes reveal that a package manager has installed a program, a library or a certificate. */
 export const WATCHED_PATHS = [...HELPER_PATH.split(':'), ...TLS_SETTINGS, LIBRARY_INDEX];
 
 const TOOL_TIMEOUT_MS = 30_000;
@@ -101,7 +101,7 @@ async function withInterpreters(programs: readonly string[]): Promise<readonly s
  */
 async function findLibraries(programs: readonly string[]): Promise<readonly string[]> {
   const libraries = new Set<string>();
-  // The ldd of musl takes only one program.
+  // `ldd` is run once for each program, because musl's version accepts only one.
   for (const program of programs) {
     const { end, error, stdout } = await runTool(['ldd', program], {
       env: { PATH: HELPER_PATH },

@@ -39,8 +39,8 @@ export async function openImageEngine(folder: string, env: NodeJS.ProcessEnv = p
 }
 
 /**
- * Lets the engine open the storage that images of jobs go to, as the same user and with the same options. It changes no
- * image, so it may be called while others are pulled.
+ * Checks that the engine can open the storage for the images of jobs, with the usual user and options. The check
+ * changes no image, so it may run during pulls.
  * @throws an error with the reason
  */
 export async function tryImageEngine(folder: string, env: NodeJS.ProcessEnv = process.env): Promise<void> {

@@ -42,7 +42,7 @@ async function open(): Promise<readonly string[]> {
 }
 
 /**
- * Removes a folder, in which images may have folders of subordinate ids, and jobs read-only ones.
+ * Removes a folder, even if it has folders that belong to subordinate ids, as in images, or that jobs made read-only.
  * @throws a system error or an Error with what is missing
  */
 export async function removeFolder(folder: string): Promise<void> {

@@ -16,8 +16,8 @@ interface PendingPull extends Pick<ImageRecord, 'access'> {
 const PULL_MS_MAX = 24 * 60 * 60_000;
 
 /**
- * Pulls whose images may be stored without a record, because podman and docker continue when this node ends or the job
- * is stopped. There is one file for each.
+ * Records pulls in progress, one file each. Podman and docker continue a pull when this node ends or the job is
+ * stopped, and could otherwise store an image that has no `ImageRecord`.
  */
 export class PendingPulls {
   readonly #records: ImageRecords;

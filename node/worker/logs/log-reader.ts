@@ -101,7 +101,8 @@ async function* readLog(
   const changes = query.follow ? new Changes(layout.root, signal) : null;
   try {
     if (tail !== null && query.from === undefined) for (const file of files.values()) await file.seek(tail);
-    // The marks order only the output that was written before now. New output is read as it arrives.
+    // The timestamps (`marks`) interleave only the output that was written before now. New output is read as it
+    // arrives.
     const offsetOf = (stream: OutputStream): number => files.get(stream)?.offset ?? Infinity;
     const begin = { stdout: offsetOf('stdout'), stderr: offsetOf('stderr') };
     for (let marks = await readMarks(layout.times, begin); ; marks = []) {

@@ -27,7 +27,7 @@ interface LogProgress {
   sizes: LogOffsets;
   /** The streams of which nothing more is sent. */
   full: readonly OutputStream[];
-  /** The sizes when this member was first sent something. Earlier members have no more than that. */
+  /** The log's sizes when this member was first sent something. Earlier members have no more of the log than that. */
   readonly readableAt: LogOffsets;
   /** The result of the last call. `unconfirmed` means that it has failed or that none was made. */
   state: 'unconfirmed' | 'confirmed' | 'stale';
@@ -110,7 +110,7 @@ export class LogSender {
       for (const end of ends) this.#delivered.delete(attemptName(end));
       return result;
     } catch (error) {
-      // The member may have refused the ends because it has lost a log.
+      // The member may have refused the ends because it has lost a log, so the logs must be confirmed again.
       for (const progress of ends.flatMap((end) => this.#progress.get(attemptName(end)) ?? []))
         progress.state = 'unconfirmed';
       throw error;
@@ -182,7 +182,7 @@ export class LogSender {
     return due;
   }
 
-  /** Reads the first of these logs, as many as fit into one call. */
+  /** Reads the unsent output of the due logs in order, until a call is full. */
   async #read(due: readonly DueLog[]): Promise<SentLog[]> {
     const room: CallCapacity = { ...LOG_CALL_LIMITS };
     const logs: SentLog[] = [];

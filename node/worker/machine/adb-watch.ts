@@ -81,8 +81,8 @@ export class AdbWatch {
   }
 
   /**
-   * Follows the server's list, and returns when nothing changes for a while. Only a new request shows that the server
-   * still answers.
+   * Follows the server's list of devices, and returns when nothing has changed for a while. The caller then reconnects,
+   * because only a new request shows that the server still answers.
    */
   async #track(connection: AdbConnection, deadline: NodeJS.Timeout): Promise<void> {
     await connection.request('host:track-devices');
@@ -180,7 +180,7 @@ function readStates(list: string): ReadonlyMap<string, string> {
     if (!isUsableSerial(serial)) states.set(serial, 'unsupported serial number');
     else states.set(serial, states.has(serial) ? 'several devices have this serial number' : toLabel(state.trim()));
   }
-  // The server lets HOST select the device HOST:PORT.
+  // The adb server lets the serial number HOST also select the device HOST:PORT, so HOST is ambiguous.
   for (const [, host = ''] of list.matchAll(/^(.*):\d+\t/gm)) {
     if (states.has(host)) states.set(host, 'this serial number also selects another device');
   }

@@ -33,10 +33,10 @@ export function allocatedGpus(
   if (gpu === 0 || devices.some((device) => SELECTORS.some((name) => name in device.env))) return {};
   const named = namedGpus(env);
   if (named === null && startedBy !== 'pool') return {};
-  // An instance or a container sees only its own GPUs, but a job of Slurm may see those of others.
+  // An instance or a container sees only its own GPUs, but a Slurm job may see those of other jobs, so it assumes none.
   const ownCount = env['SLURM_JOB_ID'] === undefined ? gpu : 0;
   const lists = [...(named ?? [[CUDA, Array.from({ length: ownCount }, (_, at) => String(at))] as const])];
-  // Slurm renumbers GPUs if it hides the others, and CDI uses the numbers of the node.
+  // Slurm renumbers the GPUs if it hides the others, but CDI needs the compute node's numbers, so those are looked up.
   const onNode = idsIn(env['SLURM_STEP_GPUS'] ?? env['SLURM_JOB_GPUS'] ?? env[ROCR]);
   const count = Math.min(gpu, ...lists.map(([, ids]) => ids.length));
   const [, first = []] = lists[0] ?? [];
@@ -61,7 +61,8 @@ function namedGpus(env: Environment): Lists | null {
   const lists = new Map(SELECTORS.filter((name) => env[name] !== undefined).map((name) => [name, idsIn(env[name])]));
   if (AFTER_ROCR.some((name) => lists.has(name))) lists.delete(ROCR);
   if (lists.size > 0) return lists;
-  // Only container runtimes read this variable. Its indices are those of the host, but a UUID is valid everywhere.
+  // Only container runtimes read this variable. Its indices are those of the host, so only UUIDs are used, which are
+  // valid everywhere.
   const uuids = idsIn(env['NVIDIA_VISIBLE_DEVICES']).filter((id) => UUID.test(id));
   return uuids.length > 0 ? new Map([[CUDA, uuids]]) : null;
 }

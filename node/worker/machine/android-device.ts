@@ -58,7 +58,10 @@ export function toLabel(text = ''): string {
   return text.slice(0, LIMITS.androidLabelLength).replaceAll(/^\W|[^\w .()+-]/g, '_') || 'unknown';
 }
 
-/** Returns the serial number that a device on the network has when it is also connected directly. */
+/**
+ * Returns an id of the physical device. For a device on the network, that is the serial number that it would have if it
+ * were connected directly.
+ */
 function identifyHardware(serial: string, builtIn: string): string {
   const address = parseAddress(serial);
   if (address === null && !serial.includes('._adb')) return serial;

@@ -14,7 +14,7 @@ export interface CheckedSettings extends Pick<RunnerConfig, 'isolations' | 'jobU
 }
 
 /**
- * Warns about settings for jobs that do not have their effect on this machine.
+ * Warns about settings for jobs that do not work as intended on this machine.
  * @throws a system error
  */
 export async function checkSettings(

@@ -70,8 +70,8 @@ export interface MachineObstacle {
 }
 
 /**
- * Holds back a job with fields of level 3 or higher that the runner process would ignore.
- * @param level that of the runner process
+ * Returns an obstacle if the job has fields of level 3 or higher that the runner process would ignore, or else null.
+ * @param level the level of the runner process
  */
 export function levelObstacle(spec: JobSpec, level: number): MachineObstacle | null {
   if (level >= LATEST_LEVEL) return null;

@@ -22,9 +22,10 @@ interface Finding {
 }
 
 /**
- * Finds the devices of an adb server that would refuse the isolated jobs of all projects but their last one. The result
- * only guides placement: the runner process still checks each device before a job uses it. A device is kept as soon as
- * its record is suspicious, because a refusing device fails jobs faster than its contents can be listed.
+ * Finds the kept devices of an adb server. A device is _kept_ for a project if that project's apps or files may remain
+ * on it, so that it would refuse the isolated jobs of other projects. The result only guides placement: the runner
+ * process still checks each device before a job uses it. A device counts as kept as soon as its record suggests
+ * leftovers, because a refusing device fails jobs faster than its contents can be listed.
  */
 export class KeptDevices {
   readonly #warnings: Pick<NodeWarnings, 'set'>;
@@ -84,7 +85,7 @@ export class KeptDevices {
     const stats = await stat(file).catch(() => null);
     const version = `${use} ${stats?.ino} ${stats?.mtimeMs}`;
     if (version === this.#findings.get(hardware)?.version) return;
-    // A damaged record refuses every project, and jobs get a message that names the file.
+    // A damaged record refuses every project, so the device is kept for none. Jobs get a message that names the file.
     const project = await suspectLeftovers(file, use).catch(() => null);
     const before = this.projectOf(device);
     this.#findings.set(hardware, { version, project, isChecking: false });

@@ -22,7 +22,10 @@ export interface MachineCheckDependencies {
 }
 
 export interface MachineCheckOptions {
-  /** How jobs run here unless they choose. A plain process may start although no sandbox does. */
+  /**
+   * The default isolation of jobs, which the check uses too, because a plain process may start although no sandbox
+   * does.
+   */
   readonly enclosure: Pick<Assignment, 'isolation' | 'user' | 'sandboxPaths'>;
   /** Whether this machine can write the inputs of jobs and store their outputs. */
   readonly canStore: () => Promise<boolean>;
@@ -33,9 +36,9 @@ export interface MachineCheckOptions {
 }
 
 /**
- * While this machine's runner is paused because it could not start a job or store its files, it is given a short
- * program from time to time, in the same way as a job. When that starts, and files can be stored, the machine can run
- * jobs again.
+ * Probes a machine whose runner is paused because it could not start a job or store its files. From time to time, the
+ * probe runs a short program in the same way as a job. When the program starts and files can be stored, the machine can
+ * run jobs again.
  */
 export class MachineCheck {
   readonly #dependencies: MachineCheckDependencies;

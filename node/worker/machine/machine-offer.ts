@@ -25,7 +25,7 @@ import type { RunnerConfig } from './machine.ts';
 const OUTDATED =
   'jobs that an earlier version has started still run: until they have ended, all jobs are started, isolated and limited as in that version';
 const DECLARED_ON_NETWORK = `any job may reach the Android devices of --device that are on the network; see ${DEVICE_SET_UP}`;
-/** The number of kept devices that are announced. The rest are not, because the labels of a worker are limited. */
+/** The maximum number of kept devices (see `KeptDevices`) that get a label, because a worker's labels are limited. */
 const MOST_KEPT_LABELS = 16;
 
 export interface MachineOfferDependencies {
@@ -82,7 +82,7 @@ export class MachineOffer {
 
   /**
    * Returns what the machine offers now, and updates the warnings about what it lacks.
-   * @param level that of the runner process
+   * @param level the level of the runner process
    */
   review(offered: OfferedIsolations, level: number): CurrentOffer {
     const { warnings, adb } = this.#dependencies;
@@ -123,8 +123,8 @@ export class MachineOffer {
   }
 
   /**
-   * Offers the devices of the adb server. An unplugged device counts while it is held, or the cluster would charge its
-   * job for one of the others.
+   * Offers the devices of the adb server. An unplugged device still counts while a job holds it, or the cluster would
+   * consider one of the remaining devices occupied by that job.
    */
   #offerAndroid({ heldAndroid = [] }: OfferedIsolations, exposure: string | undefined): Pick<CurrentOffer, 'android'> {
     const { adb, kept } = this.#dependencies;
@@ -172,7 +172,7 @@ function describeMissing(isolation: Isolation, reason: string): string {
 
 /**
  * Returns why a job cannot get its GPUs or custom resources after a restart of the node, or null if it can.
- * @param level that of the runner process
+ * @param level the level of the runner process
  */
 export function resourceObstacle(
   { resources }: JobSpec,

@@ -46,7 +46,7 @@ export interface RunnerConfig {
 export interface WorkerDisk {
   readonly jobsBytes: number;
   readonly cacheBytes: number;
-  /** The most that input files may take while jobs use them. */
+  /** The maximum size of the input files that jobs use at one time. */
   readonly inputsBytes: number;
   readonly runner: Pick<RunnerOptions, 'disk' | 'diskLimit' | 'kept'>;
 }
@@ -88,7 +88,7 @@ export function workerDisk(
 ): WorkerDisk {
   const parts = divideDisk(Math.min(freeBytes, diskLimitBytes ?? Infinity));
   const { disk, kept } = DEFAULT_RUNNER_OPTIONS;
-  // A machine that has little space from its start is not faulty for that.
+  // The free space that the runner requires is lowered on a small disk, so that the machine does not count as faulty.
   const neededBytes = Math.max(disk.low.bytes, Math.min(AMPLE.bytes, parts.jobsBytes / 2));
   const cacheBytes = Math.min(
     blobSpaceBytes ?? parts.cacheBytes,

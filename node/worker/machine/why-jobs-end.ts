@@ -41,7 +41,7 @@ export async function whyJobsEnd(
  */
 function endsContainer({ pid, root }: Surroundings): boolean {
   if (pid === 1) return true;
-  // The further children of an init are orphans that it has adopted.
+  // Only the first child of an init is its command. Further children are orphans that it has adopted.
   const [command] = readSystemFile(root, 'proc/1/task/1/children').split(' ');
   return command === String(pid) && CONTAINER_INITS.test(readSystemFile(root, 'proc/1/comm'));
 }

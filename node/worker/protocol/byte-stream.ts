@@ -27,7 +27,7 @@ export class ByteStream extends Duplex {
     super();
     this.#link = link;
     this.#id = id;
-    // The other side can cause an error at any time, also before the owner listens.
+    // The other side can cause an error before the owner listens, which must not crash the process.
     this.on('error', () => {});
   }
 

@@ -30,7 +30,10 @@ const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
  */
 const READ_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const MESSAGE_COST_BYTES = 8 * 1024;
-/** The time for handling a message counts this many times, up to a maximum because the process may have been paused. */
+/**
+ * The time spent handling a message counts against the worker's rate limit, multiplied by `factor`. The cost is capped,
+ * because the process may have been paused.
+ */
 const HANDLING_COST = { factor: 10, maxMs: 500 } as const;
 /** The limit on the keys, values and list items in one message of a worker. */
 const MESSAGE_VALUES_MAX = 20_000;
@@ -77,7 +80,7 @@ export class Connection<Peer = unknown> {
   #nextId: number;
   #activeCalls = 0;
   #heardAt = performance.now();
-  /** Counts the cost of what was read, in milliseconds. After a pause, one second's worth may come at once. */
+  /** Limits the rate of reading, with costs in milliseconds. It allows a burst of one second's worth. */
   readonly #readCost = new RateLimiter(() => performance.now(), { everyMs: 1, burst: 1000 });
   #wasClosedByPeer = false;
   #pinged: 'no' | 'waiting' = 'no';

@@ -70,7 +70,7 @@ export interface AssignedJob {
 export type AssignmentChange =
   /** A job is new here, or has changed. */
   | ({ readonly kind: 'assigned' } & AssignedJob)
-  /** The job directly after its attempt on this worker has ended or was handed back. */
+  /** The job no longer has an attempt here. `job` is its state right after the attempt ended or was handed back. */
   | { readonly kind: 'gone'; readonly job: Job };
 
 export interface AssignmentUpdate {
@@ -112,10 +112,10 @@ export const register = defineCall(
     total: resources,
     labels: namesTo(labelValue),
     ended: z.array(job).max(LIMITS.runnerAttempts).readonly(),
-    /** The time until the machine ends, and the attempts after which the worker does. */
+    /** The time until the machine ends. `maxJobs` is the number of attempts after which the worker ends. */
     remainingMs: count.optional(),
     maxJobs: z.int().positive().optional(),
-    /** The lease that the worker uses. It is that of its first member, whose setting may differ. */
+    /** The lease duration that the worker uses. It comes from the worker's first member, whose setting may differ. */
     leaseMs: count.optional(),
   }),
   fromMember<ReportResult>(),

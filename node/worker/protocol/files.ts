@@ -6,15 +6,18 @@ import { count, defineCall, type ReceivedPart } from '../../platform/messages/de
 
 /** The requests of a worker for files and images. Each is a POST to `FILES_PATH/NAME`. */
 export const FILES_PATH = '/v1/workers/files';
-/** The most tickets for one blob: several jobs of a worker may have it for different reasons. */
+/** The maximum number of tickets for one blob: several jobs of a worker may need it for different reasons. */
 export const TICKETS_MAX = 8;
-/** The most steps through a tree that one request may have. */
+/** The maximum number of `ProofStep`s in one request. */
 export const STEPS_MAX = 8 * BATCH.blobs;
 /** The requests that one worker may have in progress at a member. */
 export const REQUESTS_MAX = 32;
 
 const text = z.string().max(4096);
-/** A blob, with the tickets that the worker has for it. */
+/**
+ * A blob's name with the worker's tickets for it. A _ticket_ is a capability that a member issues to a worker: it
+ * permits reading the blob while the worker has the job that needs it.
+ */
 const held = z.object({ name: text, tickets: z.array(text).max(TICKETS_MAX).readonly() });
 export type TicketedBlob = z.output<typeof held>;
 
@@ -23,8 +26,8 @@ export const uploadOwner = z.object({ job: text, kind: z.enum(['outputs', 'cache
 export type UploadOwner = z.output<typeof uploadOwner>;
 
 /**
- * Returns a schema that checks a list in one plain loop, because the thread of consensus runs it for each file of a
- * tree.
+ * Returns a schema that checks a list in one plain loop. It must be fast, because a member runs it for each file of a
+ * tree, on the thread that also runs Raft.
  */
 function listOf<Item>(isItem: (item: unknown) => boolean, min: number, max: number): z.ZodType<readonly Item[]> {
   return z.custom<readonly Item[]>(
@@ -55,7 +58,7 @@ export const locateRequest = z.object({ root: held });
  */
 export const writeQuery = uploadOwner.extend({ root: text.optional() });
 
-/** A tree that a member has checked. */
+/** A tree that a member has checked. The _seal_ is the member's proof that the whole tree is stored. */
 const sealed = z.object({ root: text, bytes: count, seal: text });
 export type Sealed = z.output<typeof sealed>;
 

@@ -29,8 +29,8 @@ const sentLog = z.object({
   /** The output. `ageMs` says how long ago a piece was written, so that the worker's clock does not matter. */
   pieces: z.array(z.object({ stream, ageMs: count, data: bytes })).max(LOG_CALL_LIMITS.pieces),
   /**
-   * The sizes from which on readers are sent to this member. No other member has more. Absent if the attempt has ended,
-   * because the report of its end then redirects the readers.
+   * The log sizes at which readers are redirected to this member. No other member has more of the log. Absent if the
+   * attempt has ended, because the report of its end then redirects the readers.
    */
   readableAt: logOffsets.optional(),
 });

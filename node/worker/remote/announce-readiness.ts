@@ -14,8 +14,8 @@ export interface ReadinessDependencies {
 }
 
 /**
- * Calls `ready` once the machine can run jobs, and warns if it has no sandboxes. The host itself logs why it can run
- * none, and what is missing for an isolation that `--isolation` names.
+ * Calls `ready` once the machine can run jobs, and warns if it has no sandboxes. `RunnerHost` itself logs why the
+ * machine can run no jobs, and what is missing for an isolation that `--isolation` names.
  */
 export async function announceReadiness(
   { host, logger, ready, signal }: ReadinessDependencies,

@@ -17,15 +17,15 @@ const CONNECTION_HEADERS = /^(?:host|connection|keep-alive|proxy-.*|te|expect)$/
 
 /**
  * Serves the API to the jobs of a worker as a member does: without TLS, on the loopback interface, which sandboxes can
- * reach. So jobs need neither the worker's proxy nor its certificates, and follow it to another member. It adds no
- * credential.
- * @param preferredPort the one that running jobs know; 0 for any
+ * reach. So jobs need neither the worker's proxy nor its certificates, and fail over to another member with the worker.
+ * The relay adds no credential.
+ * @param preferredPort the port that running jobs already use; 0 for any
  */
 export async function openJobApiRelay(
   { addresses, logger }: { readonly addresses: Pick<MemberAddresses, 'current'>; readonly logger: Logger },
   preferredPort: number,
 ): Promise<JobApiRelay> {
-  // The member limits the time of requests.
+  // No timeout is set, because the member limits the duration of requests.
   const server = createServer({ requestTimeout: 0 });
   server.maxConnections = CONNECTIONS_MAX;
   try {
@@ -36,7 +36,7 @@ export async function openJobApiRelay(
     await once(server.listen(0, HOST), 'listening');
   }
   const { port } = server.address() as AddressInfo;
-  // A web page must not reach the cluster through a name of its own that resolves to this machine.
+  // The Host header is checked, so that a web page cannot reach the cluster by DNS rebinding.
   const isForApi = ({ url = '', headers: { host } }: IncomingMessage) =>
     url.startsWith('/') && (host === `${HOST}:${port}` || host === `localhost:${port}`);
   server.on('error', (err) => logger.warn({ err }, 'jobs cannot reach the API'));

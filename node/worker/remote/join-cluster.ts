@@ -62,10 +62,11 @@ export async function joinCluster(dependencies: WorkerJoinDependencies, options:
   if (joined === null) return joinAsNew(dependencies, options);
   if (places.length > 1) await folder.store({ ...found, apiPort, places: [folder.place] });
   if (poolToken === null || hashOf(poolToken) === found.admittedWith) return joined;
-  // The cluster refuses another token unless that has replaced the first.
+  // The pool token has changed, so the worker is admitted again. The cluster accepts the new token only if it has
+  // replaced the earlier one.
   joined.session.close();
   return joinAs({ credential, places: [folder.place] }, dependencies, options).catch((error: unknown) => {
-    // A machine that was made from the image of another one comes with a token of its own.
+    // A machine that was cloned from another machine's disk image has a token of its own, so it joins as a new worker.
     if (!(error instanceof Rejection) || error.code !== 'conflict' || places.length === 1) throw error;
     logger.info({ reason: error.message }, 'the stored credential cannot be used; joining as a new worker');
     return joinAsNew(dependencies, options);

@@ -11,7 +11,10 @@ import type { WorkerConfig } from './worker-config.ts';
  */
 const DRAINED_FILE = 'drained';
 
-/** Keeps a drain in the data folder, because the cluster forgets a worker that leaves. Disposing waits for the disk. */
+/**
+ * Records in the data folder whether the worker is being drained, because the cluster forgets a worker that leaves.
+ * Disposing waits for pending writes.
+ */
 export function recordDrain(
   { assignments, logger }: { readonly assignments: RemoteAssignments; readonly logger: Logger },
   { dataDir, maxJobs }: Pick<WorkerConfig, 'dataDir' | 'maxJobs'>,
@@ -23,7 +26,7 @@ export function recordDrain(
   const changed = (): void => {
     const { isDraining, jobsLeft } = assignments;
     const mayBeUsedUp = jobsLeft === undefined ? maxJobs !== undefined : jobsLeft === 0;
-    // Leaving removes the runner, which then no longer counts as draining.
+    // Changes after disposal are ignored, because leaving removes the runner, which then no longer counts as draining.
     if (isOver) return;
     if (isDraining === recorded || (isDraining && mayBeUsedUp)) return;
     recorded = isDraining;

@@ -6,7 +6,7 @@ import type { AttemptStart, EndedEvent, Registration, ReportResult, ReportSink }
 import * as core from '../protocol/core.ts';
 import type { MemberSession } from './link/member-session.ts';
 
-/** What a worker reports to the cluster about its end. */
+/** The limits on a worker's lifetime and its lease, sent when it registers. */
 export interface WorkerLimits {
   /** Returns the time until the worker ends its jobs. Absent if that is not known. */
   readonly remainingMs?: (() => number) | undefined;

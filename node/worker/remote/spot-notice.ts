@@ -46,7 +46,7 @@ const PROVIDERS = {
       .parse(JSON.parse(expectText(answer)))
       .Events.filter(({ EventType }) => EventType === 'Preempt' || EventType === 'Terminate');
     if (ends.length === 0) return false;
-    // The events are those of all machines in a scale set.
+    // The events cover all machines in a scale set, so they are filtered by this machine's name.
     const name = expectText(await ask('/metadata/instance/compute/name?api-version=2021-02-01&format=text', headers));
     return ends.some(({ Resources }) => Resources.includes(name));
   },

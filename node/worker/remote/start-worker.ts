@@ -37,7 +37,7 @@ import { awaitSpotNotice } from './spot-notice.ts';
 import { DEADLINE_MARGIN_MS, type WorkerConfig } from './worker-config.ts';
 import { openWorkerFolder, type WorkerFolder } from './worker-folder.ts';
 
-/** How long an ending worker waits until it has left. */
+/** The timeout of the call with which an ending worker leaves the cluster. */
 const LEAVE_MS = 2_000;
 
 /** Why a worker has ended without an error. `interrupted` means that a signal has stopped jobs. */
@@ -271,7 +271,8 @@ async function leave({ joined, folder, logger }: RunningWorker): Promise<void> {
   const outcome = await withTimeout(leaving, LEAVE_MS).catch((error: unknown) => error);
   joined.session.close();
   if (outcome === 'left') return folder.forget();
-  // A pool ends the credential of an idle worker, and then its engine sends the signal.
+  // No warning is needed if the worker was already removed: a pool ends the credential of an idle worker before its
+  // engine sends the signal.
   if (joined.session.isRemoved || (outcome instanceof Rejection && outcome.code === 'unauthenticated')) return;
   const reason = outcome instanceof Error ? outcome.message : 'no answer in time';
   logger.warn({ reason }, 'the worker could not leave the cluster, which will declare it lost');

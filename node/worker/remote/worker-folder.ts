@@ -73,8 +73,8 @@ export async function openWorkerFolder(path: string): Promise<WorkerFolder> {
 }
 
 /**
- * Returns the place of a folder, which a rename does not change. On a system without an id for its boot, the name of
- * the machine stands in.
+ * Returns the place of a folder (see `WorkerFolder.place`), which a rename does not change. On a system without a boot
+ * id, the host name is used instead.
  */
 async function placeOf(path: string): Promise<string> {
   const boot = await readFile(BOOT_ID, 'latin1').catch(hostname);

@@ -136,7 +136,7 @@ class Supervisor implements RunnerSupervisor {
 
   withdraw({ job, attempt }: AttemptKey): void {
     const key = { job, attempt };
-    // An attempt that has ended would get no answer.
+    // An attempt that has ended is not withdrawn, because the runner process would not answer.
     if (!this.mayHaveStarted(key)) return;
     this.#starts.delete(attemptName(key));
     this.#withdrawals.set(attemptName(key), key);
@@ -264,7 +264,7 @@ class Supervisor implements RunnerSupervisor {
       link.send(leaseRenewalMessage(ms === null ? null : Math.max(0, ms - (performance.now() - at))));
     }
     for (const [name, message] of this.#starts) {
-      // A stopped successor would start if its predecessor has ended meanwhile.
+      // A stopped successor is not sent again, because it would start if its predecessor has ended meanwhile.
       if (message.after === undefined || !this.#stops.has(name)) link.send(message);
     }
     for (const key of this.#withdrawals.values()) link.send({ kind: 'withdraw', key });

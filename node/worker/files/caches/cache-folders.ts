@@ -68,8 +68,8 @@ const FOLDER_NAME = /^(\w+)-(\w+)-(\d+)-(\d+)-(\d+)\.([\da-f-]+)(?:_(\w+))?$/;
 const BOOT_DIGITS = 8;
 
 /**
- * The folders of caches that no job uses at present. A folder is renamed into one job and back, so there are as
- * many of one cache as jobs have used it at the same time.
+ * The cache folders on this machine that no job uses at present. A folder is moved into one job and back by renaming,
+ * so a cache has as many folders as jobs have used it concurrently.
  */
 export class CacheFolders {
   readonly #dependencies: CacheFoldersDependencies;
@@ -147,8 +147,8 @@ export class CacheFolders {
   }
 
   /**
-   * Whether a folder was kept before the machine's last boot. The time alone would miss a wrong clock, and a volume
-   * that has moved to a machine that has run for longer.
+   * Whether a folder was kept before the machine's last boot. The boot id is compared too, because the time alone is
+   * unreliable with a wrong clock, or if the volume has moved to a machine with a longer uptime.
    */
   #isOfAnotherBoot({ boot = this.#boot, usedAt }: Folder): boolean {
     return boot !== this.#boot || usedAt < Date.now() - uptime() * 1000;

@@ -17,7 +17,7 @@ export interface EndedCache extends CacheOfJob {
   readonly outcome: AttemptEnd['outcome'];
   /** Whether the spec asks to store the cache after this outcome. */
   readonly isToStore: boolean;
-  /** Whether a folder of the job is out of the reach of all processes that have fewer rights than this one. */
+  /** Whether no process with fewer rights than this process can reach the given folder of the job. */
   readonly isPrivate: (folder: Stats) => boolean;
 }
 

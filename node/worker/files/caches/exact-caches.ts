@@ -35,14 +35,14 @@ interface Copy {
 const BLOCK_BYTES = 512;
 
 /**
- * Caches of which a job gets exactly what is stored. A folder stays on the machine only while it equals the stored tree:
- * after a job that has not changed it, or whose changes were stored. Such a cache then costs two listings of its folder,
- * instead of writing and hashing every file.
+ * The policy for caches that are not resident, where a job gets exactly what is stored. A folder stays on the machine
+ * only while it equals the stored tree: the job has not changed it, or its changes were stored. Restoring and storing
+ * the cache then costs two listings of its folder, instead of writing and hashing every file.
  */
 export class ExactCaches implements CachePolicy {
   readonly #dependencies: CachePolicyDependencies;
   /**
-   * The copies that running jobs were given, by `lentKey`. The folder of a job that is missing here counts as changed.
+   * The cache contents that running jobs were given, by `lentKey`. A job's folder without an entry counts as changed.
    */
   readonly #lent = new LRUCache<string, Copy>({
     maxSize: LIMITS.treeEntries,
@@ -71,7 +71,7 @@ export class ExactCaches implements CachePolicy {
     const { listing, mayStay } = await inspect(ended);
     if (listing !== null && lent !== undefined && mayStay && (await this.#isUnchanged(ended, lent, listing))) {
       const name = ended.isToStore ? await stored.renew(ended, lent.of.digest) : lent.of;
-      // An unchanged cache can differ only in the times of its folders.
+      // An unchanged cache can differ only in the times of its folders, so only those times are restored.
       const asLent: WantedAttributes = (stats, path) =>
         stats.isDirectory() ? ownAttributes(lent.listing.get(path) ?? stats) : undefined;
       if (name !== null) return () => this.#keep(ended, { of: name, listing }, asLent);
@@ -87,7 +87,7 @@ export class ExactCaches implements CachePolicy {
   async #reuseKept(used: CacheOfJob, found: ContentName, folder: string): Promise<CacheListing | null> {
     const fingerprint = await this.#dependencies.folders.take(cacheIdentityOf(used, found), folder);
     if (fingerprint === null) return null;
-    // A plain process may have left a daemon that still writes to the folder.
+    // A plain process may have left a daemon that still writes to the folder, so the fingerprint is checked.
     const listing = await listFolder(folder).catch(() => null);
     if (listing !== null && fingerprintOf(listing, found.digest) === fingerprint) return listing;
     await this.#dependencies.removeFolder(folder);
@@ -119,7 +119,8 @@ export class ExactCaches implements CachePolicy {
     const current = await stored.current(used);
     if (current?.digest !== digest) return;
     const listing = await listFolder(folder);
-    // Storing touches only the large files, which it links to their blobs.
+    // Storing changes only the ctime of large files, by hard-linking them to their blobs. Any other change means that
+    // the folder differs from the stored tree.
     const touched = findTouched(earlier, listing);
     if (touched === null || !touched.every((path) => (listing.get(path)?.nlink ?? 0) > 1)) return;
     // Storing also turns absolute links into the work folder into relative ones, so these are compared too.
@@ -128,7 +129,8 @@ export class ExactCaches implements CachePolicy {
   }
 
   async #keep(used: CacheOfJob, copy: Copy, wanted: WantedAttributes): Promise<void> {
-    // A node that restarts before the end of the attempt is committed collects the outputs again.
+    // A folder with outputs stays in place, because a node that restarts before the attempt's end is committed collects
+    // the outputs again.
     if (await hasOutputs(used)) return;
     const folder = cacheFolderOf(used);
     const listing = await setAttributes(folder, await copyHardLinks(folder, copy.listing), wanted);

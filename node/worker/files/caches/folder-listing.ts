@@ -67,7 +67,10 @@ export function findTouched(before: CacheListing, after: CacheListing): readonly
   return touched;
 }
 
-/** Returns a hash that records that the folder with this listing had the contents of the tree with this digest. */
+/**
+ * Returns a hash of a folder's listing and the digest of its tree. As long as a new listing gives the same hash, the
+ * folder still has the contents of that tree.
+ */
 export function fingerprintOf(listing: CacheListing, digest: string): string {
   const hash = createHash('sha256').update(digest);
   const numbers = new Float64Array(4 * listing.size);

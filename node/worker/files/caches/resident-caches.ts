@@ -11,7 +11,7 @@ import { listFolder } from './folder-listing.ts';
 import { copyHardLinks } from './set-attributes.ts';
 import type { CacheOfJob } from './stored-caches.ts';
 
-/** A resident cache is stored when it is this much larger than the stored one, so storing costs little in total. */
+/** A resident cache is stored again when it has grown by this factor, which keeps the amortised cost low. */
 const STORED_GROWTH = 1.25;
 /** How long a job waits for a resident cache that an earlier job is storing. */
 const RETURN_WAIT_MS = 30_000;
@@ -21,7 +21,7 @@ const MEASURE_MS = 30_000;
 /** Caches whose folder stays on the machine with all that its jobs have changed, and is stored only now and then. */
 export class ResidentCaches implements CachePolicy {
   readonly #dependencies: CachePolicyDependencies;
-  /** Jobs return a cache in turn, so that those that end together do not all store it. */
+  /** Serialises the storing and keeping of one cache, so that jobs that end together do not all store it. */
   readonly #returning = new KeyedLock<CacheOfJob>(({ job, cache }) => `${job.plan.project} ${cache.key}`);
   /** The digests from which running jobs got their caches, by `originKey`. */
   readonly #origins = new LRUCache<string, string>({ max: LIMITS.machineCaches });
@@ -30,7 +30,7 @@ export class ResidentCaches implements CachePolicy {
     this.#dependencies = dependencies;
   }
 
-  /** Waits for the jobs that are returning this cache, for at most `RETURN_WAIT_MS`. */
+  /** Waits until ended jobs have finished storing and keeping this cache, for at most `RETURN_WAIT_MS`. */
   async untilReturned(used: CacheOfJob): Promise<void> {
     await withTimeout(
       this.#returning.run(used, async () => undefined),
@@ -67,7 +67,8 @@ export class ResidentCaches implements CachePolicy {
       throw new Rejection('tooLarge', `it has more than ${LIMITS.residentCacheBytes} bytes (residentCacheBytes)`);
     let current = await stored.current(ended);
     const isOvertaken = current?.digest !== origin;
-    // The stored cache was removed or replaced while the job ran, perhaps because it is damaged.
+    // The stored cache was removed or replaced while the job ran, perhaps because it is damaged, so this folder is
+    // dropped.
     if (origin !== undefined && isOvertaken) return;
     // Another job has stored a much larger cache meanwhile, which serves the next job better than this folder.
     if (current !== null && isOvertaken && bytes * STORED_GROWTH < current.bytes && !stored.isSuspect(current)) return;
@@ -84,7 +85,8 @@ export class ResidentCaches implements CachePolicy {
 
   #isWorthStoring(bytes: number, current: ContentName | null): boolean {
     if (current === null || this.#dependencies.stored.isSuspect(current)) return true;
-    // A folder that outgrows the limit starts again from the stored one, which must leave it room.
+    // A folder above half of the limit is not stored: one that outgrows the limit is reset to the stored cache, which
+    // must leave room to grow.
     if (bytes > LIMITS.residentCacheBytes / 2) return false;
     return bytes > current.bytes * STORED_GROWTH || Date.now() - current.changedAt > LIMITS.residentCacheTtlMs;
   }

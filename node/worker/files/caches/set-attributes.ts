@@ -52,7 +52,7 @@ export async function setAttributes(
 ): Promise<CacheListing> {
   const result = new Map(listing);
   let changed = 0;
-  // Contents come first, because their folder may lose the permission to reach them.
+  // Children come first, because the new mode of their folder may deny access to them.
   for (const [path, stats] of [...listing].reverse()) {
     const attributes = stats.isSymbolicLink() ? undefined : wanted(stats, path);
     if (attributes === undefined) continue;

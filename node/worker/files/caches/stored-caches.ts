@@ -64,7 +64,7 @@ export class StoredCaches {
     this.#options = options;
   }
 
-  /** Returns what the key of the cache names at present, without fallbacks. */
+  /** Returns the stored cache that the key currently names, ignoring fallback keys. */
   current({ job, cache }: CacheOfJob): Promise<ContentName | null> {
     return this.#dependencies.names.find(job.plan.project, { name: cache.key, fallbacks: [] });
   }
@@ -159,7 +159,8 @@ export class StoredCaches {
    */
   async #putTree({ job, cache, work }: CacheOfJob, attributes: CacheListing | null, stored: BlobName | null) {
     const segments = namesOfPath(cache.path);
-    // The list joins the tree from a folder of its own, because processes of the job may still control the work folder.
+    // The attribute list is written to a separate folder, because processes of the job may still control the work
+    // folder.
     const outputs = attributes === null || attributes.size === 0 ? null : `${work}.attributes`;
     // A link into the work folder of a sandbox becomes relative, so that it also works for plain processes. The script of
     // a GitLab job moves its caches, so there only the absolute link leads to the right file.
@@ -181,7 +182,7 @@ export class StoredCaches {
         ...(hasRelativeLinks && { isIsolated: true }),
       });
       const root = kept === null ? null : await this.#openFolders().find(parseName(kept.rootDigest), segments);
-      // An empty folder would replace what earlier jobs have stored.
+      // An empty folder is refused, because it would replace what earlier jobs have stored.
       if (kept === null || root === null || isEmptyBlob(root))
         throw new Rejection('notFound', `${cache.path} is not a folder with files`);
       return { root, bytes: kept.bytes };

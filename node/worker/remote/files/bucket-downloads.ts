@@ -6,7 +6,7 @@ import { HttpClient } from '../../../platform/http/http-client.ts';
 import { hostOf, isLoopback } from '../../../platform/net/address.ts';
 import { rangeHeader } from '../../../platform/object-storage/target.ts';
 
-/** An address, and the member that it is from. */
+/** A signed URL of a blob in the bucket, with the member that signed it. */
 export interface SignedBlob extends AddressedBlob {
   readonly member: URL;
 }
@@ -27,8 +27,9 @@ const PACE_BYTES = 1024 * 1024;
 const RUNS_AT_ONCE = 8;
 
 /**
- * Reads blobs from the cluster's bucket, at addresses that members have signed. Nothing is repeated here, because the
- * members have every blob too. An address gives access to its blob, so no error may contain one.
+ * Reads blobs from the cluster's bucket, at URLs that members have signed. Nothing is retried here, because members can
+ * serve every blob too: a failure pauses the use of the bucket. A signed URL gives access to its blob, so no error may
+ * contain one.
  */
 export class BucketDownloads {
   readonly #dependencies: BucketDownloadsDependencies;

@@ -32,7 +32,10 @@ export interface BlobRoute<Name extends BlobName = BlobName> {
   readonly parent: BlobRoute | null;
 }
 
-/** The fewest bytes that are requested from their holder. Fewer cost less to relay than a request of their own. */
+/**
+ * The minimum number of bytes that are requested directly from their holder. Relaying fewer bytes is cheaper than a
+ * separate request.
+ */
 const DIRECT_BYTES_MIN = 128 * 1024;
 /**
  * The limit on an answer with a signed address. That includes the session token of the member's credentials, which may
@@ -131,7 +134,7 @@ export class Downloads {
   }
 
   /**
-   * Streams a blob. A transfer that is cut continues at the same byte, at any member.
+   * Streams a blob. An interrupted transfer resumes at the same byte, at any member.
    * @param knownAddress saves the request for an address; it is called late, because addresses expire
    * @throws Rejection `notFound`, `invalidTree`; `WrongCopy` if the bucket may have sent wrong bytes; Fault
    */
@@ -212,7 +215,7 @@ export class Downloads {
       try {
         const all: Uint8Array[] = [];
         for (const { name } of routes) all.push(await readBlob(reader, name, maxBytes));
-        // The connection is used again only after the end of the answer.
+        // The answer is read to its end, because only then can the connection be reused.
         await reader.read();
         return all;
       } finally {
@@ -269,15 +272,15 @@ function expectDeclaredSize(declared: Digest, size: number): void {
 }
 
 /**
- * Turns a member's refusal into a fault. Jobs share transfers, so the job for which this one began may have ended. The
- * others try again, and must not fail.
+ * Turns a member's refusal into a retryable fault. Jobs share transfers, so the job that started this transfer may have
+ * ended, and the remaining jobs must retry instead of failing.
  */
 function rethrowRefusal(error: unknown): never {
   const isRefused = error instanceof Rejection && !['notFound', 'invalidTree', 'tooLarge'].includes(error.code);
   throw isRefused ? new Fault('blobUnavailable', `the member refuses a blob: ${error.message}`) : error;
 }
 
-/** Cuts the routes where the root changes or a request is full. */
+/** Splits the routes into requests, starting a new request when the root changes or the current one is full. */
 function requestsFor(routes: readonly BlobRoute<Digest>[]): readonly (readonly BlobRoute[])[] {
   const requests: {
     readonly root: BlobRoute;

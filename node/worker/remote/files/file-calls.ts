@@ -15,7 +15,7 @@ import { jsonOf, type MemberRequests } from './member-requests.ts';
 const TICKETED_MAX = 20_000;
 const ANSWER_BYTES = 64 * 1024 * 1024;
 
-/** The calls whose answers are JSON, and the tickets that come with them. */
+/** Makes the `FILE_CALLS`, and caches the tickets (see `TicketedBlob`) that come with their answers. */
 export class FileCallClient {
   readonly #requests: MemberRequests;
   readonly #tickets = createLru<string, readonly string[]>(TICKETED_MAX);

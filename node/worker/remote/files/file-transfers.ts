@@ -29,7 +29,7 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
   readonly dataDir: string;
   /** The maximum size of the local cache of input files and layers. Default: as on a member. */
   readonly cacheBytes?: number | undefined;
-  /** The most that input files may take while jobs use them, as in `FileCacheOptions`. */
+  /** The maximum size of the input files that jobs use at one time, as in `FileCacheOptions`. */
   readonly spaceBytes?: number | undefined;
 }
 

@@ -20,7 +20,10 @@ const PATIENCE_MS = 60_000;
 const PAUSES = { minMs: 50, maxMs: 5_000 };
 const PLACEMENT_BYTES = 1024 * 1024;
 const PROBLEM_BYTES = 64 * 1024;
-/** A request is sent again after a silence of this share of the patience, plus the time to store what it has sent. */
+/**
+ * The settings of hedged requests. A request is duplicated after a silence of `share` times the retry time
+ * (`patienceMs`), plus the time that the member needs to store what was sent.
+ */
 const OVERLAP = { share: 1 / 6, storedBytesPerMs: 10_000, requestsMax: 4 };
 
 /** JSON, a few bytes, or a function that returns the bytes for each try. */
@@ -52,8 +55,9 @@ export class MemberRequests {
   }
 
   /**
-   * Sends a request. A silent member may be dead or only slow, so its request stays open while the next is sent, and
-   * the first success counts. Only the first request decides on a failure, because a copy may exceed a limit.
+   * Sends a hedged request. A silent member may be dead or only slow, so its request stays open while a duplicate goes
+   * to the next member, and the first success counts. Only a failure of the original request is thrown, because a
+   * duplicate may exceed a limit.
    * @param path below `FILES_PATH`, with the query
    * @param holder gets the first request instead of the current address, unless it has failed since it was chosen
    * @throws the member's Rejection or Fault; Fault `peerUnreachable`
@@ -106,7 +110,7 @@ export class MemberRequests {
     throw await errorOf(answer);
   }
 
-  /** Repeats a step as `retries` decides. */
+  /** Runs a step, and retries it as `retries` decides. */
   async repeat<Result>(step: () => Promise<Result>, patienceMs?: number): Promise<Result> {
     const awaitRetry = this.retries(patienceMs);
     for (;;) {
@@ -126,14 +130,14 @@ export class MemberRequests {
     let used = this.#addresses.current;
     return async (error) => {
       if (!(error instanceof Fault)) throw error;
-      // The size depends on the job, so another machine would not help.
+      // If every address refuses the size, the job is at fault, and another machine would not help.
       if (error instanceof ProxyRefusal && error.status === 413 && ++refusals >= this.#addresses.count)
         throw new Rejection('tooLarge', error.message);
       // A member that is busy with other workers is worth waiting for.
       if (hasTime === undefined || error.code === 'overloaded') hasTime = patience(patienceMs, () => performance.now());
       if (!hasTime()) throw error;
       this.#addresses.failed(used);
-      // The job shows why it waits, and then asks the next member.
+      // These errors go to the caller, which shows why the job waits, and then retries at the next member.
       if (error.code === 'blobUnavailable' || error.code === 'bucketUnavailable') throw error;
       await sleep(backoffMs(count, PAUSES) * Math.random());
       count += 1;

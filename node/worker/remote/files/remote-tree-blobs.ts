@@ -27,7 +27,7 @@ interface FoundFile {
 const FOLDER_BYTES = 16 * 1024 * 1024;
 const AHEAD_BYTES = 8 * 1024 * 1024;
 const OWN_BYTES = 16 * 1024 * 1024;
-/** Memory for runs from the bucket, some of whose files have not been written yet. */
+/** The memory for runs (byte ranges of packs) from the bucket whose files have not all been written yet. */
 const RUN_BYTES = 128 * 1024 * 1024;
 
 /** The blobs of the cluster for the trees that a worker is writing or storing. */
@@ -38,7 +38,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
   readonly own = bytesCache(OWN_BYTES);
   readonly #dependencies: RemoteTreeBlobsDependencies;
   readonly #folders = bytesCache(FOLDER_BYTES);
-  /** What members have sent with the roots of trees, by hash. */
+  /** The blobs that members have prefetched along with the roots of trees, by hash. */
   readonly #ahead = bytesCache(AHEAD_BYTES);
   readonly #trees = new Map<TreeRoutes, TreeInBucket>();
   readonly #memoryForRuns = { freeBytes: RUN_BYTES };
@@ -147,7 +147,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
   inMemory(name: BlobName): Uint8Array | undefined {
     if (isEmptyBlob(name)) return new Uint8Array();
     const bytes = this.own.get(name.hash) ?? this.#folders.get(name.hash) ?? this.#ahead.get(name.hash);
-    // The member explains why a wrong size is refused.
+    // A request with a wrong size is treated as a cache miss, so that a member refuses it with an explanation.
     return bytes !== undefined && isWanted(name, bytes.length) ? bytes : undefined;
   }
 
@@ -197,8 +197,8 @@ export class RemoteTreeBlobs implements TreeBlobs {
   }
 
   /**
-   * Returns the route to a folder. One with the caller's size is preferred, so that a wrong size in the tree of one job
-   * does not affect another job.
+   * Returns the route to a folder. A route that declares the requested size is preferred, so that a wrong size in the
+   * tree of one job does not affect another job.
    */
   #routeToFolder(name: BlobName): BlobRoute {
     const routes = Array.from(this.#trees.keys()).flatMap((tree) => tree.toFolder(name) ?? []);

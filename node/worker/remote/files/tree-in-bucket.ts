@@ -21,6 +21,7 @@ export interface TreeInBucketDependencies {
   readonly clock: () => number;
 }
 
+/** A byte range of a pack in the bucket, which holds several consecutive files and is downloaded with one request. */
 interface Run {
   readonly addressed: AddressedRun;
   readonly member: URL;
@@ -37,8 +38,8 @@ interface FileInRun {
 }
 
 /**
- * The smallest tree that is loaded from the bucket. The addresses of a smaller one would cost a member more than its
- * files.
+ * The smallest tree that is loaded from the bucket. For a smaller tree, providing the addresses would cost a member
+ * more than sending the files.
  */
 const SMALLEST_TREE = { files: 64, bytes: 1024 * 1024 };
 
@@ -91,8 +92,8 @@ export class TreeInBucket {
   }
 
   /**
-   * Locates the tree once enough bytes were needed, so that a job that lacks only a few does not even pay for the
-   * decision.
+   * Locates the tree only once enough bytes have been requested, so that a job that lacks only a few files does not pay
+   * for checking all of them against the cache.
    */
   async #locateIfWorthwhile(needed: readonly Digest[]): Promise<void> {
     for (const { size } of needed) this.#neededBytes += size;

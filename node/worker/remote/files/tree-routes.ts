@@ -41,7 +41,8 @@ export class TreeRoutes {
 
   /**
    * Adds the routes to the entries of a folder.
-   * @param origin who made the folder; members do not know one of the worker, so each of its files has a ticket
+   * @param origin who made the folder. Members do not know a folder that the worker made, so each of its files is
+   * requested with its own ticket.
    */
   add({ hash }: BlobName, { files, directories }: Directory, origin: 'cluster' | 'worker'): void {
     const folder = this.#folders.get(hash) ?? null;

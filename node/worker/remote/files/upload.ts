@@ -42,7 +42,10 @@ interface Receipted {
   readonly receipt: string;
 }
 
-/** Sends the blobs of one tree to members, which check their hashes, and collects the receipts. */
+/**
+ * Sends the blobs of one tree to members, which check their hashes. Each answer has a receipt for the stored blobs, and
+ * the combined receipt is later exchanged for a seal (see `Sealed`).
+ */
 export class TreeUploader {
   readonly #requests: MemberRequests;
   readonly #slots: Semaphore;
@@ -114,7 +117,7 @@ export class TreeUploader {
   }
 
   /**
-   * Sends the file with one request, and in parts if that is cut.
+   * Sends a file with one request. If that is interrupted, the file is sent again as a resumable upload in parts.
    * @throws as `put`; Rejection `invalidTree` if the file has become shorter; a system error
    */
   async putFile(digest: Digest, path: string): Promise<void> {
@@ -177,8 +180,8 @@ export class TreeUploader {
 
   async #post<Answer = Receipted>(name: string, query: Query, source: Source): Promise<Answer> {
     let failure: Error | null = null;
-    // The request ends normally after a failure of the file, which would otherwise look like one of the network.
-    // Only reads are guarded, because a request that fails throws its error into the generator.
+    // An error in reading the file ends the body normally and is thrown afterwards, or it would look like a network
+    // error. Only the reads are guarded, because a failed request throws its own error into the generator.
     const body = async function* (): AsyncGenerator<Uint8Array, void> {
       const chunks = new ByteReader(source());
       const next = () => chunks.read().catch((error: unknown) => void (failure = error as Error));
@@ -203,7 +206,7 @@ export class TreeUploader {
 }
 
 async function* readFileRange(path: string, start: number, end: number): AsyncGenerator<Uint8Array, void> {
-  // The files of another user are given by the path of an open file, which is a link.
+  // The files of another user are passed as /proc paths of open descriptors, which are symlinks that must be followed.
   await using file = await open(path, path.startsWith('/proc/') ? 'r' : READ_ONLY);
   for (let position = start; position < end;) {
     const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, end - position));

@@ -20,7 +20,7 @@ export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
  * these attempts fit into that time.
  */
 const QUICK = { attempts: 8, everyMs: 500 } as const;
-/** How long a connection that has opened second is kept. */
+/** How long an opened connection is kept as a spare before it is closed unused. */
 const SPARE_MS = 2_000;
 
 export interface DialerDependencies<Opened> {
@@ -32,8 +32,8 @@ export interface DialerDependencies<Opened> {
 }
 
 /**
- * Opens the connections of a session. An attempt does not wait for the previous one, because a load balancer may have
- * led that to a dead member. Attempts that lose the race are not cancelled: if the winner's member is slow, a later
+ * Opens the connections of a session. An attempt does not wait for the previous attempt, which a load balancer may have
+ * routed to a dead member. Attempts that lose the race are not cancelled: if the winner's member is slow, a later
  * connection replaces it.
  */
 export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {

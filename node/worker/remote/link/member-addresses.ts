@@ -19,8 +19,8 @@ export interface AddressOptions {
 const STALL_MS = 60_000;
 const CONNECT_MS = 5_000;
 /**
- * How long an idle connection is kept. Load balancers close one after a minute or so, and a request that crosses the
- * close fails.
+ * How long an idle connection is kept. Load balancers close idle connections after a minute or so, and a request that
+ * races with that close fails.
  */
 const IDLE_MS = 20_000;
 

@@ -147,7 +147,8 @@ export class MemberSession {
         if (!signal.aborted) logger.info({ url, reason: message }, 'the connection has ended');
       } catch (error) {
         if (!(error instanceof Rejection || error instanceof Fault)) throw error;
-        // A member that is catching up may know an earlier place. The next connection gets a verdict that is current.
+        // A member that is catching up may know only an outdated place (see `PLACES_HEADER`), so a conflict is not
+        // final here. The next connection gets a current verdict.
         const failure = error.code === 'conflict' ? new Fault('peerUnreachable', error.message) : error;
         if (!signal.aborted) this.#failed(failure);
       }
@@ -155,7 +156,7 @@ export class MemberSession {
   }
 
   #failed(error: SessionFailure): void {
-    // Another attempt has succeeded meanwhile.
+    // The failure is irrelevant if another attempt has succeeded meanwhile.
     if (this.#open?.signal.aborted === false) return;
     const { unreachableMs } = this.#options;
     const withoutMemberMs = performance.now() - this.#connectedAt;
