@@ -30,7 +30,9 @@ const lineInputsSchema = inputsSchema.extend({
 /** One line of a batch: a job spec that may have a `ref`, and may refer to earlier lines by theirs. */
 export const batchLineSchema = jobSpecSchema
   .extend({
-    ref: lineName.optional().describe(`Its name within the batch, of at most ${LIMITS.batchRefLength} characters.`),
+    ref: lineName
+      .optional()
+      .describe(`A name for the job within the batch, of at most ${LIMITS.batchRefLength} characters.`),
     dependsOn: z.array(lineDependencySchema).max(LIMITS.dependencies).optional(),
     inputs: lineInputsSchema.optional(),
   })

@@ -20,10 +20,12 @@ export const UNNAMED_MS = 10 * 60_000;
 const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
 
 const cacheSchema = z.strictObject({
-  key: contentName.describe('Any text of one line. Jobs of one project with the same key share the cache.'),
+  key: contentName.describe(
+    'The key of the cache: any text of one line. Jobs of one project with the same key share the cache.',
+  ),
   path: relativePath
     .refine((path) => namesOfPath(path).length > 0, 'must be a folder below the work folder')
-    .describe('The folder, relative to the work folder.'),
+    .describe('The folder to cache, relative to the work folder.'),
   fallback: z
     .array(contentName)
     .max(LIMITS.nameFallbacks)
@@ -33,7 +35,7 @@ const cacheSchema = z.strictObject({
     .enum(['both', 'read', 'write', 'resident'])
     .optional()
     .describe(
-      '`read`: only restore the folder. `write`: only store it. `resident`: a machine passes on all changes to its next job, also those of a failed one, and stores the folder only when it has grown. Default: `both`.',
+      'How the job uses the cache. `read`: the folder is only restored. `write`: it is only stored. `resident`: a machine passes all changes on to its next job, even those of a failed job, and stores the folder only when it has grown. Default: `both`.',
     ),
   on: z
     .enum(['succeeded', 'failed', 'finished'])

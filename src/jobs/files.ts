@@ -33,7 +33,7 @@ export function expectInside(path: string): void {
 }
 
 export const inputsSchema = z.strictObject({
-  rootDigest: readBy(parseFileName).optional().describe('The root digest of a tree, for example `sha256:…`.'),
+  rootDigest: readBy(parseFileName).optional().describe('The root digest of the tree of input files, as `sha256:…`.'),
   subtree: z
     .strictObject({ path: relativePath, at: relativePath })
     .optional()
@@ -42,12 +42,12 @@ export const inputsSchema = z.strictObject({
     .array(z.strictObject({ job: jobReference, at: relativePath.optional() }))
     .max(LIMITS.dependencies)
     .optional()
-    .describe('Outputs of jobs that it depends on, each in the folder `at`, or at the root.'),
+    .describe('Jobs that this job depends on and whose outputs it gets, each in the folder `at`, or else at the root.'),
   folders: z
     .array(relativePath)
     .max(LIMITS.outputPatterns)
     .optional()
-    .describe('Folders that exist when it starts. They are created unless the trees contain them.'),
+    .describe('Folders that must exist when the job starts. They are created unless the trees contain them.'),
   writable: z.boolean().optional().describe('Gives the job its own writable copies of the files. Default: read-only.'),
 });
 

@@ -24,14 +24,14 @@ export const imageName = z
   .regex(IMAGE_NAME, 'must be the name of an image, as debian:12 or registry.example.com/team/app:1');
 
 const imageSchema = z.strictObject({
-  name: imageName.describe('For example `debian:12`, `registry.example.com/team/app@sha256:…`.'),
+  name: imageName.describe('The name of the image, such as `debian:12` or `registry.example.com/team/app@sha256:…`.'),
   entrypoint: commandWords
     .optional()
-    .describe("Replaces the image's entrypoint. Empty: `command` is the program itself."),
-  user: shortText.min(1).optional().describe('A name or number, or `USER:GROUP`.'),
+    .describe("Replaces the image's entrypoint. If the list is empty, `command` is run directly."),
+  user: shortText.min(1).optional().describe('The user that the container runs as: a name, a number, or `USER:GROUP`.'),
   credentials: secretName
     .optional()
-    .describe('The name of a secret of its project with `USER:PASSWORD` for the registry.'),
+    .describe("The name of a secret of the job's project that contains `USER:PASSWORD` for the registry."),
 });
 
 const serviceSchema = z.strictObject({
@@ -67,12 +67,14 @@ const helperSchema = z.strictObject({
     .min(1)
     .optional()
     .describe(
-      'Runs before the services and `command`, which start only if it succeeds. It can give them variables in the files of the folder `$QUORATE_VARIABLES`.',
+      'A command that runs before the services and `command`, which start only if it succeeds. It can give them variables in the files of the folder `$QUORATE_VARIABLES`.',
     ),
   after: commandWords
     .min(1)
     .optional()
-    .describe('Runs after `command`, whose exit code is in `$QUORATE_EXIT_CODE`. If it fails, the job fails.'),
+    .describe(
+      'A command that runs after `command`, whose exit code is in `$QUORATE_EXIT_CODE`. If it fails, the job fails.',
+    ),
 });
 
 /** Where a job in a sandbox or an image sees its folders. Tools write these paths into their results. */
@@ -87,7 +89,7 @@ export const isolationFields = {
     .enum(['process', 'sandbox'])
     .optional()
     .describe(
-      '`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides.',
+      'How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides.',
     ),
   image: z
     .union([imageName, imageSchema], 'must be the name of an image, or an object with its name')
@@ -107,7 +109,7 @@ export const isolationFields = {
     .literal(true)
     .optional()
     .describe(
-      'In a sandbox or an image, the folder `builds` of its work folder is also at `/builds`, where its services see it too.',
+      'In a sandbox or an image, makes the folder `builds` of the work folder also available at `/builds`, for the job and its services.',
     ),
   network: z
     .enum(['outgoing', 'none'])

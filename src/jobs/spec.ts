@@ -122,11 +122,11 @@ export const dependencyEnd = z.enum(['succeeded', 'failed', 'finished']);
 export const dependencyOn = dependencyEnd
   .optional()
   .describe(
-    'The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`.',
+    'The final state that the dependency must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`.',
   );
 export const dependencySchema = z
   .strictObject({
-    job: jobReference.describe('The id of the job.'),
+    job: jobReference.describe('The id of the job to wait for.'),
     on: dependencyOn,
   })
   .meta({ title: 'Dependency' });
@@ -143,16 +143,18 @@ export const jobSpecSchema = z.strictObject({
   name: shortText.min(1).optional().describe('A display name; need not be unique.'),
   project: identifier
     .optional()
-    .describe("The project that it runs for. Default: that of a team's token, or `default`."),
-  queue: identifier.optional().describe('The queue that it waits in. Default: `default`.'),
-  labels: labelsSchema.optional().describe('Lists and events can be filtered by them.'),
+    .describe("The project of the job. Default: the project of a team's token, or else `default`."),
+  queue: identifier.optional().describe('The queue that the job waits in. Default: `default`.'),
+  labels: labelsSchema.optional().describe('Labels by which lists of jobs and events can be filtered.'),
   env: environment
     .optional()
     .describe('Environment variables, in addition to `PATH`, `HOME` and the others that every job gets.'),
   baseEnv: z
     .enum(['usual', 'none'])
     .optional()
-    .describe('`none`: the job gets only `env` and its secrets, and PATH if these do not set it.'),
+    .describe(
+      'With `none`, the job gets no variables except `env` and its secrets, and `PATH` if these do not set it.',
+    ),
   commandLine: z
     .boolean()
     .optional()
@@ -161,25 +163,25 @@ export const jobSpecSchema = z.strictObject({
     .enum(['own', 'project'])
     .optional()
     .describe(
-      'What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may.',
+      "What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may.",
     ),
   secrets: secretNames
     .optional()
-    .describe('Names of secrets of its project. They are set in its environment and masked in its log.'),
-  workdir: relativePath.optional().describe('The directory that it starts in, relative to its work folder.'),
-  stdin: wellFormed.optional().describe('The contents of its standard input. Default: empty.'),
-  inputs: inputsSchema.optional().describe('The files in its work folder when it starts.'),
+    .describe("Names of secrets of the job's project. They are set in its environment and masked in its log."),
+  workdir: relativePath.optional().describe('The directory that the job starts in, relative to its work folder.'),
+  stdin: wellFormed.optional().describe("The contents of the job's standard input. Default: empty."),
+  inputs: inputsSchema.optional().describe("The files in the job's work folder when it starts."),
   outputs: outputsSchema
     .optional()
-    .describe('Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`.'),
+    .describe('Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`.'),
   caches: cachesSchema
     .optional()
-    .describe('Folders that are restored from earlier jobs of its project, and stored for later ones.'),
-  resources: resourcesSchema.optional().describe('The resources that it needs. Default: one processor.'),
+    .describe('Folders that are restored from earlier jobs of the same project, and stored for later ones.'),
+  resources: resourcesSchema.optional().describe('The resources that the job needs. Default: one processor.'),
   limits: attemptLimitsSchema
     .optional()
     .describe(
-      'Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit.',
+      'Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit.',
     ),
   constraints: z
     .array(readBy(parseConstraint))
@@ -191,23 +193,27 @@ export const jobSpecSchema = z.strictObject({
     .max(LIMITS.constraints)
     .optional()
     .describe(
-      'Ids of runners, as in `attempts`. The job does not run on them, unless no other runner could take it when it is submitted.',
+      'The ids of runners to avoid, as in `attempts`. The job does not run on them, unless no other runner could run it when it is submitted.',
     ),
   priority: z
     .int()
     .min(0)
     .max(LIMITS.priorityMax)
     .optional()
-    .describe(`From 0 to ${LIMITS.priorityMax}; higher priorities run first.`),
+    .describe(`The priority of the job, from 0 to ${LIMITS.priorityMax}; higher priorities run first.`),
   timeout: timeLimit.optional().describe('A duration: how long one attempt may run.'),
   idleTimeout: duration(1000, LIMITS.timeoutMaxMs)
     .optional()
-    .describe('A duration of at least `1s`: how long it may run without writing to stdout or stderr.'),
+    .describe('A duration of at least `1s`: how long an attempt may run without writing to stdout or stderr.'),
   cancelGracePeriod: duration(0, LIMITS.cancelGraceMaxMs)
     .optional()
-    .describe('A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`.'),
-  queueTimeout: timeLimit.optional().describe('A duration: how long it may wait in the queue before it is `expired`.'),
-  notBefore: givenTime.optional().describe('It is not queued before this time, which needs an offset.'),
+    .describe('A duration of at most `1h`: the time between TERM and KILL when the job is cancelled. Default: `5s`.'),
+  queueTimeout: timeLimit
+    .optional()
+    .describe('A duration: how long the job may wait in the queue before it is `expired`.'),
+  notBefore: givenTime
+    .optional()
+    .describe('The job is not queued before this time, which must include an offset from UTC.'),
   dependsOn: z
     .array(dependencySchema)
     .max(LIMITS.dependencies)
@@ -216,11 +222,11 @@ export const jobSpecSchema = z.strictObject({
     .describe(
       'Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled.',
     ),
-  group: groupReference.optional().describe('The id of an open group.'),
+  group: groupReference.optional().describe('The id of an open group to add the job to.'),
   parent: jobReference
     .optional()
     .describe(
-      'The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job.',
+      'The id of the parent job, whose cancellation also cancels this job. Default for submissions from inside a job: that job.',
     ),
   awaitedBy: jobReference
     .optional()
@@ -231,7 +237,9 @@ export const jobSpecSchema = z.strictObject({
   resourceGroup: identifier
     .optional()
     .describe('Of all jobs of a project with the same resource group, only one is queued or running at a time.'),
-  retry: retrySchema.optional().describe('`never`: at most one attempt, even when its machine is lost.'),
+  retry: retrySchema
+    .optional()
+    .describe('When the job is retried. With `never`, it has at most one attempt, even if its machine is lost.'),
   infeasible: z
     .enum(['wait', 'refuse'])
     .optional()
@@ -240,11 +248,11 @@ export const jobSpecSchema = z.strictObject({
     ),
   retention: duration(1000, LIMITS.retentionMaxMs)
     .optional()
-    .describe('A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`.'),
+    .describe('A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`.'),
   outputsRetention: duration(1000, LIMITS.retentionMaxMs)
     .optional()
     .describe(
-      'A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`.',
+      "A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`.",
     ),
 });
 z.globalRegistry.add(jobSpecSchema, { title: 'JobSpec' });

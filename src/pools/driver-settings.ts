@@ -15,7 +15,9 @@ export const commandOptions = z.strictObject({
       }
     })
     .optional()
-    .describe('Values for the program. One whose key ends in `Secret` names a secret, whose value the program gets.'),
+    .describe(
+      'Values to pass to the program. If a key ends in `Secret`, its value names a secret, and the program gets the value of that secret.',
+    ),
 });
 
 export type CommandOptions = z.output<typeof commandOptions>;
@@ -27,19 +29,19 @@ export const slurmOptions = z.strictObject({
     .string()
     .regex(/^\w[\w.,+-]{0,255}$/, 'must be the name of a partition, or several with commas')
     .optional()
-    .describe('Default: that of Slurm.'),
-  account: slurmName.optional().describe('The account that is charged.'),
-  qos: slurmName.optional().describe('The quality of service.'),
+    .describe('The Slurm partition, or several separated by commas. Default: the default partition of Slurm.'),
+  account: slurmName.optional().describe('The Slurm account that is charged.'),
+  qos: slurmName.optional().describe('The Slurm quality of service (QOS).'),
   constraint: z
     .string()
     .regex(/^[\w[(][\w.,:=&|*()[\]+-]{0,255}$/, 'must be an expression of features, such as "intel&ib"')
     .optional()
-    .describe('The features that a node must have.'),
+    .describe('The features that a Slurm node must have.'),
   gres: z
     .string()
     .regex(/^\w[\w.,:/+-]{0,255}$/, 'must be a list of generic resources, such as "gpu:a100:2"')
     .optional()
-    .describe('Generic resources. Default: `gpu:N` for the GPUs of the machine.'),
+    .describe('The generic resources (GRES) to request. Default: `gpu:N` for the GPUs of the machine.'),
 });
 
 export type SlurmOptions = z.output<typeof slurmOptions>;
@@ -83,19 +85,26 @@ const podTemplate = z
 
 export const kubernetesOptions = z
   .strictObject({
-    image: text.min(1).describe('An image whose entry point is `quorate`.'),
+    image: text.min(1).describe('The image of the workers. Its entrypoint must be `quorate`.'),
     namespace: z
       .string()
       .regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, 'must be the name of a namespace')
       .optional()
-      .describe('Of the Pods. Default: that of the engine.'),
+      .describe('The namespace of the Pods. Default: the namespace of the engine.'),
     template: podTemplate.optional().describe('A Pod template, which is merged with the container `worker`.'),
-    gpuResource: text.min(1).optional().describe('The name of GPUs in Kubernetes. Default: `nvidia.com/gpu`.'),
+    gpuResource: text
+      .min(1)
+      .optional()
+      .describe('The name of the Kubernetes resource for GPUs. Default: `nvidia.com/gpu`.'),
     server: z
       .url({ protocol: /^https$/ })
       .optional()
-      .describe('The API server, if it is not that of the engine.'),
-    serverCa: z.string().max(CERTIFICATES_LENGTH).optional().describe('The certificates of `server`, as PEM.'),
+      .describe('The URL of the Kubernetes API server. Default: the server of the engine.'),
+    serverCa: z
+      .string()
+      .max(CERTIFICATES_LENGTH)
+      .optional()
+      .describe('The CA certificates that verify `server`, in PEM format.'),
     tokenSecret: secretName.optional().describe('The secret with the bearer token for `server`.'),
   })
   .refine(({ server, tokenSecret }) => (server === undefined) === (tokenSecret === undefined), {
@@ -124,24 +133,36 @@ const NOMAD_JOB_FIELDS = [
 
 export const nomadOptions = z
   .strictObject({
-    namespace: nomadName.optional().describe('Default: `default`.'),
-    region: nomadName.optional().describe('Default: that of the agent.'),
+    namespace: nomadName.optional().describe('The Nomad namespace. Default: `default`.'),
+    region: nomadName.optional().describe('The Nomad region. Default: the region of the agent.'),
     tokenSecret: secretName.optional().describe('The secret with the ACL token.'),
-    job: nomadName.optional().describe('A parameterized job of your own. Default: the driver registers one.'),
+    job: nomadName
+      .optional()
+      .describe('The name of your own parameterized Nomad job. Default: the driver registers one.'),
     taskDriver: z
       .enum(['exec', 'raw_exec', 'docker'])
       .optional()
-      .describe('Default: `docker` with an image, otherwise `exec`.'),
-    image: shortText.min(1).optional().describe('An image with `/bin/sh` and `quorate`.'),
-    datacenters: z.array(shortText.min(1)).min(1).max(NOMAD_LIST_LENGTH).optional().describe('Default: all.'),
-    nodePool: nomadName.optional().describe('Default: that of the namespace.'),
+      .describe('The Nomad task driver. Default: `docker` with an image, otherwise `exec`.'),
+    image: shortText.min(1).optional().describe('The image of the workers. It must contain `/bin/sh` and `quorate`.'),
+    datacenters: z
+      .array(shortText.min(1))
+      .min(1)
+      .max(NOMAD_LIST_LENGTH)
+      .optional()
+      .describe('The Nomad datacenters to use. Default: all.'),
+    nodePool: nomadName.optional().describe('The Nomad node pool. Default: the node pool of the namespace.'),
     constraints: z
       .array(z.strictObject({ attribute: shortText, operator: shortText.optional(), value: shortText.optional() }))
       .max(NOMAD_LIST_LENGTH)
       .optional()
-      .describe('As in a job of Nomad.'),
-    mhzPerCpu: z.int().min(1).max(100_000).optional().describe('Reserves CPU time instead of whole cores.'),
-    gpuDevice: shortText.min(1).optional().describe('The name of GPUs in Nomad. Default: `nvidia/gpu`.'),
+      .describe('Placement constraints, as in a Nomad job.'),
+    mhzPerCpu: z
+      .int()
+      .min(1)
+      .max(100_000)
+      .optional()
+      .describe('The CPU time to reserve for each processor, in MHz. Default: whole cores are reserved.'),
+    gpuDevice: shortText.min(1).optional().describe('The name of the Nomad device for GPUs. Default: `nvidia/gpu`.'),
   })
   .superRefine((options, context) => {
     const refuse = (field: string, message: string): void =>
@@ -180,12 +201,12 @@ export const ec2Options = z
     launchTemplateVersion: z
       .union([z.int().min(1), z.enum(['$Latest', '$Default'])])
       .optional()
-      .describe('Default: `$Default`.'),
-    image: ec2Id('ami').optional().describe('It must run its user data as a script.'),
+      .describe('The version of the launch template. Default: `$Default`.'),
+    image: ec2Id('ami').optional().describe('The id of the AMI. It must run its user data as a script.'),
     instanceTypes: ec2List(
       z.string().regex(/^[a-z0-9-]{1,32}\.[a-z0-9-]{1,32}$/, 'must be a type such as m7i.large'),
-    ).describe('In the order of preference.'),
-    subnets: ec2List(ec2Id('subnet')).describe('One for each zone, in the order of preference.'),
+    ).describe('The instance types, in order of preference.'),
+    subnets: ec2List(ec2Id('subnet')).describe('The subnets, one for each availability zone, in order of preference.'),
     securityGroups: ec2List(ec2Id('sg')),
     instanceProfile: z
       .string()
@@ -204,9 +225,13 @@ export const ec2Options = z
       .string()
       .max(EC2_SETUP_LENGTH)
       .optional()
-      .describe('Shell text that runs on the instance before the worker.'),
-    program: ec2List(z.string().min(1).max(256)).describe('The words that run `quorate` on the instance.'),
-    accessKeyIdSecret: secretName.optional().describe('Default: the credentials of the member.'),
+      .describe('Shell commands that run on the instance before the worker starts.'),
+    program: ec2List(z.string().min(1).max(256)).describe(
+      'The command that runs `quorate` on the instance, as a list of words.',
+    ),
+    accessKeyIdSecret: secretName
+      .optional()
+      .describe('The secret with the AWS access key id. Default: the credentials of the member.'),
     secretAccessKeySecret: secretName.optional(),
     sessionTokenSecret: secretName.optional(),
   })
@@ -245,7 +270,7 @@ const engine = z
   .string()
   .regex(/^[A-Za-z0-9][\w.-]{0,63}$/, 'must be a name of letters, digits and ._-')
   .optional()
-  .describe('The name of an engine in the configuration of members. Default: the kind.');
+  .describe('The name of an engine in the configuration of the members. Default: the value of `kind`.');
 
 export const driverSchema = z.discriminatedUnion(
   'kind',

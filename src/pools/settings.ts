@@ -53,17 +53,25 @@ const url = shortText.regex(
 
 const machineSchema = z
   .strictObject({
-    cpu: z.number().min(0.001).max(LIMITS.workerUnits).describe('The processors that each machine offers to jobs.'),
-    memory: size(LIMITS.memoryLimitMinBytes, LIMITS.workerMemoryBytes).describe('The memory that it offers to jobs.'),
+    cpu: z
+      .number()
+      .min(0.001)
+      .max(LIMITS.workerUnits)
+      .describe('The number of processors that each machine offers to jobs.'),
+    memory: size(LIMITS.memoryLimitMinBytes, LIMITS.workerMemoryBytes).describe(
+      'The memory that each machine offers to jobs.',
+    ),
     gpu: z.int().min(0).max(LIMITS.workerUnits).optional(),
     disk: size(0, LIMITS.workerDiskBytes)
       .optional()
-      .describe('Without it, no machine is started for a job that requests disk space.'),
+      .describe(
+        'The disk space that each machine offers to jobs. Without it, no machine is started for a job that requests disk space.',
+      ),
     custom: z
       .record(identifier, z.number().positive().max(LIMITS.workerCustomUnits))
       .refine((all) => Object.keys(all).length <= LIMITS.customResources, `at most ${LIMITS.customResources} kinds`)
       .optional()
-      .describe('Amounts of custom resources.'),
+      .describe('The amounts of custom resources that each machine offers to jobs.'),
     labels: z
       .record(
         identifier.refine((name) => !SET_BY_WORKER.test(name), 'is a label that the worker sets itself'),
@@ -71,20 +79,25 @@ const machineSchema = z
       )
       .refine((all) => Object.keys(all).length <= LIMITS.labels, `at most ${LIMITS.labels} labels`)
       .optional()
-      .describe('`os` and `arch` are `linux` and `amd64` by default; with the driver `local`, those of the member.'),
-    devices: z.array(z.string()).optional().describe('Each as for the flag `--device`.'),
+      .describe(
+        'The labels of each machine. `os` and `arch` default to `linux` and `amd64`, or with the driver `local` to those of the member.',
+      ),
+    devices: z
+      .array(z.string())
+      .optional()
+      .describe('The devices of each machine, in the format of the flag `--device`.'),
     isolation: z
       .array(z.enum(ISOLATIONS))
       .min(1)
       .max(ISOLATIONS.length)
       .optional()
       .describe(
-        'What works on its machines; the first is the default for jobs. Without it, only `process` is relied on.',
+        'The isolation modes that work on the machines; the first is the default for jobs. Default: only `process` is assumed to work.',
       ),
     privileged: z
       .boolean()
       .optional()
-      .describe('Allows privileged services, which are root on the machine. Its worker must run as root.'),
+      .describe('Allows privileged services, which are root on the machine. The worker must run as root.'),
   })
   .refine(({ privileged, isolation }) => !privileged || isolation?.includes('image'), {
     path: ['privileged'],
@@ -98,9 +111,16 @@ const machineSchema = z
   });
 
 const periodSchema = z.strictObject({
-  days: z.array(z.enum(DAYS)).min(1).max(DAYS.length).optional().describe('On which it begins. Default: all.'),
+  days: z
+    .array(z.enum(DAYS))
+    .min(1)
+    .max(DAYS.length)
+    .optional()
+    .describe('The days of the week on which the period begins. Default: all.'),
   from: timeOfDay.refine((time) => time !== '24:00', 'must be before 24:00'),
-  to: timeOfDay.describe('If it is not after `from`, the period ends on the next day.'),
+  to: timeOfDay.describe(
+    'The time of day at which the period ends. If it is not after `from`, the period ends on the next day.',
+  ),
   timeZone: shortText.refine(isTimeZone, 'must be an IANA name, such as "Europe/Stockholm"').default('UTC'),
   spare: machines,
 });
@@ -112,13 +132,15 @@ export const poolFileSchema = z
     url: z
       .union([url, z.array(url).min(1).max(LIMITS.members)], 'must be a URL without a path, or a list of them')
       .optional()
-      .describe('How workers reach the API. Default: the addresses of the members, if other machines can use them.'),
+      .describe(
+        'The URLs at which workers reach the API. Default: the addresses of the members, if other machines can use them.',
+      ),
     ca: z
       .string()
       .refine((pem) => pem.includes('-----BEGIN CERTIFICATE-----'), 'must be the text of certificates, as PEM')
       .refine((pem) => !pem.includes('PRIVATE KEY'), 'must not contain a private key')
       .optional()
-      .describe('The certificates that workers check members with, as PEM.'),
+      .describe('The CA certificates with which workers verify the members, in PEM format.'),
     projects: z
       .array(
         z
@@ -128,38 +150,46 @@ export const poolFileSchema = z
       .min(1)
       .max(LIMITS.grantNames)
       .optional()
-      .describe('The projects whose jobs it runs. Default: all.'),
-    min: machines.default(0).describe('Machines that it keeps even without jobs.'),
-    max: machines.describe('Machines that it may have.'),
+      .describe('The projects whose jobs the pool runs. Default: all.'),
+    min: machines.default(0).describe('The number of machines that the pool keeps even without jobs.'),
+    max: machines.describe('The maximum number of machines.'),
     maxStarting: machines
       .min(1)
       .optional()
-      .describe('Machines that may be starting at one time. Default: `max`, up to 50.'),
-    spare: machines.default(0).describe('Idle machines to keep in addition to the busy ones.'),
+      .describe('The maximum number of machines that may be starting at a time. Default: `max`, up to 50.'),
+    spare: machines.default(0).describe('The number of idle machines to keep in addition to the busy ones.'),
     periods: z
       .array(periodSchema)
       .max(LIMITS.poolPeriods)
       .default([])
-      .describe('Other values of `spare` by time of day. The last that matches applies.'),
+      .describe('Periods of the day with other values of `spare`. The last period that matches applies.'),
     spareFactor: z
       .number()
       .min(0)
       .max(SPARE_FACTOR_MAX)
       .default(1.3)
       .describe(
-        'While jobs fill more than two machines, free room is kept: this times the square root of their number.',
+        'The headroom under load. While jobs fill more than two machines, the pool adds this factor times the square root of the number of machines that they fill.',
       ),
-    idleTime: duration(0).optional().describe('After which an idle machine is removed. Default: 1m; with Slurm, 5m.'),
+    idleTime: duration(0)
+      .optional()
+      .describe('How long a machine may be idle before it is removed. Default: 1m; with Slurm, 5m.'),
     startTimeout: duration(1000)
       .optional()
-      .describe('Within which a requested machine must join. Default: 10m; with Slurm, 1d.'),
-    lifetime: duration(LIFETIME_MIN_MS).optional().describe('After which a machine ends. Default: none.'),
+      .describe('How long a requested machine may take to join. Default: 10m; with Slurm, 1d.'),
+    lifetime: duration(LIFETIME_MIN_MS)
+      .optional()
+      .describe('The duration after which a machine ends. Default: no limit.'),
     jobsPerMachine: z
       .int()
       .min(1)
       .optional()
-      .describe('Attempts after which a machine is replaced. Default: any number.'),
-    cost: z.number().min(0).default(1).describe('Of one machine for an hour, in any unit. Cheaper pools grow first.'),
+      .describe('The number of attempts after which a machine is replaced. Default: no limit.'),
+    cost: z
+      .number()
+      .min(0)
+      .default(1)
+      .describe('The cost of one machine for an hour, in any unit. Cheaper pools grow first.'),
   })
   .superRefine((file, context) => {
     const add = (path: PropertyKey[], message: string): void => context.addIssue({ code: 'custom', path, message });

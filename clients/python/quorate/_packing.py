@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import pickle
+import re
 import sys
 import zipfile
 from collections.abc import Iterator, Mapping
@@ -65,6 +66,8 @@ def runtime() -> bytes:
     for package in ("quorate", "cloudpickle"):
         sources = (file for file in resources.files(package).iterdir() if file.name.endswith(".py"))
         files.update((f"{package}/{file.name}", file.read_bytes()) for file in sources)
+    # The descriptions of the API's fields are most of the generated module, and Python discards them anyway.
+    files["quorate/types.py"] = re.sub(rb'(?m)^    """.*"""\r?\n', b"", files["quorate/types.py"])
     return _extended(b"", files)
 
 

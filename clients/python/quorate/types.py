@@ -7,16 +7,16 @@ from typing import Literal, TypedDict
 
 class _Image(TypedDict):
     name: str
-    """For example `debian:12`, `registry.example.com/team/app@sha256:…`."""
+    """The name of the image, such as `debian:12` or `registry.example.com/team/app@sha256:…`."""
 
 
 class Image(_Image, total=False):
     entrypoint: list[str]
-    """Replaces the image's entrypoint. Empty: `command` is the program itself."""
+    """Replaces the image's entrypoint. If the list is empty, `command` is run directly."""
     user: str
-    """A name or number, or `USER:GROUP`."""
+    """The user that the container runs as: a name, a number, or `USER:GROUP`."""
     credentials: str
-    """The name of a secret of its project with `USER:PASSWORD` for the registry."""
+    """The name of a secret of the job's project that contains `USER:PASSWORD` for the registry."""
 
 
 class _Service(TypedDict):
@@ -32,7 +32,7 @@ class Service(_Service, total=False):
     command: list[str]
     env: dict[str, str]
     credentials: str
-    """The name of a secret of its project with `USER:PASSWORD` for the registry."""
+    """The name of a secret of the job's project that contains `USER:PASSWORD` for the registry."""
     optional: Literal[True]
     """If the service ends before it listens on its port, the job runs with a warning instead of failing."""
     privileged: Literal[True]
@@ -41,9 +41,9 @@ class Service(_Service, total=False):
 
 class Helper(TypedDict, total=False):
     before: list[str]
-    """Runs before the services and `command`, which start only if it succeeds. It can give them variables in the files of the folder `$QUORATE_VARIABLES`."""
+    """A command that runs before the services and `command`, which start only if it succeeds. It can give them variables in the files of the folder `$QUORATE_VARIABLES`."""
     after: list[str]
-    """Runs after `command`, whose exit code is in `$QUORATE_EXIT_CODE`. If it fails, the job fails."""
+    """A command that runs after `command`, whose exit code is in `$QUORATE_EXIT_CODE`. If it fails, the job fails."""
 
 
 class Subtree(TypedDict):
@@ -61,29 +61,29 @@ class OutputsOf(_OutputsOf, total=False):
 
 class Inputs(TypedDict, total=False):
     rootDigest: str
-    """The root digest of a tree, for example `sha256:…`."""
+    """The root digest of the tree of input files, as `sha256:…`."""
     subtree: Subtree
     """Uses only the folder `path` of the tree `rootDigest`, and puts its contents in the folder `at`."""
     outputsOf: list[OutputsOf]
-    """Outputs of jobs that it depends on, each in the folder `at`, or at the root."""
+    """Jobs that this job depends on and whose outputs it gets, each in the folder `at`, or else at the root."""
     folders: list[str]
-    """Folders that exist when it starts. They are created unless the trees contain them."""
+    """Folders that must exist when the job starts. They are created unless the trees contain them."""
     writable: bool
     """Gives the job its own writable copies of the files. Default: read-only."""
 
 
 class _Cache(TypedDict):
     key: str
-    """Any text of one line. Jobs of one project with the same key share the cache."""
+    """The key of the cache: any text of one line. Jobs of one project with the same key share the cache."""
     path: str
-    """The folder, relative to the work folder."""
+    """The folder to cache, relative to the work folder."""
 
 
 class Cache(_Cache, total=False):
     fallback: list[str]
     """Key prefixes to try if no cache has the key. The newest match is used."""
     mode: Literal["both", "read", "write", "resident"]
-    """`read`: only restore the folder. `write`: only store it. `resident`: a machine passes on all changes to its next job, also those of a failed one, and stores the folder only when it has grown. Default: `both`."""
+    """How the job uses the cache. `read`: the folder is only restored. `write`: it is only stored. `resident`: a machine passes all changes on to its next job, even those of a failed job, and stores the folder only when it has grown. Default: `both`."""
     on: Literal["succeeded", "failed", "finished"]
     """After which attempts the folder is stored. `finished`: after successful and failed ones, but not after cancelled, timed-out or lost ones. Default: `succeeded`."""
     keepTimes: bool
@@ -115,12 +115,12 @@ class Limits(TypedDict, total=False):
 
 class _Dependency(TypedDict):
     job: str
-    """The id of the job."""
+    """The id of the job to wait for."""
 
 
 class Dependency(_Dependency, total=False):
     on: Literal["succeeded", "failed", "finished"]
-    """The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`."""
+    """The final state that the dependency must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`."""
 
 
 class Backoff(TypedDict, total=False):
@@ -146,7 +146,7 @@ class JobSpec(TypedDict, total=False):
     command: list[str]
     """The program and its arguments. They are not passed to a shell: write `[\"sh\", \"-c\", \"…\"]` to use one. Only jobs with an `image` can leave it empty, which runs what the image defines."""
     isolation: Literal["process", "sandbox"]
-    """`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides."""
+    """How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides."""
     image: str | Image
     """The container image to run the job in. `command` is passed to its entrypoint."""
     services: list[Service]
@@ -154,63 +154,63 @@ class JobSpec(TypedDict, total=False):
     helper: Helper
     """Commands that run outside the job's `image`, with the basic programs and the git of the machine. They have the user, work folder, network, variables and standard input of the job. Where they cannot run, as on a hosted gitlab-runner, only `command` runs."""
     buildsFolder: Literal[True]
-    """In a sandbox or an image, the folder `builds` of its work folder is also at `/builds`, where its services see it too."""
+    """In a sandbox or an image, makes the folder `builds` of the work folder also available at `/builds`, for the job and its services."""
     network: Literal["outgoing", "none"]
     """Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster."""
     name: str
     """A display name; need not be unique."""
     project: str
-    """The project that it runs for. Default: that of a team's token, or `default`."""
+    """The project of the job. Default: the project of a team's token, or else `default`."""
     queue: str
-    """The queue that it waits in. Default: `default`."""
+    """The queue that the job waits in. Default: `default`."""
     labels: dict[str, str]
-    """Lists and events can be filtered by them."""
+    """Labels by which lists of jobs and events can be filtered."""
     env: dict[str, str]
     """Environment variables, in addition to `PATH`, `HOME` and the others that every job gets."""
     baseEnv: Literal["usual", "none"]
-    """`none`: the job gets only `env` and its secrets, and PATH if these do not set it."""
+    """With `none`, the job gets no variables except `env` and its secrets, and `PATH` if these do not set it."""
     commandLine: bool
     """Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image."""
     access: Literal["own", "project"]
-    """What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may."""
+    """What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may."""
     secrets: list[str]
-    """Names of secrets of its project. They are set in its environment and masked in its log."""
+    """Names of secrets of the job's project. They are set in its environment and masked in its log."""
     workdir: str
-    """The directory that it starts in, relative to its work folder."""
+    """The directory that the job starts in, relative to its work folder."""
     stdin: str
-    """The contents of its standard input. Default: empty."""
+    """The contents of the job's standard input. Default: empty."""
     inputs: Inputs
-    """The files in its work folder when it starts."""
+    """The files in the job's work folder when it starts."""
     outputs: list[str]
-    """Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`."""
+    """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
-    """Folders that are restored from earlier jobs of its project, and stored for later ones."""
+    """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     resources: Resources
-    """The resources that it needs. Default: one processor."""
+    """The resources that the job needs. Default: one processor."""
     limits: Limits
-    """Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit."""
+    """Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit."""
     constraints: list[str]
     """Conditions on the labels of a runner, for example `os == linux`. All must be true."""
     avoidRunners: list[str]
-    """Ids of runners, as in `attempts`. The job does not run on them, unless no other runner could take it when it is submitted."""
+    """The ids of runners to avoid, as in `attempts`. The job does not run on them, unless no other runner could run it when it is submitted."""
     priority: int
-    """From 0 to 100; higher priorities run first."""
+    """The priority of the job, from 0 to 100; higher priorities run first."""
     timeout: str
     """A duration: how long one attempt may run."""
     idleTimeout: str
-    """A duration of at least `1s`: how long it may run without writing to stdout or stderr."""
+    """A duration of at least `1s`: how long an attempt may run without writing to stdout or stderr."""
     cancelGracePeriod: str
-    """A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`."""
+    """A duration of at most `1h`: the time between TERM and KILL when the job is cancelled. Default: `5s`."""
     queueTimeout: str
-    """A duration: how long it may wait in the queue before it is `expired`."""
+    """A duration: how long the job may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, which needs an offset."""
+    """The job is not queued before this time, which must include an offset from UTC."""
     dependsOn: list[Dependency]
     """Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled."""
     group: str
-    """The id of an open group."""
+    """The id of an open group to add the job to."""
     parent: str
-    """The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job."""
+    """The id of the parent job, whose cancellation also cancels this job. Default for submissions from inside a job: that job."""
     awaitedBy: str
     """The id of a job that waits for this one, and lends its processors meanwhile, as a parent does. Requires `jobs:write` in its project. A job that has ended is ignored."""
     detach: bool
@@ -218,13 +218,13 @@ class JobSpec(TypedDict, total=False):
     resourceGroup: str
     """Of all jobs of a project with the same resource group, only one is queued or running at a time."""
     retry: Literal["never"] | Retry
-    """`never`: at most one attempt, even when its machine is lost."""
+    """When the job is retried. With `never`, it has at most one attempt, even if its machine is lost."""
     infeasible: Literal["wait", "refuse"]
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
-    """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
 
 
 class BatchOutputsOf(TypedDict, total=False):
@@ -235,12 +235,12 @@ class BatchOutputsOf(TypedDict, total=False):
 
 class BatchInputs(TypedDict, total=False):
     rootDigest: str
-    """The root digest of a tree, for example `sha256:…`."""
+    """The root digest of the tree of input files, as `sha256:…`."""
     subtree: Subtree
     """Uses only the folder `path` of the tree `rootDigest`, and puts its contents in the folder `at`."""
     outputsOf: list[BatchOutputsOf]
     folders: list[str]
-    """Folders that exist when it starts. They are created unless the trees contain them."""
+    """Folders that must exist when the job starts. They are created unless the trees contain them."""
     writable: bool
     """Gives the job its own writable copies of the files. Default: read-only."""
 
@@ -249,7 +249,7 @@ class BatchDependency(TypedDict, total=False):
     job: str
     ref: str
     on: Literal["succeeded", "failed", "finished"]
-    """The final state that the job must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`."""
+    """The final state that the dependency must reach. `failed`: any except `succeeded`. `finished`: any. Default: `succeeded`."""
 
 
 class _BatchJobSpec(TypedDict):
@@ -259,7 +259,7 @@ class _BatchJobSpec(TypedDict):
 
 class BatchJobSpec(_BatchJobSpec, total=False):
     isolation: Literal["process", "sandbox"]
-    """`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides."""
+    """How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides."""
     image: str | Image
     """The container image to run the job in. `command` is passed to its entrypoint."""
     services: list[Service]
@@ -267,61 +267,61 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     helper: Helper
     """Commands that run outside the job's `image`, with the basic programs and the git of the machine. They have the user, work folder, network, variables and standard input of the job. Where they cannot run, as on a hosted gitlab-runner, only `command` runs."""
     buildsFolder: Literal[True]
-    """In a sandbox or an image, the folder `builds` of its work folder is also at `/builds`, where its services see it too."""
+    """In a sandbox or an image, makes the folder `builds` of the work folder also available at `/builds`, for the job and its services."""
     network: Literal["outgoing", "none"]
     """Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster."""
     name: str
     """A display name; need not be unique."""
     project: str
-    """The project that it runs for. Default: that of a team's token, or `default`."""
+    """The project of the job. Default: the project of a team's token, or else `default`."""
     queue: str
-    """The queue that it waits in. Default: `default`."""
+    """The queue that the job waits in. Default: `default`."""
     labels: dict[str, str]
-    """Lists and events can be filtered by them."""
+    """Labels by which lists of jobs and events can be filtered."""
     env: dict[str, str]
     """Environment variables, in addition to `PATH`, `HOME` and the others that every job gets."""
     baseEnv: Literal["usual", "none"]
-    """`none`: the job gets only `env` and its secrets, and PATH if these do not set it."""
+    """With `none`, the job gets no variables except `env` and its secrets, and `PATH` if these do not set it."""
     commandLine: bool
     """Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image."""
     access: Literal["own", "project"]
-    """What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may."""
+    """What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may."""
     secrets: list[str]
-    """Names of secrets of its project. They are set in its environment and masked in its log."""
+    """Names of secrets of the job's project. They are set in its environment and masked in its log."""
     workdir: str
-    """The directory that it starts in, relative to its work folder."""
+    """The directory that the job starts in, relative to its work folder."""
     stdin: str
-    """The contents of its standard input. Default: empty."""
+    """The contents of the job's standard input. Default: empty."""
     inputs: BatchInputs
     outputs: list[str]
-    """Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`."""
+    """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
-    """Folders that are restored from earlier jobs of its project, and stored for later ones."""
+    """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     resources: Resources
-    """The resources that it needs. Default: one processor."""
+    """The resources that the job needs. Default: one processor."""
     limits: Limits
-    """Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit."""
+    """Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit."""
     constraints: list[str]
     """Conditions on the labels of a runner, for example `os == linux`. All must be true."""
     avoidRunners: list[str]
-    """Ids of runners, as in `attempts`. The job does not run on them, unless no other runner could take it when it is submitted."""
+    """The ids of runners to avoid, as in `attempts`. The job does not run on them, unless no other runner could run it when it is submitted."""
     priority: int
-    """From 0 to 100; higher priorities run first."""
+    """The priority of the job, from 0 to 100; higher priorities run first."""
     timeout: str
     """A duration: how long one attempt may run."""
     idleTimeout: str
-    """A duration of at least `1s`: how long it may run without writing to stdout or stderr."""
+    """A duration of at least `1s`: how long an attempt may run without writing to stdout or stderr."""
     cancelGracePeriod: str
-    """A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`."""
+    """A duration of at most `1h`: the time between TERM and KILL when the job is cancelled. Default: `5s`."""
     queueTimeout: str
-    """A duration: how long it may wait in the queue before it is `expired`."""
+    """A duration: how long the job may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, which needs an offset."""
+    """The job is not queued before this time, which must include an offset from UTC."""
     dependsOn: list[BatchDependency]
     group: str
-    """The id of an open group."""
+    """The id of an open group to add the job to."""
     parent: str
-    """The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job."""
+    """The id of the parent job, whose cancellation also cancels this job. Default for submissions from inside a job: that job."""
     awaitedBy: str
     """The id of a job that waits for this one, and lends its processors meanwhile, as a parent does. Requires `jobs:write` in its project. A job that has ended is ignored."""
     detach: bool
@@ -329,26 +329,26 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     resourceGroup: str
     """Of all jobs of a project with the same resource group, only one is queued or running at a time."""
     retry: Literal["never"] | Retry
-    """`never`: at most one attempt, even when its machine is lost."""
+    """When the job is retried. With `never`, it has at most one attempt, even if its machine is lost."""
     infeasible: Literal["wait", "refuse"]
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
-    """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
     ref: str
-    """Its name within the batch, of at most 128 characters."""
+    """A name for the job within the batch, of at most 128 characters."""
 
 
 class GroupSpec(TypedDict, total=False):
     name: str
     project: str
-    """Default: the project of the calling job, or the only project of the token, or else `default`."""
+    """The project. Default: the project of the calling job, or the only project of the token, or else `default`."""
     labels: dict[str, str]
     maxRunning: int
-    """The maximum number of its jobs that are queued or running at a time. Default: no limit."""
+    """The maximum number of jobs of the group that are queued or running at a time. Default: no limit."""
     failFast: bool
-    """The first job that fails, times out, is lost or expires cancels the others."""
+    """Whether the first job that fails, times out, is lost or expires cancels the others."""
     lease: str
     """The group is cancelled if it is not renewed for this long, such as \"30s\". Default: no lease."""
 
@@ -384,7 +384,7 @@ class _SubmittedJobSpec(TypedDict):
 
 class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     isolation: Literal["process", "sandbox"]
-    """`process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides."""
+    """How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides."""
     image: str | Image
     """The container image to run the job in. `command` is passed to its entrypoint."""
     services: list[Service]
@@ -392,63 +392,63 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     helper: Helper
     """Commands that run outside the job's `image`, with the basic programs and the git of the machine. They have the user, work folder, network, variables and standard input of the job. Where they cannot run, as on a hosted gitlab-runner, only `command` runs."""
     buildsFolder: Literal[True]
-    """In a sandbox or an image, the folder `builds` of its work folder is also at `/builds`, where its services see it too."""
+    """In a sandbox or an image, makes the folder `builds` of the work folder also available at `/builds`, for the job and its services."""
     network: Literal["outgoing", "none"]
     """Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster."""
     name: str
     """A display name; need not be unique."""
     project: str
-    """The project that it runs for. Default: that of a team's token, or `default`."""
+    """The project of the job. Default: the project of a team's token, or else `default`."""
     queue: str
-    """The queue that it waits in. Default: `default`."""
+    """The queue that the job waits in. Default: `default`."""
     labels: dict[str, str]
-    """Lists and events can be filtered by them."""
+    """Labels by which lists of jobs and events can be filtered."""
     env: dict[str, str]
     """Environment variables, in addition to `PATH`, `HOME` and the others that every job gets."""
     baseEnv: Literal["usual", "none"]
-    """`none`: the job gets only `env` and its secrets, and PATH if these do not set it."""
+    """With `none`, the job gets no variables except `env` and its secrets, and `PATH` if these do not set it."""
     commandLine: bool
     """Appends the `quorate` command of the node to the PATH of the job, also in a sandbox or an image."""
     access: Literal["own", "project"]
-    """What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may."""
+    """What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may."""
     secrets: list[str]
-    """Names of secrets of its project. They are set in its environment and masked in its log."""
+    """Names of secrets of the job's project. They are set in its environment and masked in its log."""
     workdir: str
-    """The directory that it starts in, relative to its work folder."""
+    """The directory that the job starts in, relative to its work folder."""
     stdin: str
-    """The contents of its standard input. Default: empty."""
+    """The contents of the job's standard input. Default: empty."""
     inputs: Inputs
-    """The files in its work folder when it starts."""
+    """The files in the job's work folder when it starts."""
     outputs: list[str]
-    """Paths and patterns of the files to keep from its work folder, for example `reports/*.xml`."""
+    """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
-    """Folders that are restored from earlier jobs of its project, and stored for later ones."""
+    """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     resources: Resources
-    """The resources that it needs. Default: one processor."""
+    """The resources that the job needs. Default: one processor."""
     limits: Limits
-    """Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit."""
+    """Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit."""
     constraints: list[str]
     """Conditions on the labels of a runner, for example `os == linux`. All must be true."""
     avoidRunners: list[str]
-    """Ids of runners, as in `attempts`. The job does not run on them, unless no other runner could take it when it is submitted."""
+    """The ids of runners to avoid, as in `attempts`. The job does not run on them, unless no other runner could run it when it is submitted."""
     priority: int
-    """From 0 to 100; higher priorities run first."""
+    """The priority of the job, from 0 to 100; higher priorities run first."""
     timeout: str
     """A duration: how long one attempt may run."""
     idleTimeout: str
-    """A duration of at least `1s`: how long it may run without writing to stdout or stderr."""
+    """A duration of at least `1s`: how long an attempt may run without writing to stdout or stderr."""
     cancelGracePeriod: str
-    """A duration of at most `1h`: the time between TERM and KILL when it is cancelled. Default: `5s`."""
+    """A duration of at most `1h`: the time between TERM and KILL when the job is cancelled. Default: `5s`."""
     queueTimeout: str
-    """A duration: how long it may wait in the queue before it is `expired`."""
+    """A duration: how long the job may wait in the queue before it is `expired`."""
     notBefore: str
-    """It is not queued before this time, which needs an offset."""
+    """The job is not queued before this time, which must include an offset from UTC."""
     dependsOn: list[Dependency]
     """Jobs that have to be final first. If one of them ends in another state than `on` asks for, this job is cancelled."""
     group: str
-    """The id of an open group."""
+    """The id of an open group to add the job to."""
     parent: str
-    """The id of a job. Cancelling it cancels this one. Defaults to the current job for submissions from inside a job."""
+    """The id of the parent job, whose cancellation also cancels this job. Default for submissions from inside a job: that job."""
     awaitedBy: str
     """The id of a job that waits for this one, and lends its processors meanwhile, as a parent does. Requires `jobs:write` in its project. A job that has ended is ignored."""
     detach: bool
@@ -456,13 +456,13 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     resourceGroup: str
     """Of all jobs of a project with the same resource group, only one is queued or running at a time."""
     retry: Literal["never"] | Retry
-    """`never`: at most one attempt, even when its machine is lost."""
+    """When the job is retried. With `never`, it has at most one attempt, even if its machine is lost."""
     infeasible: Literal["wait", "refuse"]
     """What to do when no runner of the cluster could ever run the job, even an idle one: let it `wait`, the default, or `refuse` it."""
     retention: str
-    """A duration from `1s` to `365d`: how long it is kept once it is final. Default: `7d`."""
+    """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration: after this time its outputs are the first to give way when space runs out. Default and maximum: its `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
 
 
 class Device(TypedDict):
@@ -474,12 +474,12 @@ class _AttemptUsage(TypedDict):
     cpuUserMs: float
     cpuSystemMs: float
     maxRssBytes: float | None
-    """Null if it stayed below the memory usage of the runner process."""
+    """The peak resident set size in bytes; null if it stayed below the memory usage of the runner process."""
 
 
 class AttemptUsage(_AttemptUsage, total=False):
     memoryPeakBytes: float
-    """The peak of all its processes together, including the page cache. Absent: unknown."""
+    """The peak memory usage of all processes of the attempt together, in bytes, including the page cache. Absent if unknown."""
     readBytes: float
     """Bytes read from disk."""
     writtenBytes: float
@@ -492,12 +492,12 @@ class _AttemptOutputs(TypedDict):
     entries: int
     """The number of files, folders and symbolic links."""
     bytes: int
-    """The total size of the files."""
+    """The total size of the files, in bytes."""
 
 
 class AttemptOutputs(_AttemptOutputs, total=False):
     lost: Literal[True]
-    """The backup that was restored lacked some or all of them."""
+    """Present if the cluster was restored from a backup that lacked some or all of the files."""
 
 
 class _Attempt(TypedDict):
@@ -512,22 +512,22 @@ class _Attempt(TypedDict):
     reason: str | None
     usage: AttemptUsage | None
     outputs: AttemptOutputs | None
-    """Its output files; null if it has none, has not ended, or they were not kept."""
+    """The output files of the attempt; null if it has none or has not ended, or if they were not kept."""
 
 
 class Attempt(_Attempt, total=False):
     runnerName: str
-    """The name of its machine, which is kept after the machine is gone. Absent: unknown."""
+    """The name of the attempt's machine, which is kept after the machine is gone. Absent if unknown."""
     pool: str
-    """The label `pool` of its machine. Absent: none, or unknown."""
+    """The label `pool` of the attempt's machine. Absent if it has none, or if unknown."""
     devices: list[Device]
-    """The devices that it holds or held, by the name of their resource. Absent: none, or unknown."""
+    """The devices that the attempt holds or held, by the name of their resource. Absent if there are none, or if unknown."""
 
 
 class ScheduledBy(TypedDict):
     name: str
     due: str | None
-    """Null if the schedule was triggered manually."""
+    """The scheduled time, or null if the schedule was triggered manually."""
 
 
 class WaitsForDependencies(TypedDict):
@@ -554,28 +554,28 @@ class _Job(TypedDict):
     submittedAt: str
     finalAt: str | None
     exitCode: int | None
-    """The exit code of the last attempt."""
+    """The exit code of the last attempt, or null if there is none."""
     signal: str | None
     reason: str | None
     attempts: list[Attempt]
     parent: str | None
     group: str | None
     schedule: ScheduledBy | None
-    """The schedule that submitted it, with the scheduled time; otherwise null."""
+    """The schedule that submitted the job, or null if no schedule did."""
     waitsFor: WaitsForDependencies | WaitsForTime | WaitsForTurn | None
-    """Why it is not queued yet; null unless it waits."""
+    """Why the job is not queued yet; null unless its state is `waiting`."""
     index: int
 
 
 class Job(_Job, total=False):
     awaitedBy: str
-    """A job that waits for this one. It may also be its parent."""
+    """The id of a job that waits for this one. That job may also be its parent."""
 
 
 class GroupLease(TypedDict):
     durationMs: int
     state: Literal["held", "released", "expired"]
-    """`released`: the group has finished or was cancelled, and needs no more renewals."""
+    """The state of the lease. `released` means that the group has finished or was cancelled, and needs no more renewals."""
 
 
 class _Group(TypedDict):
@@ -587,18 +587,18 @@ class _Group(TypedDict):
     maxRunning: int | None
     failFast: bool
     counts: dict[str, int]
-    """How many of its jobs are in each state."""
+    """The number of jobs of the group in each state."""
     createdBy: str
     createdAt: str
     finishedAt: str | None
     cancelledBy: str | None
-    """Who or what cancelled its jobs; null if the group was not cancelled."""
+    """Who or what cancelled the jobs of the group; null if the group was not cancelled."""
     index: int
 
 
 class Group(_Group, total=False):
     lease: GroupLease
-    """Absent if the group was created without a lease."""
+    """The lease of the group. Absent if the group was created without one."""
 
 
 class _OutputEntry(TypedDict):
@@ -620,7 +620,7 @@ class OutputEntry(_OutputEntry, total=False):
 
 class Outputs(TypedDict):
     rootDigest: str | None
-    """Null if the job has no output files."""
+    """The root digest of the tree of output files, or null if the job has none."""
     entries: int
     bytes: int
     items: list[OutputEntry]

@@ -161,10 +161,10 @@ function DeletePool({ name }: { readonly name: string }): VNode {
         navigate(pathTo(['pools']));
       }}
     >
-      <p>Its machines finish their jobs and are removed, and then the pool is.</p>
+      <p>The pool is deleted after its machines have finished their jobs and have been removed.</p>
       <Field
         title="Force"
-        hint="Only if its engine is gone: the machines are forgotten without being stopped, and their attempts are lost."
+        hint="Use this only if the pool's engine is gone. The machines are forgotten without being stopped, and their attempts are lost."
       >
         <input type="checkbox" name="force" />
       </Field>

@@ -24,7 +24,7 @@ const FOR_CLIENTS: readonly FormSetting[] = [
     value: 'submitter',
     choices: [...Object.keys({ ...ROLES, ...CLUSTER_ROLES }), ''],
     placeholder: 'only the scopes below',
-    hint: 'operator and admin are for the whole cluster.',
+    hint: 'The roles operator and admin apply to the whole cluster.',
   },
   {
     flag: 'project',
@@ -53,7 +53,7 @@ const FOR_WORKERS: readonly FormSetting[] = [
     title: 'Projects',
     kind: 'list',
     placeholder: 'all',
-    hint: 'The workers get their jobs and secrets.',
+    hint: 'The workers get the jobs and secrets of these projects.',
   },
 ];
 

@@ -150,7 +150,7 @@ function settingsOf({ settings }: ClusterView): FormSetting[] {
       title: 'Raise the level after',
       value: settings.upgradeAfter ?? '',
       isRequired: true,
-      hint: 'A duration after the last upgrade, or never.',
+      hint: 'A duration after the last member is upgraded, or never.',
     },
     {
       flag: 'issuer-url',

@@ -76,7 +76,7 @@ function settingsOf({
       title: 'Weight',
       value: String(weight),
       isRequired: true,
-      hint: 'Its share relative to other queues.',
+      hint: 'The share of this queue relative to others.',
     },
     {
       flag: 'strategy',
@@ -90,14 +90,14 @@ function settingsOf({
       title: 'Preemption',
       value: preemption,
       choices: ['off', 'requeue'],
-      hint: 'Whether its jobs yield to higher priorities.',
+      hint: 'Whether jobs are stopped for higher priorities.',
     },
     {
       flag: 'memory',
       title: 'Memory requests',
       value: memory,
       choices: ['enforce', 'reserve'],
-      hint: 'Whether a request is also a limit.',
+      hint: 'Whether requested memory is also a limit.',
     },
     {
       flag: 'isolation',

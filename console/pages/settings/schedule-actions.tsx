@@ -146,7 +146,7 @@ function timeSettings({ cron, timeZone, overlap, catchUp }: Times): FormSetting[
       title: 'Overlap',
       value: overlap,
       choices: Object.keys(OVERLAP_TEXTS),
-      hint: 'If the previous job has not ended.',
+      hint: 'What to do if the previous job has not ended.',
     },
     {
       flag: 'catch-up',

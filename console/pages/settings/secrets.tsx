@@ -21,7 +21,7 @@ export function SecretsPage(): VNode {
   const set = (
     <Action label="Set secret" kind="primary" command={(values) => commandOf('set', values)} run={store}>
       <div class="setting-fields">
-        <Field title="Name" hint="Of the environment variable. A secret of this name is replaced.">
+        <Field title="Name" hint="The name of the environment variable. An existing secret with this name is replaced.">
           <input name="name" required autocomplete="off" spellcheck={false} />
         </Field>
         <Field title="Project">
@@ -114,7 +114,7 @@ function SecretActions({ secret: { name, project } }: { readonly secret: SecretV
  */
 function ValueField(): VNode {
   return (
-    <Field title="Value" hint="It cannot be read again. The command asks for it.">
+    <Field title="Value" hint="The value cannot be read again. The command below prompts for it.">
       <textarea name="value" rows={3} required autocomplete="off" autocapitalize="off" spellcheck={false} />
     </Field>
   );

@@ -125,9 +125,9 @@ export const listBuildResults = endpoint({
   summary: 'List the targets, tests, failed actions and output of a build, in the order of its events',
   params,
   query: buildQuery.extend({
-    kind: several(z.enum(BUILD_RESULT_KINDS)).optional().describe('May be repeated.'),
-    state: several(z.enum(BUILD_RESULT_STATES)).optional().describe('May be repeated.'),
-    search: shortText.optional().describe('Only those whose label contains this text.'),
+    kind: several(z.enum(BUILD_RESULT_KINDS)).optional().describe('Only results of these kinds. May be repeated.'),
+    state: several(z.enum(BUILD_RESULT_STATES)).optional().describe('Only results in these states. May be repeated.'),
+    search: shortText.optional().describe('Only results whose label contains this text.'),
     limit: pageQuery.limit,
     cursor: z
       .string()
@@ -137,7 +137,7 @@ export const listBuildResults = endpoint({
   }),
   responses: {
     200: {
-      description: 'One page, which may be short or empty although more follow.',
+      description: 'One page of the list. It may be short or empty even if more pages follow.',
       schema: pageSchema(buildResultView),
     },
   },

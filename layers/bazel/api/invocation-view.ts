@@ -17,13 +17,15 @@ export const invocationView = z
     id: z.string(),
     project: z.string(),
     owner: z.string(),
-    job: z.string().nullable().describe('The job whose token has reported it.'),
-    state: z.enum(INVOCATION_STATES).describe('`ended`: the tool exited without reporting a result.'),
+    job: z.string().nullable().describe('The id of the job whose token reported the build, or null if no job did.'),
+    state: z
+      .enum(INVOCATION_STATES)
+      .describe('The state of the build. `ended` means that the tool exited without reporting a result.'),
     command: z.string().nullable(),
     user: z.string().nullable(),
     tool: z.string().nullable(),
     startedAt: time,
-    changedAt: time.describe('When its last event arrived.'),
+    changedAt: time.describe('When the last event of the build arrived.'),
     finishedAt: time.nullable(),
     durationMs: z.number().nullable(),
     exitCode: z.int().nullable(),
@@ -34,7 +36,10 @@ export const invocationView = z
         count: z.int(),
         bytes: z.int(),
         blobs: z.array(z.object({ hash: z.string(), size: z.int() })),
-        lost: z.literal(true).optional().describe('The events were not in the restored backup.'),
+        lost: z
+          .literal(true)
+          .optional()
+          .describe('Present if the cluster was restored from a backup that lacked the events.'),
       })
       .describe(
         'The number of events, their stored size, and the blobs that contain them, in order. Only administrators see the blobs of a build that began before level 3 of the cluster.',
@@ -48,14 +53,19 @@ export const buildResultView = z
   .object({
     kind: z
       .enum(BUILD_RESULT_KINDS)
-      .describe('Bazel usually reports an `action` only if it fails. `output` is what Bazel printed.'),
+      .describe(
+        'The kind of result. Bazel usually reports an `action` only if it fails. `output` is what Bazel printed.',
+      ),
     label: z.string().optional().describe('The label of the target, or a target pattern. Absent for `output`.'),
-    state: z.enum(BUILD_RESULT_STATES).optional().describe('Absent for `output`.'),
+    state: z
+      .enum(BUILD_RESULT_STATES)
+      .optional()
+      .describe('The state of the target, test or action. Absent for `output`.'),
     text: z
       .string()
       .optional()
-      .describe('The reason for its state, or those lines of the output that cannot contain credentials.'),
-    durationMs: z.number().optional().describe('The total duration of all runs of a test.'),
+      .describe('The reason for the state of the result, or the lines of the output that cannot contain credentials.'),
+    durationMs: z.number().optional().describe('The total duration of all runs of a test, in milliseconds.'),
     runs: z.int().optional().describe('The number of runs of a test, including its shards and attempts.'),
     cachedRuns: z.int().optional(),
   })

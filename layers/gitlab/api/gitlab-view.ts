@@ -21,7 +21,7 @@ const template = jobSpecSchema
     network: true,
     access: true,
   })
-  .describe('Fields for all jobs from this server. Jobs without an image run in a sandbox.');
+  .describe('Fields of the job spec that apply to all jobs from this server. Jobs without an image run in a sandbox.');
 
 const common = {
   url: shortText
@@ -31,7 +31,7 @@ const common = {
   ca: z
     .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
     .describe('CA certificates that verify the server, in PEM format.'),
-  defaultImage: z.exactOptional(imageName).describe('The image of jobs that name none. Needs level 5.'),
+  defaultImage: z.exactOptional(imageName).describe('The image for jobs that specify none. Needs cluster level 5.'),
   privileged: z
     .exactOptional(z.literal(true))
     .describe('The jobs of this server may use `docker:dind`, which makes them root on their machines.'),
@@ -56,7 +56,7 @@ export const gitlabConnectionSettings = z.strictObject({
     .min(1)
     .max(LIMITS.gitlabJobs)
     .default(DEFAULT_MAX_JOBS)
-    .describe('The maximum number of its jobs in the cluster at a time.'),
+    .describe('The maximum number of jobs from this server that are in the cluster at a time.'),
   job: template.default({}),
 });
 
@@ -66,11 +66,16 @@ export const gitlabConnectionView = z
     ...common,
     maxJobs: z.int(),
     job: template,
-    jobs: z.int().describe('Jobs whose result has not been reported to the server yet.'),
+    jobs: z.int().describe('The number of jobs whose result has not been reported to the server yet.'),
     state: z
       .enum(['connected', 'failing', 'closing'])
-      .describe('`closing`: it was disconnected, and is deleted when its last job has ended.'),
-    problem: z.string().nullable().describe('Why the cluster gets no jobs from it.'),
+      .describe(
+        'The state of the connection. `closing` means that the server was disconnected; the connection is deleted when its last job has ended.',
+      ),
+    problem: z
+      .string()
+      .nullable()
+      .describe('Why the cluster gets no jobs from the server, or null if there is no problem.'),
   })
   .meta({ id: 'GitlabConnection' });
 export type GitlabConnectionView = Wire<typeof gitlabConnectionView>;

@@ -41,11 +41,11 @@ const started = { 200: { description: 'The pipeline, and the jobs that were star
 const ownSecret = z.string().regex(OWN_SECRET, 'must be PIPELINE_ and 16 hex digits');
 const jobName = text
   .min(1)
-  .describe('The full name of a job, as `deploy > test`, or that of its `parallel` definition.');
+  .describe('The full name of a job, such as `deploy > test`, or the name of its `parallel` definition.');
 const subject = {
   commit: shortText.optional(),
   ref: shortText.optional(),
-  source: shortText.optional().describe('As in `CI_PIPELINE_SOURCE`.'),
+  source: shortText.optional().describe('The event that started the pipeline, as in `CI_PIPELINE_SOURCE`.'),
 };
 
 export const createPipeline = endpoint({
@@ -58,20 +58,27 @@ export const createPipeline = endpoint({
     z.strictObject({
       project: projectField,
       name: shortText.min(1).optional(),
-      title: shortText.min(1).optional().describe('Shown beside its number. Needs level 4.'),
-      record: readBy(parseName).describe('The digest of the blob with its plan, as `sha256:…`.'),
+      title: shortText
+        .min(1)
+        .optional()
+        .describe('A title to show beside the number of the pipeline. Needs cluster level 4.'),
+      record: readBy(parseName).describe(
+        'The digest of the blob that contains the plan of the pipeline, as `sha256:…`.',
+      ),
       sources: z
         .array(readBy(parseName))
         .max(LIMITS.namesAtOnce)
         .optional()
         .describe(
-          'The root digests of the trees that its jobs get. They are not evicted while it runs. Needs level 5.',
+          'The root digests of the trees that the jobs get. They are not evicted while the pipeline runs. Needs cluster level 5.',
         ),
       ...subject,
-      origin: shortText.optional().describe('Equal for the pipelines of one ref from one working copy.'),
+      origin: shortText.optional().describe('A key that is equal for all pipelines of one ref from one working copy.'),
       job: jobReference
         .optional()
-        .describe('The running job that starts it. One that has ended is ignored. Default: the calling job.'),
+        .describe(
+          'The running job that starts the pipeline. A job that has ended is ignored. Default: the calling job.',
+        ),
       secrets: z
         .record(ownSecret, secretValue)
         .refine(
@@ -117,10 +124,12 @@ export const listPipelines = endpoint({
   query: z.strictObject({
     ...pageQuery,
     project: identifier.optional(),
-    number: numberIn(z.int().min(1)).optional().describe('Each project has its own numbers.'),
+    number: numberIn(z.int().min(1))
+      .optional()
+      .describe('Only pipelines with this number. Each project numbers its pipelines separately.'),
     ref: shortText.optional(),
-    commit: shortText.optional().describe('The commit, or its beginning.'),
-    origin: shortText.optional().describe('The origin, or its beginning.'),
+    commit: shortText.optional().describe('Only pipelines whose commit is or begins with this text.'),
+    origin: shortText.optional().describe('Only pipelines whose origin is or begins with this text.'),
     status: several(z.enum(PIPELINE_STATUSES)).optional(),
     job: jobReference.optional().describe('Only pipelines that this job has started.'),
     search: searchField,
@@ -186,7 +195,7 @@ export const listPipelineJobs = endpoint({
   scope: 'jobs:read',
   own: 'project',
   project: 'group',
-  summary: 'List the stages and jobs of a pipeline, also those that have not started; also needs blobs:read',
+  summary: 'List the stages and jobs of a pipeline, including those that have not started; also needs blobs:read',
   params: groupParams,
   query: z.strictObject({
     limit: pageQuery.limit,
@@ -203,7 +212,9 @@ export const getJobDefinition = endpoint({
   project: 'group',
   summary: 'Get the script and variables of a job of a pipeline, by the id of the job; also needs blobs:read',
   params: groupParams.extend({ job: jobReference }),
-  responses: { 200: { description: 'The job as the plan of the pipeline has it.', schema: jobDefinitionView } },
+  responses: {
+    200: { description: 'The definition of the job in the plan of the pipeline.', schema: jobDefinitionView },
+  },
 });
 
 export const playPipeline = endpoint({
@@ -239,7 +250,9 @@ export const retryPipeline = endpoint({
         .min(1)
         .max(LIMITS.listMax)
         .optional()
-        .describe('Default: all that failed or were cancelled; manual jobs then wait to be played again.'),
+        .describe(
+          'The jobs to run again. Default: all that failed or were cancelled; manual jobs then wait to be played again.',
+        ),
     }),
     { types: 'orUntyped' },
   ),
@@ -252,18 +265,22 @@ export const resumePipeline = endpoint({
   scope: 'jobs:write',
   own: 'project',
   project: 'group',
-  summary: 'Continue a pipeline with the rights of the caller, also one that version 0.2 started',
+  summary: 'Continue a pipeline with the rights of the caller, even one that version 0.2 started',
   params: groupParams,
   body: jsonBody(
     z.strictObject({
       reopen: z
         .boolean()
         .optional()
-        .describe('Also if it has ended: jobs that a cancellation kept from starting then run. No job is repeated.'),
+        .describe(
+          'Whether to resume the pipeline even if it has ended. Jobs that a cancellation kept from starting then run. No job is repeated.',
+        ),
       adopt: z
         .strictObject({ ...subject, secrets: z.array(ownSecret).max(LIMITS.jobSecrets).optional() })
         .optional()
-        .describe('What the plan says about a pipeline that version 0.2 started. Ignored for others.'),
+        .describe(
+          'The details of a pipeline that version 0.2 started, taken from its plan. Ignored for other pipelines.',
+        ),
     }),
     { types: 'orUntyped' },
   ),

@@ -13,28 +13,34 @@ const text = z.string().nullable();
 
 export const pipelineView = z
   .object({
-    id: z.string().describe('Also the id of the group of its jobs.'),
+    id: z.string().describe('The id of the pipeline, which is also the id of the group of its jobs.'),
     project: z.string(),
     name: text,
-    number: count.optional().describe('Counts the pipelines of its project from 1. Absent below level 4.'),
+    number: count
+      .optional()
+      .describe('The number of the pipeline within its project, from 1. Absent below cluster level 4.'),
     title: z.string().optional().describe('The `workflow:name` of the pipeline, or else the title of its commit.'),
-    record: z.string().describe('The digest of the blob with its plan.'),
+    record: z.string().describe('The digest of the blob that contains the plan of the pipeline.'),
     commit: text,
     ref: text,
-    source: text.describe('As in `CI_PIPELINE_SOURCE`.'),
-    origin: text.describe('Equal for the pipelines of one ref from one working copy.'),
-    job: text.describe('The job that started it.'),
-    status: z.enum(PIPELINE_STATUSES).describe('`manual`: nothing runs, and a job waits to be played.'),
+    source: text.describe('The event that started the pipeline, as in `CI_PIPELINE_SOURCE`; null if unknown.'),
+    origin: text.describe(
+      'A key that is equal for all pipelines of one ref from one working copy; null if the pipeline has none.',
+    ),
+    job: text.describe('The id of the job that started the pipeline, or null if no job did.'),
+    status: z
+      .enum(PIPELINE_STATUSES)
+      .describe('The status of the pipeline. `manual` means that nothing runs and a job waits to be played.'),
     counts: z
       .record(z.enum(PIPELINE_JOB_STATUSES), count)
-      .describe('How many of its jobs have each status, those of child pipelines included.'),
-    problem: text.describe('Why it cannot advance.'),
+      .describe('The number of jobs in each status, including the jobs of child pipelines.'),
+    problem: text.describe('Why the pipeline cannot advance, or null if there is no problem.'),
     createdBy: z.string(),
     owner: z.string().describe('The principal with whose rights the jobs are submitted.'),
     createdAt: time,
     finishedAt: time.nullable(),
-    expiresAt: time.describe('When it is removed at the latest.'),
-    epoch: count.describe('Grows when it is cancelled, resumed, played or retried.'),
+    expiresAt: time.describe('The latest time at which the pipeline is removed.'),
+    epoch: count.describe('A counter that increases whenever the pipeline is cancelled, resumed, played or retried.'),
     index: z.int(),
   })
   .meta({ id: 'Pipeline' });
@@ -42,17 +48,26 @@ export type PipelineView = Wire<typeof pipelineView>;
 
 export const pipelineJobView = z
   .object({
-    name: z.string().describe('The names of the trigger jobs above it and its own, joined by ` > `.'),
-    path: z.array(z.string()).describe('The same names as a list.'),
-    kind: z.enum(['script', 'trigger']).describe('A trigger job is followed by the jobs of its child pipeline.'),
+    name: z
+      .string()
+      .describe('The full name of the job: the names of the trigger jobs above it and its own name, joined by ` > `.'),
+    path: z.array(z.string()).describe('The parts of `name` as a list.'),
+    kind: z
+      .enum(['script', 'trigger'])
+      .describe('The kind of job. In the list, a `trigger` job is followed by the jobs of its child pipeline.'),
     stage: z.string(),
-    needs: z.array(z.string()).nullable().describe('Jobs of the same pipeline. Null: it waits for all earlier stages.'),
+    needs: z
+      .array(z.string())
+      .nullable()
+      .describe('The jobs of the same pipeline that this job waits for, or null if it waits for all earlier stages.'),
     when: z.string(),
     status: z.enum(PIPELINE_JOB_STATUSES),
-    allowFailure: z.boolean().describe('Others continue although it failed, or although it waits to be played.'),
+    allowFailure: z
+      .boolean()
+      .describe('Whether the pipeline continues even if this job has failed or waits to be played.'),
     environment: text,
     confirmation: z.string().optional().describe('The `manual_confirmation` to show before the job is played.'),
-    job: text.describe('The id of its job in the cluster. Null: it was not submitted.'),
+    job: text.describe('The id of the job in the cluster, or null if it has not been submitted.'),
     attempts: count,
     exitCode: z.int().nullable(),
     submittedAt: time.nullable(),
@@ -61,11 +76,11 @@ export const pipelineJobView = z
     lastAttempt: z
       .object({ startedAt: time, endedAt: time.nullable() })
       .optional()
-      .describe('The last attempt that has started, whose duration is that of the job.'),
+      .describe('The times of the last attempt that has started. Its duration counts as the duration of the job.'),
     child: z
       .object({ status: z.enum(PIPELINE_JOB_STATUSES), stages: z.array(z.string()) })
       .nullable()
-      .describe('The pipeline that this trigger job has started.'),
+      .describe('The child pipeline that this trigger job has started, or null if there is none.'),
   })
   .meta({ id: 'PipelineJob' });
 export type PipelineJobView = Wire<typeof pipelineJobView>;
@@ -73,7 +88,7 @@ export type PipelineJobView = Wire<typeof pipelineJobView>;
 export const commitView = z
   .object({
     sha: z.string(),
-    author: text.describe('As `NAME <EMAIL>`.'),
+    author: text.describe('The author of the commit, as `NAME <EMAIL>`; null if unknown.'),
     url: text.describe('The http or https URL of the page of the commit, or null if no server is known.'),
   })
   .meta({ id: 'Commit' });
@@ -82,19 +97,24 @@ export type CommitView = Wire<typeof commitView>;
 export const jobDefinitionView = z
   .object({
     kind: z.enum(['script', 'trigger']),
-    needs: z.array(z.string()).nullable().describe('The full names of jobs. Null: it waits for all earlier stages.'),
+    needs: z
+      .array(z.string())
+      .nullable()
+      .describe('The full names of the jobs that this job waits for, or null if it waits for all earlier stages.'),
     preGetSourcesScript: z.array(z.string()),
-    script: z.array(z.string()).describe('`before_script`, then `script`.'),
+    script: z.array(z.string()).describe('The commands of `before_script`, followed by those of `script`.'),
     afterScript: z.array(z.string()),
     variables: z
       .array(
         z.object({
           key: z.string(),
-          value: text.describe('Null: it is private.'),
+          value: text.describe('The value of the variable, or null if it is private.'),
           source: z.enum(['predefined', 'configuration', 'project', 'pipeline']),
         }),
       )
-      .describe('Without those that it gets only when it starts, such as those of dotenv reports.'),
+      .describe(
+        'The variables of the job, except those that it gets only when it starts, such as from dotenv reports.',
+      ),
     commit: commitView.nullable(),
   })
   .meta({ id: 'JobDefinition' });
@@ -102,8 +122,12 @@ export type JobDefinitionView = Wire<typeof jobDefinitionView>;
 
 export const pipelineJobsView = z.object({
   status: z.enum(PIPELINE_JOB_STATUSES).describe('The status of the whole pipeline, computed from the same jobs.'),
-  stages: z.array(z.object({ name: z.string(), status: z.enum(PIPELINE_JOB_STATUSES) })).describe('In their order.'),
-  commit: commitView.optional().describe('Absent: the pipeline runs for a folder without commits.'),
+  stages: z
+    .array(z.object({ name: z.string(), status: z.enum(PIPELINE_JOB_STATUSES) }))
+    .describe('The stages of the pipeline, in order.'),
+  commit: commitView
+    .optional()
+    .describe('The commit of the pipeline. Absent if the pipeline runs for a folder without commits.'),
   items: z.array(pipelineJobView),
   nextCursor: text,
 });
@@ -124,11 +148,15 @@ export const pipelineSettingsView = z
       z.object({
         key: z.string(),
         scope: z.string(),
-        value: text.describe('Null: it is private.'),
-        secret: text.describe('The secret in which jobs get a private value.'),
+        value: text.describe('The value of the variable, or null if it is private.'),
+        secret: text.describe(
+          'The name of the secret through which jobs get a private value; null for other variables.',
+        ),
         state: z
           .enum(['set', 'lost'])
-          .describe('`lost`: the cluster was restored from a backup, and the value must be set again.'),
+          .describe(
+            'The state of the value. `lost` means that the cluster was restored from a backup, and the value must be set again.',
+          ),
         protected: z.boolean(),
         file: z.boolean(),
         raw: z.boolean(),
@@ -136,7 +164,7 @@ export const pipelineSettingsView = z
     ),
     allowIncludes: z.array(z.string()),
     defaultImage: text,
-    changedAt: time.nullable().describe('Null: the project has no settings.'),
+    changedAt: time.nullable().describe('When the settings were last changed, or null if the project has none.'),
   })
   .meta({ id: 'PipelineSettings' });
 export type PipelineSettingsView = Wire<typeof pipelineSettingsView>;

@@ -19,16 +19,27 @@ const settings = { 200: { description: 'The settings.', schema: pipelineSettings
 
 const variableName = z.strictObject({
   key: z.string().regex(VARIABLE_KEY, 'must be a name of at most 90 letters, digits and _'),
-  scope: shortText.min(1).default(ALL_ENVIRONMENTS).describe('The environments whose jobs get it, as `review/*`.'),
+  scope: shortText
+    .min(1)
+    .default(ALL_ENVIRONMENTS)
+    .describe('The environments whose jobs get the variable, such as `review/*`.'),
 });
 
 const variable = variableName
   .extend({
     value: text,
-    private: z.boolean().optional().describe('Encrypted, never shown, masked in logs. Default: `protected` or `file`.'),
-    protected: z.boolean().default(false).describe('Only pipelines of protected refs get it.'),
-    file: z.boolean().default(false).describe('The job gets the path of a file with the value.'),
-    raw: z.boolean().default(false).describe('References in the value are not expanded.'),
+    private: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the value is encrypted, never shown, and masked in logs. Default: true if `protected` or `file` is set.',
+      ),
+    protected: z.boolean().default(false).describe('Whether only pipelines of protected refs get the variable.'),
+    file: z
+      .boolean()
+      .default(false)
+      .describe('Whether jobs get the path of a file that contains the value, instead of the value.'),
+    raw: z.boolean().default(false).describe('Whether references to other variables in the value are left unexpanded.'),
   })
   .superRefine((given, context) => {
     const [issue] = isPrivate(given) ? (secretValue.safeParse(given.value).error?.issues ?? []) : [];
@@ -60,7 +71,7 @@ export const changePipelineSettings = endpoint({
   path: '/v1/pipeline-settings',
   scope: 'secrets:write',
   project: 'each',
-  summary: 'Change the pipeline settings of a project; what is left out stays',
+  summary: 'Change the pipeline settings of a project; omitted fields are unchanged',
   body: jsonBody(
     z
       .strictObject({
@@ -72,7 +83,11 @@ export const changePipelineSettings = endpoint({
           .max(LIMITS.pipelineIncludes)
           .optional()
           .describe('Replaces the hosts that `include` may fetch from. Adding one needs the scope `admin`.'),
-        defaultImage: shortText.min(1).nullable().optional().describe('For jobs without an image. Null: none.'),
+        defaultImage: shortText
+          .min(1)
+          .nullable()
+          .optional()
+          .describe('The image for jobs that specify none. Null removes the default image.'),
       })
       .refine(({ setVariables, removeVariables }) => {
         const ids = [...setVariables, ...removeVariables].map(idOfVariable);

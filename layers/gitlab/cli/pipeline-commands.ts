@@ -65,7 +65,7 @@ export const PIPELINE = defineCommand({
       flags: {
         '--dry-run': 'only list the jobs, and why each is included or excluded',
         '--job <NAME>': { help: 'run only this job and its dependencies', repeatable: true },
-        '--alone': 'with --job: leave out the dependencies, and do without their artifacts',
+        '--alone': 'with --job: skip the dependencies and their artifacts',
         '--play <NAME>': { help: 'start this manual job automatically', repeatable: true },
         ...EVENT_FLAGS,
         ...SOURCE_FLAGS,
@@ -78,7 +78,7 @@ export const PIPELINE = defineCommand({
   quorate pipeline run --dry-run --merge-request main
   quorate pipeline run --ref v1.2.0 --variables-file variables.json
 
-Ctrl-C cancels the pipeline. If the command ends in any other way than by SIGINT or SIGTERM, it continues.
+Ctrl-C cancels the pipeline. The pipeline continues if the command ends other than by SIGINT or SIGTERM.
 Exit codes: 0 the pipeline succeeded or waits for a manual job, 1 it failed, is invalid or cannot advance.`,
     },
     check: { description: 'validate the configuration', flags: { ...EVENT_FLAGS, ...SOURCE_FLAGS, ...PROJECT_FLAGS } },
@@ -113,7 +113,7 @@ Without a job, failed manual jobs wait until you play them again.`,
       flags: {
         '--project <NAME>': 'filter by project',
         '--ref <REF>': 'filter by branch or tag',
-        '--commit <SHA>': 'filter by commit, or its beginning',
+        '--commit <SHA>': 'filter by commit SHA or a prefix of it',
         '--status <STATUS...>': { help: 'filter by result', choices: PIPELINE_STATUSES },
         '--started-by <JOB>': 'list only the pipelines that this job has started',
         '--limit <N>': { help: 'maximum number of pipelines', parse: atLeastOne, default: 20 },
@@ -122,12 +122,12 @@ Without a job, failed manual jobs wait until you play them again.`,
     show: { description: 'show the jobs of a pipeline', operands: ID, flags: WORKING_COPY },
     cancel: { description: 'cancel a pipeline and all its jobs', operands: ID, flags: WORKING_COPY },
     settings: {
-      description: 'show or change what all pipelines of a project get',
+      description: 'show or change the settings that all pipelines of a project share',
       flags: {
         '--project <NAME>': 'project of the cluster',
         '--variable <K=V>': { help: 'set a variable that everyone in the project can read', repeatable: true },
         '--variables-file <FILE>': {
-          help: "set the variables of a file, also private ones: dotenv, YAML or GitLab's JSON",
+          help: "set variables, including private ones, from a file: dotenv, YAML or GitLab's JSON",
           repeatable: true,
         },
         '--unset-variable <K>': { help: 'remove a variable', repeatable: true },
@@ -167,7 +167,7 @@ export const GITLAB = defineCommand({
         '--max-jobs <N>': { help: 'maximum number of concurrent jobs (default: 4)', parse: wholeNumber },
         '--cpu <N>': { help: 'CPUs per job (default: 1)', parse: decimal },
         '--memory <SIZE>': 'memory per job, e.g. 2GiB',
-        '--default-image <IMAGE>': 'image of the jobs that name none',
+        '--default-image <IMAGE>': 'image for jobs that specify none',
         '--isolation <MODE>': 'for jobs without an image: sandbox, or process if they are trusted (default: sandbox)',
         '--access <MODE>': {
           help: '"project" lets jobs distribute work, and use all secrets, caches and images of the project (default: own)',

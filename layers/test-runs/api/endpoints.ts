@@ -34,13 +34,15 @@ const note = text.max(LIMITS.testRunTextLength);
 
 const progress = z
   .strictObject({
-    result: z.enum(TEST_RUN_RESULTS).optional().describe('Ends the run.'),
-    group: groupReference.optional().describe('The group of its workers, which is cancelled with the run.'),
+    result: z.enum(TEST_RUN_RESULTS).optional().describe('The result of the run. Setting it ends the run.'),
+    group: groupReference.optional().describe('The group of the test workers, which is cancelled with the run.'),
     counts: verdictCounts.strict(),
     openTests: count.optional(),
     results: readBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'))
       .optional()
-      .describe('The root of an uploaded tree with all cases so far, and the reports. Default: the previous one.'),
+      .describe(
+        'The root digest of an uploaded tree with the reports and all cases so far. Default: the tree of the previous update.',
+      ),
     problem: note.optional(),
   })
   .refine(
@@ -61,16 +63,20 @@ export const createTestRun = endpoint({
   body: jsonBody(
     z.strictObject({
       project: projectField,
-      key: shortText.min(1).describe('Unique in the project. A repeated request returns the run that has it.'),
+      key: shortText
+        .min(1)
+        .describe('A key that is unique in the project. A repeated request returns the run that has this key.'),
       suite: shortText.min(1),
       branch: shortText.optional(),
       command: note.optional(),
       framework: shortText.optional(),
-      job: jobReference.optional().describe('Default: the calling job.'),
-      attempt: z.int().min(1).optional().describe('Default: the last attempt of that job.'),
+      job: jobReference.optional().describe('The job that the run belongs to. Default: the calling job.'),
+      attempt: z.int().min(1).optional().describe('The number of the attempt of `job`. Default: its last attempt.'),
       durationMs: count
         .optional()
-        .describe('For a run that is recorded after its end. Default: the time until its result.'),
+        .describe(
+          'The duration in milliseconds of a run that is recorded after its end. Default: the time until its result is reported.',
+        ),
       progress: progress.optional().describe('The first update. With a `result`, the run is recorded at once.'),
     }),
   ),
@@ -85,10 +91,12 @@ export const updateTestRun = endpoint({
   path: '/v1/test-runs/:id/progress',
   scope: 'jobs:write',
   own: 'project',
-  summary: 'Replace the results of a test run that the caller created; without updates it becomes `lost`',
+  summary: 'Replace the results of a test run that the caller created; a run without updates becomes `lost`',
   params,
   query: z.strictObject({
-    sequence: numberIn(z.int().min(1)).describe('An update is ignored unless this is higher than in the last one.'),
+    sequence: numberIn(z.int().min(1)).describe(
+      'The sequence number of the update. The update is ignored unless its number is higher than the previous one.',
+    ),
   }),
   body: jsonBody(progress),
   responses: oneRun,
@@ -108,7 +116,7 @@ export const listTestRuns = endpoint({
     state: z.enum(TEST_RUN_STATES).optional(),
     job: jobReference.optional(),
     pipeline: groupReference.optional(),
-    group: groupReference.optional().describe('The group of its workers.'),
+    group: groupReference.optional().describe('Only runs whose workers are in this group.'),
     search: searchField,
     consistency,
   }),
@@ -123,9 +131,9 @@ export const getTestHistory = endpoint({
   summary: 'List the results of one case in the runs of a suite that ended with a result, newest first',
   query: z.strictObject({
     project: projectField,
-    suite: shortText.describe('That of the runs.'),
+    suite: shortText.describe('The suite of the test runs to examine.'),
     branch: shortText.optional(),
-    case: note.min(1).describe('`SUITE#NAME` of the case, or its name if its suite is empty.'),
+    case: note.min(1).describe('The case, as `SUITE#NAME`, or only its name if the suite of the case is empty.'),
     limit: numberIn(z.int().min(1).max(LIMITS.testHistorySamples))
       .default(20)
       .describe(`How many runs are examined, at most ${LIMITS.testHistorySamples}.`),
@@ -140,7 +148,7 @@ export const getTestHistory = endpoint({
           .array(z.string())
           .optional()
           .describe(
-            'The runs of this page whose results could not be read, because they were evicted or their last copy is on an unreachable member. Absent: none.',
+            'The runs of this page whose results could not be read, because they were evicted or their last copy is on an unreachable member. Absent if there are none.',
           ),
       }),
     },
@@ -167,14 +175,14 @@ export const listTestCases = endpoint({
   summary: 'List the cases that have a verdict, failed ones first',
   params,
   query: z.strictObject({
-    verdict: several(z.enum(VERDICTS)).optional().describe('May be repeated.'),
+    verdict: several(z.enum(VERDICTS)).optional().describe('Only cases with one of these verdicts. May be repeated.'),
     search: note.optional().describe('Only cases whose `SUITE#NAME` contains this text.'),
     case: note.optional().describe('Only cases with exactly this `SUITE#NAME`.'),
     select: z
       .enum(['all', 'slowest'])
       .default('all')
       .describe(
-        '`slowest`: each page has only the `limit` slowest cases of its part of the run, by their longest attempt.',
+        'Which cases to return. With `slowest`, each page has only the `limit` slowest cases of its part of the run, by their longest attempt.',
       ),
     output: z.enum(['include', 'omit']).default('include'),
     limit: pageQuery.limit,
@@ -190,7 +198,7 @@ export const listTestCases = endpoint({
   }),
   responses: {
     200: {
-      description: 'One page, which may be short or empty although more follow.',
+      description: 'One page of the list. It may be short or empty even if more pages follow.',
       schema: pageSchema(testCaseView),
     },
   },
@@ -207,7 +215,8 @@ export const readTestRunFile = endpoint({
   headers: z.object({ range: z.string().optional() }),
   responses: {
     200: {
-      description: 'The file. Pages, pictures, videos and text have their type; a page runs in an origin of its own.',
+      description:
+        'The file. HTML pages, images, videos and text are sent with their media type; a page runs in its own origin.',
       mediaType: 'application/octet-stream',
     },
     206: { description: 'The requested range.', mediaType: 'application/octet-stream' },

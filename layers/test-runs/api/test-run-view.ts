@@ -17,19 +17,29 @@ export const testRunView = z
     branch: z.string().nullable(),
     command: z.string().nullable(),
     framework: z.string().nullable(),
-    job: z.string().nullable().describe('The job that started it, or whose JUnit reports it shows.'),
-    attempt: z.int().nullable().describe('The attempt of that job.'),
+    job: z
+      .string()
+      .nullable()
+      .describe('The id of the job that started the run, or whose JUnit reports the run shows; null if there is none.'),
+    attempt: z.int().nullable().describe('The number of the attempt of `job`, or null if the run has no job.'),
     pipeline: z.string().nullable(),
-    group: z.string().nullable().describe('The group of its workers.'),
+    group: z.string().nullable().describe('The id of the group of the test workers, or null if there is none.'),
     state: z
       .enum(TEST_RUN_STATES)
-      .describe('`incomplete`: tests could not run. `lost`: its job or its program ended without a result.'),
-    problem: z.string().nullable().describe('Why it has no verdict, or why results are missing.'),
+      .describe(
+        'The state of the run. `incomplete`: some tests could not run. `lost`: its job or its program ended without a result.',
+      ),
+    problem: z
+      .string()
+      .nullable()
+      .describe('Why the run has no verdict, or why results are missing; null if there is no problem.'),
     cancelledBy: z.string().nullable(),
     counts: verdictCounts,
     openTests: z.int().nullable().describe('The number of tests without a verdict; null until they are listed.'),
-    reports: z.array(z.string()).describe('The names of its reports, such as `junit.xml` and `report.html`.'),
-    bytes: z.int().describe('The size of its cases, reports and attachments.'),
+    reports: z
+      .array(z.string())
+      .describe('The names of the reports of the run, such as `junit.xml` and `report.html`.'),
+    bytes: z.int().describe('The total size of the cases, reports and attachments of the run, in bytes.'),
     startedAt: time,
     changedAt: time,
     finishedAt: time.nullable(),
@@ -43,11 +53,16 @@ const attemptView = z.object({
   status: z.enum(['passed', 'failed', 'skipped']),
   ms: z.number(),
   machine: z.string().optional(),
-  repeat: z.literal(true).optional().describe('The case ran again only because other tests were retried.'),
+  repeat: z.literal(true).optional().describe('Present if the case ran again only because other tests were retried.'),
   message: z.string().optional(),
   output: z.string().optional(),
   attachments: z
-    .array(z.object({ name: z.string(), path: z.string().describe('Among the files of the run, once it has ended.') }))
+    .array(
+      z.object({
+        name: z.string(),
+        path: z.string().describe('The path among the files of the run, once the run has ended.'),
+      }),
+    )
     .optional(),
 });
 
@@ -55,11 +70,14 @@ export const testCaseView = z
   .object({
     suite: z.string().describe('The class or file of the case, as in JUnit XML.'),
     name: z.string(),
-    pool: z.string().describe('Empty without pools.'),
+    pool: z.string().describe('The test pool that ran the case. Empty if the run has no pools.'),
     file: z.string().optional(),
     verdict: z.enum(VERDICTS),
     attempts: z.array(attemptView),
-    omittedAttempts: z.int().optional().describe('How many further attempts were left out for their size.'),
+    omittedAttempts: z
+      .int()
+      .optional()
+      .describe('The number of further attempts that were left out because of their size.'),
   })
   .meta({ id: 'TestCase' });
 /** A case of a test run, with its attempts in the order of their ends. */

@@ -15,15 +15,15 @@ const position = z
   .optional();
 
 const filter = {
-  principal: name.describe('A name such as `token:ci` or `ci`, or the id of a token.'),
-  action: name.describe('The name of an endpoint, such as `createToken`.'),
+  principal: name.describe('Only entries of this caller: a name such as `token:ci` or `ci`, or the id of a token.'),
+  action: name.describe('Only entries of the endpoint with this name, such as `createToken`.'),
   kind: z
     .string()
     .overwrite(canonicalKind)
     .pipe(z.enum(AUDIT_KINDS))
     .optional()
-    .describe(`The kind of object: ${AUDIT_KINDS.join(', ')}.`),
-  object: name.describe('The id or name of an object.'),
+    .describe(`Only entries about this kind of object: ${AUDIT_KINDS.join(', ')}.`),
+  object: name.describe('Only entries about the object with this id or name.'),
   project: identifier.optional(),
   outcome: z.enum(['allowed', 'refused']).optional(),
 };

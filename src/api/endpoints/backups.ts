@@ -27,7 +27,7 @@ export const noteBackup = endpoint({
     z.strictObject({
       scope: backupScope,
       target: shortText.min(1),
-      id: identifier.optional().describe('Of a full backup that is complete.'),
+      id: identifier.optional().describe('The id of the backup, if it is a full backup that was completed.'),
       error: text.min(1).max(BACKUP_ERROR_LENGTH).optional(),
     }),
   ),
@@ -53,16 +53,28 @@ export const setBackupSchedule = endpoint({
   summary: 'Make a full backup now and at the times of a cron expression; replaces all earlier settings',
   body: jsonBody(
     z.strictObject({
-      cron: text.min(1).max(LIMITS.cronLength).describe('As for schedules of jobs.'),
+      cron: text
+        .min(1)
+        .max(LIMITS.cronLength)
+        .describe('A cron expression, in the same format as for schedules of jobs.'),
       timeZone: shortText.default('UTC'),
       target: shortText
         .regex(/^(\/|s3:\/\/)/, 'must be an absolute path or s3://BUCKET/PREFIX')
-        .describe('`s3://BUCKET/PREFIX`, or the absolute path of a folder that all voters share.'),
+        .describe(
+          'Where backups are written: `s3://BUCKET/PREFIX`, or the absolute path of a folder that all voters share.',
+        ),
       keep: z.int().positive().optional().describe('How many backups of this cluster are kept. Default: all.'),
-      passphrase: shortText.min(1).optional().describe('Without it, the backups contain no secrets.'),
+      passphrase: shortText
+        .min(1)
+        .optional()
+        .describe(
+          'The passphrase that protects the secrets in the backups. Without it, the backups contain no secrets.',
+        ),
       credentials: s3Credentials
         .optional()
-        .describe('For S3. Default: the credentials, region and endpoint that the leader finds on its machine.'),
+        .describe(
+          'The credentials for an S3 target. Default: the credentials, region and endpoint that the leader finds on its machine.',
+        ),
     }),
   ),
   responses: schedule,
@@ -72,7 +84,7 @@ export const deleteBackupSchedule = endpoint({
   method: 'DELETE',
   path: '/v1/cluster/backup-schedule',
   scope: 'admin',
-  summary: 'Delete the schedule for backups and stop a running one; existing backups stay',
+  summary: 'Delete the schedule for backups and stop a running backup; existing backups are kept',
   responses: { 204: { description: 'The schedule was deleted.' } },
   command: () => ({ kind: 'deleteBackupSchedule' }),
 });
@@ -87,8 +99,12 @@ export const exportBlobs = endpoint({
       blobs: z
         .array(
           z.strictObject({
-            name: shortText.describe('For example `sha256:…`.'),
-            size: z.int().nonnegative().optional().describe('Saves a lookup if it is known.'),
+            name: shortText.describe('The name of the blob, such as `sha256:…`.'),
+            size: z
+              .int()
+              .nonnegative()
+              .optional()
+              .describe('The size of the blob in bytes, if known. It saves the node a lookup.'),
           }),
         )
         .max(LIMITS.blobNames),
@@ -97,7 +113,7 @@ export const exportBlobs = endpoint({
   responses: {
     200: {
       description:
-        'For each blob in order: a byte, a big-endian unsigned 64-bit length, and that many bytes. After 0 they are the blob; after 1 there are none, because no member has it; after 2 they are the reason why it cannot be read now.',
+        'For each blob in order: a status byte, a big-endian unsigned 64-bit length, and that many bytes. With status 0, the bytes are the blob. With 1, there are none, because no member has the blob. With 2, they are the reason why the blob cannot be read now.',
       mediaType: 'application/octet-stream',
     },
   },

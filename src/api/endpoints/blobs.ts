@@ -14,13 +14,13 @@ export const blobView = z
   .object({
     hash: z.string(),
     size: z.int(),
-    copies: z.int().describe('The number of nodes that have stored it durably.'),
+    copies: z.int().describe('The number of nodes that have stored the blob durably.'),
   })
   .meta({ id: 'Blob' });
 export type BlobView = Wire<typeof blobView>;
 
 export const uploadedTree = z
-  .object({ rootDigest: z.string().describe('For `inputs.rootDigest` of a job.') })
+  .object({ rootDigest: z.string().describe('The root digest of the tree, for `inputs.rootDigest` of a job.') })
   .meta({ id: 'UploadedTree' });
 export type UploadedTree = Wire<typeof uploadedTree>;
 
@@ -42,8 +42,12 @@ export const partQuery = z.strictObject({
   size: numberIn(z.int().min(1).max(LIMITS.blobBytes)).describe('The size of the whole blob in bytes.'),
   upload: shortText
     .optional()
-    .describe('From the previous answer. Without it, an upload begins and no bytes are kept.'),
-  offset: numberIn(z.int().nonnegative()).default(0).describe('Where in the blob the body begins.'),
+    .describe(
+      'The `upload` of the previous response. Without it, a new upload begins and the bytes of this request are not kept.',
+    ),
+  offset: numberIn(z.int().nonnegative())
+    .default(0)
+    .describe('The position in the blob at which the body begins, in bytes.'),
 });
 
 export const putBlobPart = endpoint({
@@ -57,7 +61,8 @@ export const putBlobPart = endpoint({
   body: { kind: 'stream', types: null, content: null },
   responses: {
     200: {
-      description: 'Continue with this upload at this offset, at the end with empty parts, until the blob is stored.',
+      description:
+        'The upload and the offset with which to continue. After the last byte, send empty parts until the blob is stored.',
       schema: z.object({ upload: z.string(), offset: z.int(), stored: z.boolean() }),
     },
   },
@@ -87,7 +92,7 @@ export const uploadTree = endpoint({
   query: z.strictObject({
     project: identifier
       .optional()
-      .describe('The project whose share of the space it uses. Default: that of the token.'),
+      .describe('The project whose share of the space the tree uses. Default: the project of the token.'),
   }),
   body: { kind: 'stream', types: null, content: null },
   responses: {

@@ -112,8 +112,8 @@ export const upgradeCluster = endpoint({
 });
 
 export const rotatedKey = z.object({
-  keyId: z.string().describe('Names the new key without revealing it.'),
-  members: z.array(z.string()).readonly().describe('The members that have it.'),
+  keyId: z.string().describe('An id that identifies the new key without revealing it.'),
+  members: z.array(z.string()).readonly().describe('The members that have the new key.'),
 });
 export type RotatedKey = Wire<typeof rotatedKey>;
 
@@ -122,7 +122,9 @@ export const rotateClusterKey = endpoint({
   path: '/v1/cluster/rotate-key',
   scope: 'cluster:write',
   summary: 'Replace the cluster key, encrypt all secrets with the new one, and revoke all join tokens',
-  responses: { 200: { description: 'Every member refuses the old key.', schema: rotatedKey } },
+  responses: {
+    200: { description: 'The key was replaced, and every member refuses the old one.', schema: rotatedKey },
+  },
 });
 
 const voters = z.union(

@@ -22,17 +22,19 @@ export const followEvents = endpoint({
   query: z.strictObject({
     kind: several(z.enum(EVENT_KINDS))
       .optional()
-      .describe('Default: all kinds that the token may read, except `pipeline`, `testRun`, `pool` and `machine`.'),
+      .describe(
+        'The kinds of events to send. Default: all that the token may read, except `pipeline`, `testRun`, `pool` and `machine`.',
+      ),
     state: several(z.enum(JOB_STATES)).optional().describe('Only jobs that changed to one of these states.'),
     job: z.string().transform(jobId).optional(),
     project: identifier.optional(),
     queue: identifier.optional(),
-    group: z.string().transform(groupId).optional().describe('A group or a pipeline, and its jobs.'),
+    group: z.string().transform(groupId).optional().describe('Only events of this group or pipeline, and of its jobs.'),
     parent: z.string().transform(jobId).optional(),
     testRun: anyId.optional(),
     label: labelsWanted,
     after: position.describe(
-      'Like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',
+      'Resume after this event, like `Last-Event-ID`, for clients that cannot set headers. Also accepts an index from `Quorate-Index`.',
     ),
   }),
   headers: z.object({

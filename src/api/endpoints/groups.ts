@@ -35,11 +35,11 @@ export const groupBody = z.strictObject({
     .min(1)
     .max(LIMITS.groupRunningMax)
     .optional()
-    .describe('The maximum number of its jobs that are queued or running at a time. Default: no limit.'),
+    .describe('The maximum number of jobs of the group that are queued or running at a time. Default: no limit.'),
   failFast: z
     .boolean()
     .optional()
-    .describe('The first job that fails, times out, is lost or expires cancels the others.'),
+    .describe('Whether the first job that fails, times out, is lost or expires cancels the others.'),
   lease: durationMs
     .pipe(
       z
@@ -154,7 +154,9 @@ export const renewGroup = endpoint({
   own: 'group',
   summary: 'Renew the lease of a group; it is safe to repeat, at any node',
   params: groupParams,
-  responses: { 200: { description: 'The group, whose lease begins again unless it is released.', schema: groupView } },
+  responses: {
+    200: { description: 'The group. Its lease starts again, unless it was already released.', schema: groupView },
+  },
 });
 
 export const waitForGroup = endpoint({

@@ -61,12 +61,12 @@ export const measureCapacity = endpoint({
   path: '/v1/capacity',
   scope: 'jobs:write',
   own: 'project',
-  summary: 'Count how many such jobs the runners and pools hold at once; nothing is submitted',
+  summary: 'Count how many jobs with this spec the runners and pools can run at once; nothing is submitted',
   body: submission.body,
   responses: {
     200: {
       description:
-        'The largest platform comes first. It is refused like a submission if the token or the queue forbids such a job, or if no runner or pool could run it.',
+        'The capacity of each platform, the largest first. The request is refused like a submission if the token or the queue forbids such a job, or if no runner or pool could run it.',
       schema: z.object({ platforms: z.array(platformView) }),
     },
   },
@@ -75,7 +75,7 @@ export const measureCapacity = endpoint({
 const moment = givenTime.transform((at) => Date.parse(at)).optional();
 
 const jobQuery = z.strictObject({
-  state: several(z.enum(JOB_STATES)).optional().describe('May be repeated, and one must match.'),
+  state: several(z.enum(JOB_STATES)).optional().describe('Only jobs in one of these states. May be repeated.'),
   queue: identifier.optional(),
   project: identifier.optional(),
   name: shortText.min(1).optional(),
@@ -84,14 +84,19 @@ const jobQuery = z.strictObject({
   parent: z.string().transform(jobId).optional(),
   awaitedBy: z.string().transform(jobId).optional(),
   schedule: identifier.optional(),
-  runner: shortText.min(1).optional().describe('The id or short id of the runner of its last attempt.'),
-  shortId: shortText.min(1).optional().describe('Its short id, or a longer end of its id.'),
+  runner: shortText.min(1).optional().describe('Only jobs whose last attempt has the runner with this id or short id.'),
+  shortId: shortText
+    .min(1)
+    .optional()
+    .describe('Only jobs with this short id, or whose id ends with this longer text.'),
   search: shortText
     .min(1)
     .optional()
-    .describe('Words that must all occur in its name, command or id, in upper or lower case. It has no index.'),
-  since: moment.describe('Only jobs that were submitted at or after this time. It has no index.'),
-  until: moment.describe('Only jobs that were submitted before this time. It has no index.'),
+    .describe(
+      'Only jobs with all of these words in their name, command or id, ignoring case. This filter has no index.',
+    ),
+  since: moment.describe('Only jobs that were submitted at or after this time. This filter has no index.'),
+  until: moment.describe('Only jobs that were submitted before this time. This filter has no index.'),
   ...pageQuery,
   consistency,
 });
@@ -178,22 +183,24 @@ export const cancelJobs = endpoint({
   scope: 'jobs:write',
   own: 'handler',
   project: 'each',
-  summary: 'Cancel all unfinished jobs that have some labels',
+  summary: 'Cancel all unfinished jobs that have the given labels',
   body: jsonBody(
     z.strictObject({
       labels: labelsSchema
         .refine((labels) => Object.keys(labels).length > 0, 'must have at least one label')
-        .describe('At least one. A job must have all of them.'),
-      project: identifier.optional().describe('Default: every project in which the token may cancel jobs.'),
+        .describe('The labels that a job must all have to be cancelled. At least one is required.'),
+      project: identifier
+        .optional()
+        .describe('Only jobs of this project. Default: every project in which the token may cancel jobs.'),
       mode: cancelMode,
     }),
     { types: 'orUntyped' },
   ),
   responses: {
     200: {
-      description: 'The jobs are cancelled. Those that run become final later.',
+      description: 'The jobs were cancelled. Running jobs become final later.',
       schema: z.object({
-        cancelled: count.describe('The number of jobs, including those that were already stopping.'),
+        cancelled: count.describe('The number of cancelled jobs, including those that were already stopping.'),
       }),
     },
   },

@@ -11,9 +11,9 @@ export const getLoad = endpoint({
   path: '/v1/load',
   scope: 'jobs:read',
   project: 'each',
-  summary: 'Get how much runs and waits in the projects of the caller',
+  summary: 'Get the numbers of running and queued jobs in the projects of the caller',
   query: readQuery,
-  responses: { 200: { description: 'The present load.', schema: loadView } },
+  responses: { 200: { description: 'The current load.', schema: loadView } },
   answer: (state, _input, { rights = { scopes: [] } }) => toLoadView(state, rights),
 });
 
@@ -22,13 +22,18 @@ export const getLoadHistory = endpoint({
   path: '/v1/load/history',
   scope: 'jobs:read',
   project: 'each',
-  summary: 'Get the load of the projects and the sizes of the pools of the caller, as this node has recorded them',
+  summary: 'Get the history of the load and the pool sizes that the caller may see, as this node has recorded it',
   query: z.strictObject({
-    period: z.enum(['hour', 'day']).default('hour').describe('The last hour by minute, or the last day by 10 minutes.'),
+    period: z
+      .enum(['hour', 'day'])
+      .default('hour')
+      .describe(
+        'The period to return: the last `hour` in steps of a minute, or the last `day` in steps of 10 minutes.',
+      ),
     project: identifier.optional().describe('Only the jobs of this project.'),
-    pool: poolName.optional().describe('Only this pool in `pools`.'),
+    pool: poolName.optional().describe('Return only this pool in `pools`.'),
   }),
-  responses: { 200: { description: 'Series of equal length.', schema: loadHistoryView } },
+  responses: { 200: { description: 'The history, as time series of equal length.', schema: loadHistoryView } },
 });
 
 export const listRunnerLoads = endpoint({

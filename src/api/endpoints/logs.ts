@@ -80,14 +80,14 @@ export const searchLog = endpoint({
   params: jobParams,
   query: z.strictObject({
     attempt,
-    text: text.min(1).max(SEARCH_TEXT_MAX).describe('Plain text. Case and colours are ignored.'),
+    text: text.min(1).max(SEARCH_TEXT_MAX).describe('The plain text to find. Case and colours are ignored.'),
     direction: z.enum(['forward', 'backward']).default('forward'),
     from: firstLine.optional().describe('The first line to search. Default: 1, or -1 when searching backward.'),
     limit: numberIn(z.int().min(1).max(MATCHES_MAX)).default(MATCHES_MAX),
   }),
   responses: {
     200: {
-      description: 'The matches in a part of the log. There may be none although `next` is set.',
+      description: 'The matches in one part of the log. There may be none even if `next` is set.',
       schema: logMatchesView,
     },
   },

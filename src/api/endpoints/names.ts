@@ -74,7 +74,9 @@ export const findName = endpoint({
     fallback: several(contentName)
       .refine(({ length }) => length <= LIMITS.nameFallbacks, `at most ${LIMITS.nameFallbacks}`)
       .optional()
-      .describe('A prefix; may be repeated. The first one that matches any name is used.'),
+      .describe(
+        'A prefix to try if the name does not exist; may be repeated. The first prefix that matches any name is used.',
+      ),
     consistency,
   }),
   responses: { 200: { description: 'The name that was found.', schema: contentNameView } },
@@ -91,7 +93,9 @@ export const setName = endpoint({
       space: ownSpace,
       project,
       name: contentName,
-      digest: blob.describe('A blob, or the root of a tree, as `sha256:…`.'),
+      digest: blob.describe(
+        'The digest of the blob, or of the root of the tree, that the name refers to, as `sha256:…`.',
+      ),
       content: z.enum(['tree', 'blob']),
       parts: z
         .array(blob)

@@ -19,7 +19,10 @@ export const listOutputs = endpoint({
     .strictObject({
       attempt,
       path: filePath.optional().describe('Only the file with this path.'),
-      format: z.enum(['json', 'tar']).default('json').describe('`tar`: all files in one archive.'),
+      format: z
+        .enum(['json', 'tar'])
+        .default('json')
+        .describe('The format of the response: `json` lists the files, and `tar` returns them all in one archive.'),
       folder: filePath.optional().describe('With `format=tar`: only the contents of this folder, without its path.'),
       limit: numberIn(z.int().min(1).max(LIMITS.listMax)).default(LIMITS.listMax),
       cursor: numberIn(z.int().nonnegative()).default(0).describe('The `nextCursor` of the previous page.'),

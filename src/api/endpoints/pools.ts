@@ -89,7 +89,7 @@ export const setPool = endpoint({
 });
 
 export const poolCheck = z.object({
-  member: z.string().describe('The member that has asked the engine.'),
+  member: z.string().describe('The member that asked the engine.'),
   message: z.string().describe('What was checked.'),
 });
 export type PoolCheck = Wire<typeof poolCheck>;
@@ -101,14 +101,20 @@ export const checkPool = endpoint({
   summary: 'Ask the engine whether it would accept a machine with these settings; nothing is changed or started',
   params,
   body: jsonBody(poolFileSchema, { limit: 'specBytes', check: checkPoolFile }),
-  responses: { 200: { description: 'It would. Otherwise the error has its message.', schema: poolCheck } },
+  responses: {
+    200: {
+      description:
+        'The engine would accept the machine. If it would not, the request fails with the message of the engine.',
+      schema: poolCheck,
+    },
+  },
 });
 
 export const pausePool = endpoint({
   method: 'POST',
   path: '/v1/pools/:name/pause',
   scope: 'runners:write',
-  summary: 'Pause a pool: start no machines',
+  summary: 'Pause a pool, so that it starts no machines',
   params,
   responses: pool,
   command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'pause' }),
@@ -119,7 +125,7 @@ export const resumePool = endpoint({
   method: 'POST',
   path: '/v1/pools/:name/resume',
   scope: 'runners:write',
-  summary: 'Let a pool start machines again, after a pause or at once after a problem',
+  summary: 'Let a pool start machines again after a pause, or immediately after a problem',
   params,
   responses: pool,
   command: ({ params: { name } }) => ({ kind: 'pausePool', name, mode: 'resume' }),
@@ -130,17 +136,17 @@ export const deletePool = endpoint({
   method: 'DELETE',
   path: '/v1/pools/:name',
   scope: 'admin',
-  summary: 'Delete a pool: its machines finish their jobs and are removed, and then the pool is',
+  summary: 'Delete a pool after its machines have finished their jobs and have been removed',
   params,
   query: z.strictObject({
     force: z
       .union([z.boolean(), z.stringbool()])
       .default(false)
       .describe(
-        'For an engine that is gone: forget the machines at once, without stopping them. Their attempts are lost.',
+        'Whether to forget the machines at once, without stopping them, because the engine is gone. Their attempts are lost.',
       ),
   }),
-  responses: { 204: { description: 'The pool is gone, or in the state `deleting`.' } },
+  responses: { 204: { description: 'The pool was deleted, or is in the state `deleting`.' } },
   command: ({ params: { name }, query: { force } }) => ({ kind: 'deletePool', name, ...(force && { force }) }),
 });
 

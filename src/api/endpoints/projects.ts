@@ -29,21 +29,30 @@ export const projectBody = z.strictObject({
     .min(1)
     .max(LIMITS.projectWeightMax)
     .optional()
-    .describe('Its relative share: at equal priority, a project with twice the weight gets twice the resources.'),
+    .describe(
+      'The relative share of the project: at equal priority, a project with twice the weight gets twice the resources.',
+    ),
   limits: limitsBody
     .extend({
       queued: z.int().min(0).nullable().optional(),
       storage: size.nullable().optional(),
       logs: size.nullable().optional(),
-      requests: z.int().min(1).nullable().optional().describe('HTTP requests per second, at each node.'),
+      requests: z
+        .int()
+        .min(1)
+        .nullable()
+        .optional()
+        .describe('The maximum number of HTTP requests per second, at each node.'),
     })
     .optional()
-    .describe('Limits for its jobs in all queues, including those of the projects below it. Null: no limit.'),
+    .describe(
+      'Limits for the jobs of the project and its subprojects, in all queues together. A value of null means no limit.',
+    ),
   imageTtl: lifetimeMs
     .nullable()
     .optional()
     .describe(
-      'A duration: its images, also those with tags, are deleted when they were neither pushed nor pulled for this long. Null: as in the project above it, or never. Needs level 5.',
+      'The duration after which images of the project, even tagged ones, are deleted if they were neither pushed nor pulled. With null, the setting of the parent project applies, or else images do not expire. Needs cluster level 5.',
     ),
 });
 

@@ -24,20 +24,31 @@ export const queueBody = z.strictObject({
     .min(1)
     .max(LIMITS.queueWeightMax)
     .optional()
-    .describe('Its relative share: at equal priority, a queue with twice the weight gets twice the resources.'),
-  paused: z.boolean().optional().describe('Queued jobs are not started; running jobs continue.'),
+    .describe(
+      'The relative share of the queue: at equal priority, a queue with twice the weight gets twice the resources.',
+    ),
+  paused: z
+    .boolean()
+    .optional()
+    .describe('Whether the queue is paused: its queued jobs are not started, and its running jobs continue.'),
   strategy: z.enum(STRATEGIES).optional(),
   preemption: z
     .enum(['off', 'requeue'])
     .optional()
-    .describe('`requeue`: its jobs may be stopped, and queued again, to make room for jobs of higher priority.'),
-  limits: limitsBody.optional().describe('Limits for all its running jobs together. Null: no limit.'),
-  projectLimits: limitsBody.optional().describe('The same limits for each project in the queue.'),
+    .describe(
+      'With `requeue`, jobs of the queue may be stopped, and queued again, to make room for jobs of higher priority.',
+    ),
+  limits: limitsBody
+    .optional()
+    .describe('Limits for all running jobs of the queue together. A value of null means no limit.'),
+  projectLimits: limitsBody
+    .optional()
+    .describe('Limits like `limits`, which apply to each project in the queue separately.'),
   memory: z
     .enum(['enforce', 'reserve'])
     .optional()
     .describe(
-      '`enforce`: the memory that a job requests is also its limit. `reserve`: it is only kept free for the job.',
+      'With `enforce`, the memory that a job requests is also its limit. With `reserve`, that memory is only kept free for the job.',
     ),
   isolation: z
     .array(z.enum(ISOLATIONS))
@@ -49,7 +60,7 @@ export const queueBody = z.strictObject({
     .nullable()
     .optional()
     .describe(
-      'The isolations that its jobs may use. The first of `process` and `sandbox` is the default. Null: all are allowed, and the machine chooses the default.',
+      'The isolation modes that jobs of the queue may use. Whichever of `process` and `sandbox` is listed first is the default. With null, all are allowed, and the machine chooses the default.',
     ),
 });
 

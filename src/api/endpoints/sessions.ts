@@ -15,15 +15,17 @@ const sessionView = z.object({
   session: z
     .object({
       caller: callerView,
-      leader: z.string().nullable().describe('The id of the leader, as far as this node knows.'),
-      quorumLost: z.exactOptional(z.literal(true)).describe('This node has no contact with a majority of the voters.'),
+      leader: z.string().nullable().describe('The id of the leader, or null if this node knows of none.'),
+      quorumLost: z
+        .exactOptional(z.literal(true))
+        .describe('Present if this node has no contact with a majority of the voters.'),
       index: z.int().describe('The log index that this node has applied, for `after` of `GET /v1/events`.'),
       others: z
         .array(z.object({ url: z.string(), isAlive: z.boolean() }))
         .describe('The other members, which accept the same login.'),
     })
     .nullable()
-    .describe('Null: the request has no valid token.'),
+    .describe('The login of the browser, or null if the request has no valid token.'),
 });
 export type SessionView = NonNullable<Wire<typeof sessionView>['session']>;
 
@@ -50,14 +52,16 @@ export const startSingleSignOn = endpoint({
   scope: 'public',
   summary: 'Start the login of a browser at an identity provider, which sends it back to `/ui/login`',
   body: jsonBody(z.strictObject({ key, provider: identifier }), { limit: 'publicBodyBytes' }),
-  responses: { 200: { description: 'Where the browser has to go.', schema: z.object({ url: z.string() }) } },
+  responses: {
+    200: { description: 'The URL to which the browser must navigate.', schema: z.object({ url: z.string() }) },
+  },
 });
 
 export const finishSingleSignOn = endpoint({
   method: 'POST',
   path: '/v1/session/sso/finish',
   scope: 'public',
-  summary: 'Log in a browser that is back from an identity provider',
+  summary: 'Finish the login of a browser that has returned from an identity provider',
   body: jsonBody(z.strictObject({ key, query: text.describe("The query of the provider's redirect.") }), {
     limit: 'publicBodyBytes',
   }),

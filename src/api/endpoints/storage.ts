@@ -14,7 +14,7 @@ export const getStorage = endpoint({
   path: '/v1/storage',
   scope: 'jobs:read',
   project: 'each',
-  summary: 'Ask all members what the projects of the caller store, by kind, and how full the limits are',
+  summary: 'Get what the projects of the caller store on all members, by kind, and how full the limits are',
   query: z.strictObject({
     ...readQuery.shape,
     project: identifier
@@ -43,13 +43,19 @@ export const setBucket = endpoint({
     z.strictObject({
       address: shortText
         .regex(/^s3:\/\//, 'must be s3://BUCKET/PREFIX')
-        .describe('`s3://BUCKET/PREFIX`, with the options of backups. The bucket and the prefix cannot be changed.'),
+        .describe(
+          'The address of the bucket, as `s3://BUCKET/PREFIX`, with the same options as a backup target. The bucket and the prefix cannot be changed.',
+        ),
       space: size
         .optional()
-        .describe('The most that the content may use. Default: the present value, at first 10 TiB.'),
+        .describe(
+          'The maximum size of the content in the bucket. Default: the current value, which is initially 10 TiB.',
+        ),
       credentials: s3Credentials
         .optional()
-        .describe('Default: the credentials, region and endpoint that each member finds on its machine.'),
+        .describe(
+          'The credentials for the bucket. Default: the credentials, region and endpoint that each member finds on its machine.',
+        ),
     }),
   ),
   responses: { 200: { description: 'The bucket.', schema: bucketView } },

@@ -25,7 +25,10 @@ const PRINTABLE = /^\P{Cc}*$/u;
 
 const tokenParams = z.strictObject({ id: anyId.transform((id) => id as TokenId) });
 const revocationQuery = z.strictObject({
-  created: z.enum(['keep', 'revoke']).default('keep').describe('What happens to tokens created with it.'),
+  created: z
+    .enum(['keep', 'revoke'])
+    .default('keep')
+    .describe('Whether to keep or revoke the tokens that this token created.'),
 });
 
 export const listTokens = endpoint({
@@ -45,8 +48,12 @@ export const createToken = endpoint({
   body: jsonBody(
     z.strictObject({
       name: shortText.min(1).regex(PRINTABLE, 'must not contain control characters'),
-      scopes: z.array(scope).default([]).describe('Its permissions in the whole cluster.'),
-      grants: z.array(grant).max(LIMITS.grants).default([]).describe('Its permissions in specific projects.'),
+      scopes: z.array(scope).default([]).describe('The permissions of the token in the whole cluster.'),
+      grants: z
+        .array(grant)
+        .max(LIMITS.grants)
+        .default([])
+        .describe('The permissions of the token in specific projects.'),
       ttl: lifetimeMs.optional().describe('How long the token is valid. Default: no expiry.'),
       runners: runnerTerms.optional().describe('Creates a token for hosted runners, which has no other permissions.'),
       workers: workerTerms.optional().describe('Creates the token of a pool, which can only register workers.'),
@@ -71,7 +78,7 @@ export const canI = endpoint({
         allowed: z.boolean(),
         defaultProject: z
           .exactOptional(z.string())
-          .describe('The project of its requests that name none. Absent: `default`.'),
+          .describe('The project of requests with this token that specify none. Absent means `default`.'),
       }),
     },
   },
@@ -115,7 +122,7 @@ export const recoverToken = endpoint({
     }),
     { limit: 'publicBodyBytes' },
   ),
-  responses: { 204: { description: 'The token is valid.' } },
+  responses: { 204: { description: 'The token was created.' } },
 });
 
 export const createJoinToken = endpoint({
@@ -166,14 +173,14 @@ export const getTokenUses = endpoint({
   summary: 'List what would stop if a token were revoked',
   params: tokenParams,
   query: revocationQuery,
-  responses: { 200: { description: 'What works with the rights of the token.', schema: tokenUsesView } },
+  responses: { 200: { description: 'Everything that depends on the rights of the token.', schema: tokenUsesView } },
 });
 
 export const rotateToken = endpoint({
   method: 'POST',
   path: '/v1/tokens/:id/rotate',
   scope: 'tokens:write',
-  summary: 'Replace a token by one with the same name and rights; its schedules and connections continue',
+  summary: 'Replace a token with one of the same name and rights; its schedules and connections continue',
   params: tokenParams,
   body: jsonBody(
     z.strictObject({
@@ -191,7 +198,7 @@ export const revokeToken = endpoint({
   method: 'DELETE',
   path: '/v1/tokens/:id',
   scope: 'tokens:write',
-  summary: 'Revoke a token whose rights the caller has',
+  summary: 'Revoke a token; the caller must have all of its rights',
   params: tokenParams,
   query: revocationQuery,
   responses: { 204: { description: 'The token was revoked.' } },
@@ -206,7 +213,7 @@ export const admittedWorker = z.object({
   id: z.string(),
   clusterId: z.string(),
   pool: z.string(),
-  projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
+  projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs the worker runs. Absent means all.'),
 });
 export type AdmittedWorker = Wire<typeof admittedWorker>;
 
@@ -220,7 +227,7 @@ export const admitWorker = endpoint({
   body: jsonBody(
     z
       .strictObject({
-        id: nodeId.describe('`w-` and the first 20 digits of `hash`.'),
+        id: nodeId.describe('The id of the worker: `w-` and the first 20 digits of `hash`.'),
         hash: z
           .string()
           .regex(/^[0-9a-f]{64}$/)
@@ -228,17 +235,18 @@ export const admitWorker = endpoint({
         name: shortText
           .min(1)
           .regex(PRINTABLE, 'must not contain control characters')
-          .describe('Its name for users, such as its host name.'),
+          .describe('The display name of the worker, such as its host name.'),
         addresses: z
           .exactOptional(z.array(z.union([z.ipv4(), z.ipv6()])).max(LIMITS.machineAddresses))
-          .describe('The IP addresses of its machine, by which a managed pool recognises that.'),
+          .describe("The IP addresses of the worker's machine, by which a managed pool recognises the machine."),
       })
       .refine(({ id, hash }) => id === workerIdOf(hash), { path: ['id'], error: 'must follow from the hash' }),
     { limit: 'publicBodyBytes' },
   ),
   responses: {
     200: {
-      description: "The worker's token is valid. A repeated request has the same answer and uses nothing up.",
+      description:
+        "The worker's token is now valid. A repeated request gets the same response, and does not count as another use of the pool's token.",
       schema: admittedWorker,
     },
   },

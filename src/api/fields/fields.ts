@@ -51,7 +51,9 @@ export const waitQuery = z.strictObject({ timeout: waitMs });
 export const consistency = z
   .enum(['linearizable', 'stale'])
   .default('linearizable')
-  .describe('`stale` reads the replica of this node immediately, which may be out of date.');
+  .describe(
+    'The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date.',
+  );
 export type Consistency = z.output<typeof consistency>;
 export const readQuery = z.strictObject({ consistency });
 
@@ -64,7 +66,7 @@ export const changeQuery = z.strictObject({
   ifIndex: numberIn(count)
     .optional()
     .describe(
-      'Refuse the change with `conflict` unless the object still has this `index`. 0: it must have no settings.',
+      'Refuse the change with `conflict` unless the object still has this `index`. With 0, the object must have no settings yet.',
     ),
 });
 
@@ -81,7 +83,7 @@ export const pageQuery = {
 
 export const searchField = shortText
   .optional()
-  .describe('Only those that have this name or short id, or whose id begins with this text.');
+  .describe('Only items that have this name or short id, or whose id begins with this text.');
 
 /** One page of a list. `nextCursor` is null on the last page. */
 export interface Page<Item> {
@@ -132,7 +134,7 @@ export const labelsWanted = several(labelWanted)
   )
   .transform((labels): Readonly<Record<string, string>> => Object.fromEntries(labels))
   .optional()
-  .describe('NAME=VALUE; may be repeated, and all must match.');
+  .describe('A label to filter by, as NAME=VALUE. May be repeated, and all must match.');
 
 export const anyId = shortText.min(1);
 export const nameParams = z.strictObject({ name: identifier });
@@ -172,7 +174,9 @@ export const keyHeaders = z.object({ 'idempotency-key': idempotencyKey });
 /** The field `project` of a query or body that is about one project. Filters are optional fields instead. */
 export const projectField = identifier
   .default(DEFAULT_NAME)
-  .describe('Default: the project of the calling job, or the only project of the token, or else `default`.');
+  .describe(
+    'The project. Default: the project of the calling job, or the only project of the token, or else `default`.',
+  );
 
 /** Fills in the `projectField` of a query or body that is not validated yet, if its schema has one. */
 export function fillProjectField(schema: z.ZodType, value: unknown, identity: Identity): unknown {
@@ -183,7 +187,9 @@ export function fillProjectField(schema: z.ZodType, value: unknown, identity: Id
 /** The field `project` of a query about an object whose name other projects may use too. */
 export const projectOfName = identifier
   .optional()
-  .describe('Needed only if the name exists in several of the projects in which the caller has the scope.');
+  .describe(
+    'The project of the object. Needed only if its name exists in several of the projects in which the caller has the scope.',
+  );
 
 /** Limits of a queue or project in a request. Omitted fields are unchanged; null: no limit. */
 export const limitsBody = z

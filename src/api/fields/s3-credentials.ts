@@ -8,5 +8,5 @@ export const s3Credentials = z.strictObject({
   accessKeyId: word,
   secretAccessKey: word,
   region: word.optional(),
-  endpoint: word.optional().describe('The URL of a service other than AWS.'),
+  endpoint: word.optional().describe('The URL of an S3-compatible service other than AWS.'),
 });

@@ -6,12 +6,16 @@ import type { Wire } from '../fields/wire.ts';
 export const bucketView = z
   .object({
     address: z.string(),
-    spaceBytes: z.int().describe('The most bytes that the content in the bucket may have.'),
-    hasCredentials: z.boolean().describe('False: each member uses those of its machine.'),
+    spaceBytes: z.int().describe('The maximum size of the content in the bucket, in bytes.'),
+    hasCredentials: z
+      .boolean()
+      .describe('Whether credentials are stored for the bucket. If not, each member uses those of its machine.'),
     state: z
       .enum(['active', 'readOnly'])
-      .describe('`readOnly`: the cluster was recovered, and the bucket must be set again.'),
-    isBackupTarget: z.boolean().describe('Whether the scheduled or the latest backups have the same prefix.'),
+      .describe(
+        'The state of the bucket. `readOnly` means that the cluster was recovered, and the bucket must be set again.',
+      ),
+    isBackupTarget: z.boolean().describe('Whether the scheduled or the latest backups use the same bucket and prefix.'),
   })
   .meta({ id: 'Bucket' });
 export type BucketView = Wire<typeof bucketView>;

@@ -16,17 +16,20 @@ export const memberView = z.object({
   wish: z
     .enum(['voter', 'learner', 'leave'])
     .nullable()
-    .describe('The desired role that a user set; null: the leader decides.'),
-  commitIndex: z.int().nullable().describe('As reported by the member; null if it was not queried or did not respond.'),
+    .describe('The desired role that a user has set, or null if the leader decides.'),
+  commitIndex: z
+    .int()
+    .nullable()
+    .describe('The commit index that the member reported; null if it was not queried or did not respond.'),
   appliedIndex: z.int().nullable(),
   lag: z
     .int()
     .nullable()
-    .describe("The number of entries of the leader's log that it lacks; null if the leader was not queried."),
+    .describe("The number of entries of the leader's log that the member lacks; null if the leader was not queried."),
   lastSeen: time
     .nullable()
     .describe(
-      'Its last contact with the leader; null if there was none since the election, or the leader was not queried.',
+      "The member's last contact with the leader; null if there was none since the election, or the leader was not queried.",
     ),
 });
 export type MemberView = Wire<typeof memberView>;
@@ -44,7 +47,7 @@ export const warningView = z.object({
     'clockWrong',
   ]),
   detail: z.string(),
-  member: z.string().nullable().describe('The affected member.'),
+  member: z.string().nullable().describe('The affected member, or null if the warning concerns no single member.'),
 });
 /** A condition that needs the attention of an operator. */
 export type WarningView = Wire<typeof warningView>;
@@ -54,9 +57,9 @@ export const adviceView = warningView.extend({ code: z.enum(['rootJobs']) });
 export type AdviceView = Wire<typeof adviceView>;
 
 export const nodeWarningView = z.object({
-  code: z.string().describe('For example `limitsNotEnforced`. Later versions add codes.'),
+  code: z.string().describe('The kind of warning, such as `limitsNotEnforced`. Later versions may add codes.'),
   detail: z.string(),
-  member: z.string().describe('The member that reports it.'),
+  member: z.string().describe('The member that reports the warning.'),
 });
 /** A warning that a member omits something that it was configured to do, or does it less safely. */
 export type NodeWarningView = Wire<typeof nodeWarningView>;
@@ -74,13 +77,15 @@ export const clusterView = z
       .int()
       .optional()
       .describe(
-        'Determines which features and formats the members may use; raised after all are upgraded. Version 0.1 does not send it.',
+        'The level of the cluster, which determines the features and formats that members may use. It is raised after all members are upgraded. Version 0.1 does not send it.',
       ),
     upgrade: z
       .object({
         level: z.int().describe('The highest level that this node supports.'),
-        tooOld: z.array(z.string()).describe('The members whose version does not support it.'),
-        at: time.nullable().describe('When the leader raises the level automatically; null: not planned.'),
+        tooOld: z.array(z.string()).describe('The members whose version does not support that level.'),
+        at: time
+          .nullable()
+          .describe('When the leader will raise the level automatically, or null if that is not planned.'),
       })
       .nullable()
       .optional()
@@ -91,17 +96,26 @@ export const clusterView = z
     nodeWarnings: z
       .array(nodeWarningView)
       .optional()
-      .describe('What is weaker than configured on the members that responded. Versions before 0.3 do not report it.'),
-    bucket: bucketView.optional().describe('Absent unless the cluster keeps its content in a bucket.'),
-    backups: backupsView.optional().describe('Absent below level 3, where backups are not recorded.'),
+      .describe(
+        'The ways in which the responding members are weaker than configured. Versions before 0.3 do not report them.',
+      ),
+    bucket: bucketView.optional().describe('The bucket in which the cluster keeps its content. Absent if it has none.'),
+    backups: backupsView
+      .optional()
+      .describe(
+        'The last results and the schedule of backups. Absent below cluster level 3, where backups are not recorded.',
+      ),
     settings: z.object({
       voters: z.int().describe('The desired number of voters.'),
-      replaceDeadAfter: z.string().describe('A duration, `automatic` or `never`.'),
-      upgradeAfter: z.string().optional().describe('A duration or `never`.'),
+      replaceDeadAfter: z.string().describe('When a dead voter is replaced: a duration, `automatic` or `never`.'),
+      upgradeAfter: z
+        .string()
+        .optional()
+        .describe('How long after the upgrade of the last member the level is raised: a duration or `never`.'),
       issuerUrl: z
         .string()
         .optional()
-        .describe('The issuer of identity tokens of jobs. Absent: these tokens are disabled.'),
+        .describe('The issuer of identity tokens of jobs. Absent if these tokens are disabled.'),
     }),
   })
   .meta({ id: 'Cluster' });
@@ -123,8 +137,8 @@ export const statsView = z
       .describe('The number of jobs that are not final, by state.'),
     totals: z
       .object({
-        submitted: count.describe('Submitted jobs. A manual retry counts as another submission.'),
-        started: count.describe('Attempts that were assigned to a runner.'),
+        submitted: count.describe('The number of submitted jobs. A manual retry counts as another submission.'),
+        started: count.describe('The number of attempts that were assigned to a runner.'),
         ended: z.record(z.enum(FINAL_STATES), count),
       })
       .describe('Counters since the cluster was created.'),
@@ -137,7 +151,7 @@ export const statsView = z
         submittedAt: time,
       })
       .nullable()
-      .describe('The queued job that was submitted first.'),
+      .describe('The queued job that was submitted first, or null if no job is queued.'),
     index: z.int(),
   })
   .meta({ id: 'Stats' });

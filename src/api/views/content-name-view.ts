@@ -10,17 +10,19 @@ export const contentNameView = z
     space: z.string().describe('The kind of name, such as `cache` or `image`.'),
     project: z.string(),
     name: z.string(),
-    digest: z.string().describe('The blob, or the root of the tree, as `sha256:…`.'),
+    digest: z.string().describe('The digest of the blob, or of the root of the tree, as `sha256:…`.'),
     content: z.enum(['tree', 'blob']),
     parts: z.array(z.string()).describe('Further blobs that the name keeps from eviction.'),
-    bytes: count.describe('The size of all its files.'),
+    bytes: count.describe('The total size of the named files, in bytes.'),
     attributes: z.record(z.string(), z.string()),
-    owner: z.string().describe('The principal that set it last.'),
+    owner: z.string().describe('The principal that last set the name.'),
     createdAt: time,
     changedAt: time,
-    usedAt: time.describe('The approximate time of its last use: not every use is recorded.'),
-    ttl: z.string().nullable().describe('How long it is kept after its last use; null: no expiry.'),
-    expiresAt: time.nullable().describe('When it expires unless it is used before.'),
+    usedAt: time.describe('Approximately when the name was last used; not every use is recorded.'),
+    ttl: z.string().nullable().describe('How long the name is kept after its last use, or null if it does not expire.'),
+    expiresAt: time
+      .nullable()
+      .describe('When the name expires unless it is used before then, or null if it does not expire.'),
   })
   .meta({ id: 'ContentName' });
 export type ContentNameView = Wire<typeof contentNameView>;

@@ -17,18 +17,20 @@ const reason = z.union([
     kind: z
       .enum(['lost', 'draining', 'executor', 'attempts', 'parents'])
       .describe(
-        '`draining`: drained or paused. `executor`: hosted runners, which run only jobs with a constraint on the label `executor`. `parents`: full of jobs whose children are not final, which may be waiting for them.',
+        'Why the runners are excluded. `draining`: they are drained or paused. `executor`: they are hosted runners, which run only jobs with a constraint on the label `executor`. `parents`: they are full of jobs that may be waiting for their unfinished children.',
       ),
     runners,
   }),
   z.object({ kind: z.literal('paused'), queue: z.string(), runners }),
   z.object({
     kind: z.literal('limit'),
-    of: z.enum(['queue', 'project']).describe('Whether it limits the whole queue, or the project within it.'),
+    of: z
+      .enum(['queue', 'project'])
+      .describe('Whether the limit applies to the whole queue, or to the project within the queue.'),
     name: z.string(),
     queues: z
       .exactOptional(z.literal('all'))
-      .describe('The limit is that of a project, for its jobs in all queues together.'),
+      .describe("Present if the limit is a project's, and applies to its jobs in all queues together."),
     runners,
     limit: z.enum(['running', 'cpuMilli', 'memoryBytes']),
     wanted: z.number(),
@@ -38,7 +40,7 @@ const reason = z.union([
   z.object({ kind: z.literal('constraint'), constraint: z.string(), runners }),
   z.object({
     kind: z.literal('resource'),
-    resource: z.string().describe('The name includes the unit, except for custom resources.'),
+    resource: z.string().describe('The name of the resource, which includes the unit except for custom resources.'),
     wanted: z.number(),
     mostFree: z.number().describe('The largest free amount on any ready runner.'),
     mostTotal: z.number().describe('The largest total amount on any ready runner.'),
@@ -56,28 +58,34 @@ const obstacle = z.union([
     most: z.number().describe('The largest total (`size`) or free amount (`room`) among these runners.'),
     condition: z
       .exactOptional(z.string())
-      .describe('The devices that the amounts count, such as `with abi == x86`. Absent: all.'),
+      .describe('The condition on the devices that the amounts count, such as `with abi == x86`. Absent if all count.'),
     runners: count,
   }),
 ]);
 
-const preempted = z.object({ times: count, most: count }).describe('How often the job was preempted, and the maximum.');
+const preempted = z
+  .object({ times: count, most: count })
+  .describe('How often the job was preempted (`times`), and how often it may be (`most`).');
 
 const deadlock = z
   .exactOptional(z.string())
-  .describe('Why it cannot start as long as jobs wait for their nested jobs: they hold something that cannot be lent.');
+  .describe(
+    'Why the job cannot start while other jobs wait for their nested jobs: they hold something that cannot be lent.',
+  );
 
 const poolOutlook = z.object({
   name: z.string(),
   outlook: z
     .enum(POOL_OUTLOOKS)
     .describe(
-      'Why it requests no further machine for the job. `held`: a pause or a limit holds the job back. `unmanaged`: no live member has its engine. `full`: it has its `max`. `notNeeded`: there is or will be room elsewhere. `open`: it grows as far as such jobs need.',
+      "Why the pool requests no further machine for the job. `held`: a pause or a limit holds the job back. `unmanaged`: no live member has the pool's engine. `full`: the pool has reached its `max`. `notNeeded`: there is or will be room elsewhere. `open`: the pool grows as far as such jobs need.",
     ),
-  reason: z.exactOptional(z.string()).describe('Why its machines are unsuitable.'),
+  reason: z.exactOptional(z.string()).describe('Why the machines of the pool are unsuitable for the job.'),
   starting: z
     .exactOptional(z.object({ machines: count, since: time, message: z.exactOptional(z.string()) }))
-    .describe("Its machines that have not joined yet, with the time and the engine's message of the oldest."),
+    .describe(
+      "The number of the pool's machines that have not joined yet, with the time and the engine's message for the oldest of them.",
+    ),
   problem: z.exactOptional(z.object({ kind: z.enum(PROBLEM_KINDS), message: z.string(), since: time, retryAt: time })),
 });
 
@@ -85,31 +93,37 @@ const queued = z.object({
   state: z.literal('queued'),
   deadlock,
   ahead: count.describe(
-    'Jobs that certainly run before it: those of higher priority, and older ones of its queue and project, or of its build while builds take turns.',
+    'The number of jobs that certainly run before this one: those of higher priority, and older ones of its queue and project, or of its build while builds take turns.',
   ),
   runners: count,
-  able: count.describe('Runners that could run it if they were idle. 0: it cannot start on any known runner.'),
-  fitting: count.describe('Runners that have room for it now.'),
+  able: count.describe(
+    'The number of runners that could run the job if they were idle. If 0, it cannot start on any known runner.',
+  ),
+  fitting: count.describe('The number of runners that have room for the job now.'),
   reasons: z.array(reason),
   obstacles: z
     .exactOptional(z.array(obstacle))
     .describe(
-      'Each runner that cannot take it now, counted once, for its most lasting obstacle. The last entry is closest to starting it. Absent before 0.4.0.',
+      'Why runners cannot accept the job now. Each runner is counted once, for its most lasting obstacle. The runners of the last entry are closest to starting the job. Absent before version 0.4.0.',
     ),
   workers: z
     .exactOptional(
       z.object({
-        otherProjects: count.describe('Their pools do not serve the project of the job.'),
-        endingSoon: count.describe('They end before the timeout of the job would be reached.'),
+        otherProjects: count.describe('The number of workers whose pools do not serve the project of the job.'),
+        endingSoon: count.describe('The number of workers that end before the job would reach its timeout.'),
         precaution: z
           .exactOptional(count)
-          .describe('This job, or one that runs there, has ended together with earlier machines. Absent: 0.'),
+          .describe(
+            'The number of workers that are avoided because this job, or one that runs there, is suspected of having ended earlier machines. Absent means 0.',
+          ),
       }),
     )
-    .describe('Ready workers that are excluded for further reasons. Absent: none.'),
+    .describe(
+      'The numbers of ready workers that are excluded for reasons other than those in `reasons`. Absent if there are none.',
+    ),
   pools: z
     .exactOptional(z.array(poolOutlook))
-    .describe('The pools that serve its project, the cheapest first. Absent: none.'),
+    .describe('The pools that serve the project of the job, the cheapest first. Absent if there are none.'),
   turn: z
     .object({
       queue: z.string(),
@@ -120,18 +134,20 @@ const queued = z.object({
       projectShare: z.number(),
     })
     .describe(
-      'At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.',
+      "The weights and shares of the job's queue and project. At equal priority, the smaller weighted share comes first. Queues without settings count as `default`, and projects as their top-level project.",
     ),
   claim: z
     .object({ runner: z.string(), since: time, stopping: count })
     .nullable()
-    .describe('The runner on which attempts are being preempted for it, and how many of them are still stopping.'),
+    .describe(
+      'The runner on which attempts are being preempted for the job, and how many of them are still stopping; null if there is none.',
+    ),
   lower: z
     .object({
-      preemptible: count.describe('Attempts that may be preempted for it.'),
+      preemptible: count.describe('The number of attempts that may be preempted for the job.'),
       spared: z
         .record(z.enum(['queue', 'retryNever', 'preemptions', 'ending']), count)
-        .describe('The other attempts, by the reason why they cannot be preempted.'),
+        .describe('The numbers of the other attempts, by the reason why they cannot be preempted.'),
     })
     .describe('Running attempts of lower priority.'),
   preempted,
@@ -144,24 +160,26 @@ const live = z.object({
   lendsTo: z
     .exactOptional(count)
     .describe(
-      'Its nested jobs that are not final. While there are any, it lends its processors. Absent below cluster level 3.',
+      "The number of the job's nested jobs that are not final. While there are any, the job lends its processors. Absent below cluster level 3.",
     ),
   waitsFor: z
     .exactOptional(z.string())
-    .describe('What keeps it from starting, such as inputs on nodes that cannot be reached.'),
-  outputsWaitFor: z.exactOptional(z.string()).describe('What keeps it from storing its outputs after its command.'),
+    .describe('What keeps the attempt from starting, such as inputs on nodes that cannot be reached.'),
+  outputsWaitFor: z
+    .exactOptional(z.string())
+    .describe('What keeps the attempt from storing its outputs after its command has ended.'),
   makesRoomFor: z
     .object({ job: z.string(), priority: z.number(), since: time })
     .nullable()
-    .describe('The job for which it is being preempted; null if it is not.'),
+    .describe('The job for which this one is being preempted, or null if it is not being preempted.'),
   preempted,
 });
 
 const waiting = {
   state: z.literal('waiting'),
   deadlock,
-  inside: z.exactOptional(count).describe('Jobs of its group or resource group that are queued or running.'),
-  ahead: z.exactOptional(count).describe('Jobs that wait ahead of it.'),
+  inside: z.exactOptional(count).describe("The number of queued or running jobs in the job's group or resource group."),
+  ahead: z.exactOptional(count).describe('The number of jobs that wait ahead of this one.'),
 };
 const [forJobs, forTime, forTurn] = waitView.options;
 

@@ -8,15 +8,15 @@ export interface InvocationView {
   readonly id: string;
   readonly project: string;
   readonly owner: string;
-  /** The job whose token has reported it. */
+  /** The id of the job whose token reported the build, or null if no job did. */
   readonly job: string | null;
-  /** `ended`: the tool exited without reporting a result. */
+  /** The state of the build. `ended` means that the tool exited without reporting a result. */
   readonly state: 'running' | 'succeeded' | 'failed' | 'ended';
   readonly command: string | null;
   readonly user: string | null;
   readonly tool: string | null;
   readonly startedAt: string;
-  /** When its last event arrived. */
+  /** When the last event of the build arrived. */
   readonly changedAt: string;
   readonly finishedAt: string | null;
   readonly durationMs: number | null;
@@ -31,22 +31,22 @@ export interface InvocationView {
       readonly hash: string;
       readonly size: number;
     }[];
-    /** The events were not in the restored backup. */
+    /** Present if the cluster was restored from a backup that lacked the events. */
     readonly lost?: true;
   };
 }
 
 /** What one event of a build says about a target, a test or an action. */
 export interface BuildResultView {
-  /** Bazel usually reports an `action` only if it fails. `output` is what Bazel printed. */
+  /** The kind of result. Bazel usually reports an `action` only if it fails. `output` is what Bazel printed. */
   readonly kind: 'target' | 'test' | 'action' | 'output';
   /** The label of the target, or a target pattern. Absent for `output`. */
   readonly label?: string;
-  /** Absent for `output`. */
+  /** The state of the target, test or action. Absent for `output`. */
   readonly state?: 'failed' | 'timedOut' | 'incomplete' | 'flaky' | 'succeeded' | 'skipped';
-  /** The reason for its state, or those lines of the output that cannot contain credentials. */
+  /** The reason for the state of the result, or the lines of the output that cannot contain credentials. */
   readonly text?: string;
-  /** The total duration of all runs of a test. */
+  /** The total duration of all runs of a test, in milliseconds. */
   readonly durationMs?: number;
   /** The number of runs of a test, including its shards and attempts. */
   readonly runs?: number;
@@ -59,20 +59,20 @@ export interface GitlabConnectionView {
   readonly url: string;
   /** CA certificates that verify the server, in PEM format. */
   readonly ca?: string;
-  /** The image of jobs that name none. Needs level 5. */
+  /** The image for jobs that specify none. Needs cluster level 5. */
   readonly defaultImage?: string;
   /** The jobs of this server may use `docker:dind`, which makes them root on their machines. */
   readonly privileged?: true;
   readonly maxJobs: number;
-  /** Fields for all jobs from this server. Jobs without an image run in a sandbox. */
+  /** Fields of the job spec that apply to all jobs from this server. Jobs without an image run in a sandbox. */
   readonly job: {
-    /** The project that it runs for. Default: that of a team's token, or `default`. */
+    /** The project of the job. Default: the project of a team's token, or else `default`. */
     readonly project?: string | undefined;
-    /** The queue that it waits in. Default: `default`. */
+    /** The queue that the job waits in. Default: `default`. */
     readonly queue?: string | undefined;
-    /** The resources that it needs. Default: one processor. */
+    /** The resources that the job needs. Default: one processor. */
     readonly resources?: JobResources | undefined;
-    /** Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit. */
+    /** Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit. */
     readonly limits?:
       | {
           /** Bytes, or a size: `512MiB` or `512Mi` is 512 × 2^20 bytes, `512MB` or `512M` is 512 × 10^6. An attempt that needs more fails with the reason `outOfMemory`. */
@@ -85,94 +85,94 @@ export interface GitlabConnectionView {
       | undefined;
     /** Conditions on the labels of a runner, for example `os == linux`. All must be true. */
     readonly constraints?: readonly string[] | undefined;
-    /** From 0 to 100; higher priorities run first. */
+    /** The priority of the job, from 0 to 100; higher priorities run first. */
     readonly priority?: number | undefined;
-    /** `never`: at most one attempt, even when its machine is lost. */
+    /** When the job is retried. With `never`, it has at most one attempt, even if its machine is lost. */
     readonly retry?: 'never' | JobRetry | undefined;
-    /** `process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides. */
+    /** How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides. */
     readonly isolation?: 'process' | 'sandbox' | undefined;
     /** Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster. */
     readonly network?: 'outgoing' | 'none' | undefined;
-    /** What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may. */
+    /** What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may. */
     readonly access?: 'own' | 'project' | undefined;
   };
-  /** Jobs whose result has not been reported to the server yet. */
+  /** The number of jobs whose result has not been reported to the server yet. */
   readonly jobs: number;
-  /** `closing`: it was disconnected, and is deleted when its last job has ended. */
+  /** The state of the connection. `closing` means that the server was disconnected; the connection is deleted when its last job has ended. */
   readonly state: 'connected' | 'failing' | 'closing';
-  /** Why the cluster gets no jobs from it. */
+  /** Why the cluster gets no jobs from the server, or null if there is no problem. */
   readonly problem: string | null;
 }
 
 export interface PipelineView {
-  /** Also the id of the group of its jobs. */
+  /** The id of the pipeline, which is also the id of the group of its jobs. */
   readonly id: string;
   readonly project: string;
   readonly name: string | null;
-  /** Counts the pipelines of its project from 1. Absent below level 4. */
+  /** The number of the pipeline within its project, from 1. Absent below cluster level 4. */
   readonly number?: number;
   /** The `workflow:name` of the pipeline, or else the title of its commit. */
   readonly title?: string;
-  /** The digest of the blob with its plan. */
+  /** The digest of the blob that contains the plan of the pipeline. */
   readonly record: string;
   readonly commit: string | null;
   readonly ref: string | null;
-  /** As in `CI_PIPELINE_SOURCE`. */
+  /** The event that started the pipeline, as in `CI_PIPELINE_SOURCE`; null if unknown. */
   readonly source: string | null;
-  /** Equal for the pipelines of one ref from one working copy. */
+  /** A key that is equal for all pipelines of one ref from one working copy; null if the pipeline has none. */
   readonly origin: string | null;
-  /** The job that started it. */
+  /** The id of the job that started the pipeline, or null if no job did. */
   readonly job: string | null;
-  /** `manual`: nothing runs, and a job waits to be played. */
+  /** The status of the pipeline. `manual` means that nothing runs and a job waits to be played. */
   readonly status: 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
-  /** How many of its jobs have each status, those of child pipelines included. */
+  /** The number of jobs in each status, including the jobs of child pipelines. */
   readonly counts: Readonly<
     Record<'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped', number>
   >;
-  /** Why it cannot advance. */
+  /** Why the pipeline cannot advance, or null if there is no problem. */
   readonly problem: string | null;
   readonly createdBy: string;
   /** The principal with whose rights the jobs are submitted. */
   readonly owner: string;
   readonly createdAt: string;
   readonly finishedAt: string | null;
-  /** When it is removed at the latest. */
+  /** The latest time at which the pipeline is removed. */
   readonly expiresAt: string;
-  /** Grows when it is cancelled, resumed, played or retried. */
+  /** A counter that increases whenever the pipeline is cancelled, resumed, played or retried. */
   readonly epoch: number;
   readonly index: number;
 }
 
 export interface PipelineJobView {
-  /** The names of the trigger jobs above it and its own, joined by ` > `. */
+  /** The full name of the job: the names of the trigger jobs above it and its own name, joined by ` > `. */
   readonly name: string;
-  /** The same names as a list. */
+  /** The parts of `name` as a list. */
   readonly path: readonly string[];
-  /** A trigger job is followed by the jobs of its child pipeline. */
+  /** The kind of job. In the list, a `trigger` job is followed by the jobs of its child pipeline. */
   readonly kind: 'script' | 'trigger';
   readonly stage: string;
-  /** Jobs of the same pipeline. Null: it waits for all earlier stages. */
+  /** The jobs of the same pipeline that this job waits for, or null if it waits for all earlier stages. */
   readonly needs: readonly string[] | null;
   readonly when: string;
   readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
-  /** Others continue although it failed, or although it waits to be played. */
+  /** Whether the pipeline continues even if this job has failed or waits to be played. */
   readonly allowFailure: boolean;
   readonly environment: string | null;
   /** The `manual_confirmation` to show before the job is played. */
   readonly confirmation?: string;
-  /** The id of its job in the cluster. Null: it was not submitted. */
+  /** The id of the job in the cluster, or null if it has not been submitted. */
   readonly job: string | null;
   readonly attempts: number;
   readonly exitCode: number | null;
   readonly submittedAt: string | null;
   readonly startedAt: string | null;
   readonly finishedAt: string | null;
-  /** The last attempt that has started, whose duration is that of the job. */
+  /** The times of the last attempt that has started. Its duration counts as the duration of the job. */
   readonly lastAttempt?: {
     readonly startedAt: string;
     readonly endedAt: string | null;
   };
-  /** The pipeline that this trigger job has started. */
+  /** The child pipeline that this trigger job has started, or null if there is none. */
   readonly child: {
     readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
     readonly stages: readonly string[];
@@ -181,7 +181,7 @@ export interface PipelineJobView {
 
 export interface CommitView {
   readonly sha: string;
-  /** As `NAME <EMAIL>`. */
+  /** The author of the commit, as `NAME <EMAIL>`; null if unknown. */
   readonly author: string | null;
   /** The http or https URL of the page of the commit, or null if no server is known. */
   readonly url: string | null;
@@ -189,16 +189,16 @@ export interface CommitView {
 
 export interface JobDefinitionView {
   readonly kind: 'script' | 'trigger';
-  /** The full names of jobs. Null: it waits for all earlier stages. */
+  /** The full names of the jobs that this job waits for, or null if it waits for all earlier stages. */
   readonly needs: readonly string[] | null;
   readonly preGetSourcesScript: readonly string[];
-  /** `before_script`, then `script`. */
+  /** The commands of `before_script`, followed by those of `script`. */
   readonly script: readonly string[];
   readonly afterScript: readonly string[];
-  /** Without those that it gets only when it starts, such as those of dotenv reports. */
+  /** The variables of the job, except those that it gets only when it starts, such as from dotenv reports. */
   readonly variables: readonly {
     readonly key: string;
-    /** Null: it is private. */
+    /** The value of the variable, or null if it is private. */
     readonly value: string | null;
     readonly source: 'predefined' | 'configuration' | 'project' | 'pipeline';
   }[];
@@ -208,12 +208,12 @@ export interface JobDefinitionView {
 export interface PipelineJobsView {
   /** The status of the whole pipeline, computed from the same jobs. */
   readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
-  /** In their order. */
+  /** The stages of the pipeline, in order. */
   readonly stages: readonly {
     readonly name: string;
     readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';
   }[];
-  /** Absent: the pipeline runs for a folder without commits. */
+  /** The commit of the pipeline. Absent if the pipeline runs for a folder without commits. */
   readonly commit?: CommitView;
   readonly items: readonly PipelineJobView[];
   readonly nextCursor: string | null;
@@ -232,11 +232,11 @@ export interface PipelineSettingsView {
   readonly variables: readonly {
     readonly key: string;
     readonly scope: string;
-    /** Null: it is private. */
+    /** The value of the variable, or null if it is private. */
     readonly value: string | null;
-    /** The secret in which jobs get a private value. */
+    /** The name of the secret through which jobs get a private value; null for other variables. */
     readonly secret: string | null;
-    /** `lost`: the cluster was restored from a backup, and the value must be set again. */
+    /** The state of the value. `lost` means that the cluster was restored from a backup, and the value must be set again. */
     readonly state: 'set' | 'lost';
     readonly protected: boolean;
     readonly file: boolean;
@@ -244,7 +244,7 @@ export interface PipelineSettingsView {
   }[];
   readonly allowIncludes: readonly string[];
   readonly defaultImage: string | null;
-  /** Null: the project has no settings. */
+  /** When the settings were last changed, or null if the project has none. */
   readonly changedAt: string | null;
 }
 
@@ -258,16 +258,16 @@ export interface TestRunView {
   readonly branch: string | null;
   readonly command: string | null;
   readonly framework: string | null;
-  /** The job that started it, or whose JUnit reports it shows. */
+  /** The id of the job that started the run, or whose JUnit reports the run shows; null if there is none. */
   readonly job: string | null;
-  /** The attempt of that job. */
+  /** The number of the attempt of `job`, or null if the run has no job. */
   readonly attempt: number | null;
   readonly pipeline: string | null;
-  /** The group of its workers. */
+  /** The id of the group of the test workers, or null if there is none. */
   readonly group: string | null;
-  /** `incomplete`: tests could not run. `lost`: its job or its program ended without a result. */
+  /** The state of the run. `incomplete`: some tests could not run. `lost`: its job or its program ended without a result. */
   readonly state: 'running' | 'passed' | 'failed' | 'incomplete' | 'interrupted' | 'lost';
-  /** Why it has no verdict, or why results are missing. */
+  /** Why the run has no verdict, or why results are missing; null if there is no problem. */
   readonly problem: string | null;
   readonly cancelledBy: string | null;
   /** The number of cases with each verdict. */
@@ -281,9 +281,9 @@ export interface TestRunView {
   };
   /** The number of tests without a verdict; null until they are listed. */
   readonly openTests: number | null;
-  /** The names of its reports, such as `junit.xml` and `report.html`. */
+  /** The names of the reports of the run, such as `junit.xml` and `report.html`. */
   readonly reports: readonly string[];
-  /** The size of its cases, reports and attachments. */
+  /** The total size of the cases, reports and attachments of the run, in bytes. */
   readonly bytes: number;
   readonly startedAt: string;
   readonly changedAt: string;
@@ -296,7 +296,7 @@ export interface TestCaseView {
   /** The class or file of the case, as in JUnit XML. */
   readonly suite: string;
   readonly name: string;
-  /** Empty without pools. */
+  /** The test pool that ran the case. Empty if the run has no pools. */
   readonly pool: string;
   readonly file?: string;
   readonly verdict: 'failed' | 'notRun' | 'flaky' | 'quarantined' | 'passed' | 'skipped';
@@ -304,17 +304,17 @@ export interface TestCaseView {
     readonly status: 'passed' | 'failed' | 'skipped';
     readonly ms: number;
     readonly machine?: string;
-    /** The case ran again only because other tests were retried. */
+    /** Present if the case ran again only because other tests were retried. */
     readonly repeat?: true;
     readonly message?: string;
     readonly output?: string;
     readonly attachments?: readonly {
       readonly name: string;
-      /** Among the files of the run, once it has ended. */
+      /** The path among the files of the run, once the run has ended. */
       readonly path: string;
     }[];
   }[];
-  /** How many further attempts were left out for their size. */
+  /** The number of further attempts that were left out because of their size. */
   readonly omittedAttempts?: number;
 }
 
@@ -338,26 +338,26 @@ export interface LayerEndpoints {
   /** Create the record of a test run */
   readonly 'POST /v1/test-runs': {
     readonly body: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
-      /** Unique in the project. A repeated request returns the run that has it. */
+      /** A key that is unique in the project. A repeated request returns the run that has this key. */
       readonly key: string;
       readonly suite: string;
       readonly branch?: string | undefined;
       readonly command?: string | undefined;
       readonly framework?: string | undefined;
-      /** Default: the calling job. */
+      /** The job that the run belongs to. Default: the calling job. */
       readonly job?: string | undefined;
-      /** Default: the last attempt of that job. */
+      /** The number of the attempt of `job`. Default: its last attempt. */
       readonly attempt?: number | undefined;
-      /** For a run that is recorded after its end. Default: the time until its result. */
+      /** The duration in milliseconds of a run that is recorded after its end. Default: the time until its result is reported. */
       readonly durationMs?: number | undefined;
       /** The first update. With a `result`, the run is recorded at once. */
       readonly progress?:
         | {
-            /** Ends the run. */
+            /** The result of the run. Setting it ends the run. */
             readonly result?: 'passed' | 'failed' | 'incomplete' | 'interrupted' | undefined;
-            /** The group of its workers, which is cancelled with the run. */
+            /** The group of the test workers, which is cancelled with the run. */
             readonly group?: string | undefined;
             readonly counts: {
               readonly failed: number;
@@ -368,7 +368,7 @@ export interface LayerEndpoints {
               readonly skipped: number;
             };
             readonly openTests?: number | undefined;
-            /** The root of an uploaded tree with all cases so far, and the reports. Default: the previous one. */
+            /** The root digest of an uploaded tree with the reports and all cases so far. Default: the tree of the previous update. */
             readonly results?: string | undefined;
             readonly problem?: string | undefined;
           }
@@ -379,24 +379,24 @@ export interface LayerEndpoints {
   /** List the results of one case in the runs of a suite that ended with a result, newest first */
   readonly 'GET /v1/test-runs/history': {
     readonly query: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
-      /** That of the runs. */
+      /** The suite of the test runs to examine. */
       readonly suite: string;
       readonly branch?: string | undefined;
-      /** `SUITE#NAME` of the case, or its name if its suite is empty. */
+      /** The case, as `SUITE#NAME`, or only its name if the suite of the case is empty. */
       readonly case: string;
       /** How many runs are examined, at most 50. */
       readonly limit?: number | string | undefined;
       /** The `nextCursor` of the previous page. */
       readonly cursor?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
       readonly items: readonly PastTestCaseView[];
       readonly nextCursor: string | null;
-      /** The runs of this page whose results could not be read, because they were evicted or their last copy is on an unreachable member. Absent: none. */
+      /** The runs of this page whose results could not be read, because they were evicted or their last copy is on an unreachable member. Absent if there are none. */
       readonly missingRuns?: readonly string[];
     };
   };
@@ -406,7 +406,7 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: TestRunView;
@@ -417,20 +417,20 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** May be repeated. */
+      /** Only cases with one of these verdicts. May be repeated. */
       readonly verdict?: string | readonly string[] | undefined;
       /** Only cases whose `SUITE#NAME` contains this text. */
       readonly search?: string | undefined;
       /** Only cases with exactly this `SUITE#NAME`. */
       readonly case?: string | undefined;
-      /** `slowest`: each page has only the `limit` slowest cases of its part of the run, by their longest attempt. */
+      /** Which cases to return. With `slowest`, each page has only the `limit` slowest cases of its part of the run, by their longest attempt. */
       readonly select?: 'all' | 'slowest' | undefined;
       readonly output?: 'include' | 'omit' | undefined;
       /** The size of the page, at most 1000. */
       readonly limit?: number | string | undefined;
       /** The `nextCursor` of the previous page. */
       readonly cursor?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
@@ -451,11 +451,11 @@ export interface LayerEndpoints {
       readonly state?: 'running' | 'passed' | 'failed' | 'incomplete' | 'interrupted' | 'lost' | undefined;
       readonly job?: string | undefined;
       readonly pipeline?: string | undefined;
-      /** The group of its workers. */
+      /** Only runs whose workers are in this group. */
       readonly group?: string | undefined;
-      /** Only those that have this name or short id, or whose id begins with this text. */
+      /** Only items that have this name or short id, or whose id begins with this text. */
       readonly search?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
@@ -470,24 +470,24 @@ export interface LayerEndpoints {
       readonly '*': string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: AsyncGenerator<Uint8Array, void>;
   };
-  /** Replace the results of a test run that the caller created; without updates it becomes `lost` */
+  /** Replace the results of a test run that the caller created; a run without updates becomes `lost` */
   readonly 'PUT /v1/test-runs/:id/progress': {
     readonly params: {
       readonly id: string;
     };
     readonly query: {
-      /** An update is ignored unless this is higher than in the last one. */
+      /** The sequence number of the update. The update is ignored unless its number is higher than the previous one. */
       readonly sequence: number | string;
     };
     readonly body: {
-      /** Ends the run. */
+      /** The result of the run. Setting it ends the run. */
       readonly result?: 'passed' | 'failed' | 'incomplete' | 'interrupted' | undefined;
-      /** The group of its workers, which is cancelled with the run. */
+      /** The group of the test workers, which is cancelled with the run. */
       readonly group?: string | undefined;
       readonly counts: {
         readonly failed: number;
@@ -498,7 +498,7 @@ export interface LayerEndpoints {
         readonly skipped: number;
       };
       readonly openTests?: number | undefined;
-      /** The root of an uploaded tree with all cases so far, and the reports. Default: the previous one. */
+      /** The root digest of an uploaded tree with the reports and all cases so far. Default: the tree of the previous update. */
       readonly results?: string | undefined;
       readonly problem?: string | undefined;
     };
@@ -510,9 +510,9 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
-      /** Needed only if the name exists in several of the projects in which the caller has the scope. */
+      /** The project of the object. Needed only if its name exists in several of the projects in which the caller has the scope. */
       readonly project?: string | undefined;
     };
     readonly answer: InvocationView;
@@ -523,15 +523,15 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
-      /** Needed only if the name exists in several of the projects in which the caller has the scope. */
+      /** The project of the object. Needed only if its name exists in several of the projects in which the caller has the scope. */
       readonly project?: string | undefined;
-      /** May be repeated. */
+      /** Only results of these kinds. May be repeated. */
       readonly kind?: string | readonly string[] | undefined;
-      /** May be repeated. */
+      /** Only results in these states. May be repeated. */
       readonly state?: string | readonly string[] | undefined;
-      /** Only those whose label contains this text. */
+      /** Only results whose label contains this text. */
       readonly search?: string | undefined;
       /** The size of the page, at most 1000. */
       readonly limit?: number | string | undefined;
@@ -556,9 +556,9 @@ export interface LayerEndpoints {
       readonly state?: 'running' | 'succeeded' | 'failed' | 'ended' | undefined;
       /** Only builds that this job has reported. */
       readonly job?: string | undefined;
-      /** Only those that have this name or short id, or whose id begins with this text. */
+      /** Only items that have this name or short id, or whose id begins with this text. */
       readonly search?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
@@ -572,9 +572,9 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
-      /** Needed only if the name exists in several of the projects in which the caller has the scope. */
+      /** The project of the object. Needed only if its name exists in several of the projects in which the caller has the scope. */
       readonly project?: string | undefined;
     };
     readonly answer: AsyncGenerator<Uint8Array, void>;
@@ -586,37 +586,37 @@ export interface LayerEndpoints {
     };
     readonly answer: PipelineView;
   };
-  /** Change the pipeline settings of a project; what is left out stays */
+  /** Change the pipeline settings of a project; omitted fields are unchanged */
   readonly 'PATCH /v1/pipeline-settings': {
     readonly body?: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
       readonly setVariables?:
         | readonly {
             readonly key: string;
-            /** The environments whose jobs get it, as `review/*`. */
+            /** The environments whose jobs get the variable, such as `review/*`. */
             readonly scope?: string | undefined;
             readonly value: string;
-            /** Encrypted, never shown, masked in logs. Default: `protected` or `file`. */
+            /** Whether the value is encrypted, never shown, and masked in logs. Default: true if `protected` or `file` is set. */
             readonly private?: boolean | undefined;
-            /** Only pipelines of protected refs get it. */
+            /** Whether only pipelines of protected refs get the variable. */
             readonly protected?: boolean | undefined;
-            /** The job gets the path of a file with the value. */
+            /** Whether jobs get the path of a file that contains the value, instead of the value. */
             readonly file?: boolean | undefined;
-            /** References in the value are not expanded. */
+            /** Whether references to other variables in the value are left unexpanded. */
             readonly raw?: boolean | undefined;
           }[]
         | undefined;
       readonly removeVariables?:
         | readonly {
             readonly key: string;
-            /** The environments whose jobs get it, as `review/*`. */
+            /** The environments whose jobs get the variable, such as `review/*`. */
             readonly scope?: string | undefined;
           }[]
         | undefined;
       /** Replaces the hosts that `include` may fetch from. Adding one needs the scope `admin`. */
       readonly allowIncludes?: readonly string[] | undefined;
-      /** For jobs without an image. Null: none. */
+      /** The image for jobs that specify none. Null removes the default image. */
       readonly defaultImage?: string | null | undefined;
     };
     readonly answer: PipelineSettingsView;
@@ -624,22 +624,22 @@ export interface LayerEndpoints {
   /** Start a pipeline whose plan and sources were uploaded */
   readonly 'POST /v1/pipelines': {
     readonly body: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
       readonly name?: string | undefined;
-      /** Shown beside its number. Needs level 4. */
+      /** A title to show beside the number of the pipeline. Needs cluster level 4. */
       readonly title?: string | undefined;
-      /** The digest of the blob with its plan, as `sha256:…`. */
+      /** The digest of the blob that contains the plan of the pipeline, as `sha256:…`. */
       readonly record: string;
-      /** The root digests of the trees that its jobs get. They are not evicted while it runs. Needs level 5. */
+      /** The root digests of the trees that the jobs get. They are not evicted while the pipeline runs. Needs cluster level 5. */
       readonly sources?: readonly string[] | undefined;
       readonly commit?: string | undefined;
       readonly ref?: string | undefined;
-      /** As in `CI_PIPELINE_SOURCE`. */
+      /** The event that started the pipeline, as in `CI_PIPELINE_SOURCE`. */
       readonly source?: string | undefined;
-      /** Equal for the pipelines of one ref from one working copy. */
+      /** A key that is equal for all pipelines of one ref from one working copy. */
       readonly origin?: string | undefined;
-      /** The running job that starts it. One that has ended is ignored. Default: the calling job. */
+      /** The running job that starts the pipeline. A job that has ended is ignored. Default: the calling job. */
       readonly job?: string | undefined;
       /** The private variables, by the names that the plan uses. They are removed with the pipeline. */
       readonly secrets?: Readonly<Record<string, string>> | undefined;
@@ -656,7 +656,7 @@ export interface LayerEndpoints {
   /** Delete the pipeline settings of a project; jobs that need a private variable and have not started fail */
   readonly 'DELETE /v1/pipeline-settings': {
     readonly query?: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
     };
     readonly answer: undefined;
@@ -675,7 +675,7 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: PipelineView;
@@ -683,9 +683,9 @@ export interface LayerEndpoints {
   /** Get the variables, allowed includes and default image of the pipelines of a project */
   readonly 'GET /v1/pipeline-settings': {
     readonly query?: {
-      /** Default: the project of the calling job, or the only project of the token, or else `default`. */
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
       readonly project?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: PipelineSettingsView;
@@ -693,7 +693,7 @@ export interface LayerEndpoints {
   /** List the GitLab servers whose jobs the cluster runs */
   readonly 'GET /v1/gitlab-connections': {
     readonly query?: {
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
@@ -701,7 +701,7 @@ export interface LayerEndpoints {
       readonly nextCursor: string | null;
     };
   };
-  /** List the stages and jobs of a pipeline, also those that have not started; also needs blobs:read */
+  /** List the stages and jobs of a pipeline, including those that have not started; also needs blobs:read */
   readonly 'GET /v1/pipelines/:id/jobs': {
     readonly params: {
       readonly id: string;
@@ -722,19 +722,19 @@ export interface LayerEndpoints {
       /** The `nextCursor` of the previous page. */
       readonly cursor?: string | undefined;
       readonly project?: string | undefined;
-      /** Each project has its own numbers. */
+      /** Only pipelines with this number. Each project numbers its pipelines separately. */
       readonly number?: number | string | undefined;
       readonly ref?: string | undefined;
-      /** The commit, or its beginning. */
+      /** Only pipelines whose commit is or begins with this text. */
       readonly commit?: string | undefined;
-      /** The origin, or its beginning. */
+      /** Only pipelines whose origin is or begins with this text. */
       readonly origin?: string | undefined;
       readonly status?: string | readonly string[] | undefined;
       /** Only pipelines that this job has started. */
       readonly job?: string | undefined;
-      /** Only those that have this name or short id, or whose id begins with this text. */
+      /** Only items that have this name or short id, or whose id begins with this text. */
       readonly search?: string | undefined;
-      /** `stale` reads the replica of this node immediately, which may be out of date. */
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: {
@@ -748,26 +748,26 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly body: {
-      /** The full name of a job, as `deploy > test`, or that of its `parallel` definition. */
+      /** The full name of a job, such as `deploy > test`, or the name of its `parallel` definition. */
       readonly job: string;
       readonly variables?: Readonly<Record<string, string>> | undefined;
     };
     readonly answer: StartedJobsView;
   };
-  /** Continue a pipeline with the rights of the caller, also one that version 0.2 started */
+  /** Continue a pipeline with the rights of the caller, even one that version 0.2 started */
   readonly 'POST /v1/pipelines/:id/resume': {
     readonly params: {
       readonly id: string;
     };
     readonly body?: {
-      /** Also if it has ended: jobs that a cancellation kept from starting then run. No job is repeated. */
+      /** Whether to resume the pipeline even if it has ended. Jobs that a cancellation kept from starting then run. No job is repeated. */
       readonly reopen?: boolean | undefined;
-      /** What the plan says about a pipeline that version 0.2 started. Ignored for others. */
+      /** The details of a pipeline that version 0.2 started, taken from its plan. Ignored for other pipelines. */
       readonly adopt?:
         | {
             readonly commit?: string | undefined;
             readonly ref?: string | undefined;
-            /** As in `CI_PIPELINE_SOURCE`. */
+            /** The event that started the pipeline, as in `CI_PIPELINE_SOURCE`. */
             readonly source?: string | undefined;
             readonly secrets?: readonly string[] | undefined;
           }
@@ -781,7 +781,7 @@ export interface LayerEndpoints {
       readonly id: string;
     };
     readonly body?: {
-      /** Default: all that failed or were cancelled; manual jobs then wait to be played again. */
+      /** The jobs to run again. Default: all that failed or were cancelled; manual jobs then wait to be played again. */
       readonly jobs?: readonly string[] | undefined;
     };
     readonly answer: StartedJobsView;
@@ -796,24 +796,24 @@ export interface LayerEndpoints {
       readonly url: string;
       /** CA certificates that verify the server, in PEM format. */
       readonly ca?: string | undefined;
-      /** The image of jobs that name none. Needs level 5. */
+      /** The image for jobs that specify none. Needs cluster level 5. */
       readonly defaultImage?: string | undefined;
       /** The jobs of this server may use `docker:dind`, which makes them root on their machines. */
       readonly privileged?: true | undefined;
       /** The runner token from the server (`glrt-…`). */
       readonly token: string;
-      /** The maximum number of its jobs in the cluster at a time. */
+      /** The maximum number of jobs from this server that are in the cluster at a time. */
       readonly maxJobs?: number | undefined;
-      /** Fields for all jobs from this server. Jobs without an image run in a sandbox. */
+      /** Fields of the job spec that apply to all jobs from this server. Jobs without an image run in a sandbox. */
       readonly job?:
         | {
-            /** The project that it runs for. Default: that of a team's token, or `default`. */
+            /** The project of the job. Default: the project of a team's token, or else `default`. */
             readonly project?: string | undefined;
-            /** The queue that it waits in. Default: `default`. */
+            /** The queue that the job waits in. Default: `default`. */
             readonly queue?: string | undefined;
-            /** The resources that it needs. Default: one processor. */
+            /** The resources that the job needs. Default: one processor. */
             readonly resources?: JobResources | undefined;
-            /** Limits for all its processes together. Without `memory`, its queue decides whether the memory in `resources` is a limit. */
+            /** Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit. */
             readonly limits?:
               | {
                   /** Bytes, or a size: `512MiB` or `512Mi` is 512 × 2^20 bytes, `512MB` or `512M` is 512 × 10^6. An attempt that needs more fails with the reason `outOfMemory`. */
@@ -826,15 +826,15 @@ export interface LayerEndpoints {
               | undefined;
             /** Conditions on the labels of a runner, for example `os == linux`. All must be true. */
             readonly constraints?: readonly string[] | undefined;
-            /** From 0 to 100; higher priorities run first. */
+            /** The priority of the job, from 0 to 100; higher priorities run first. */
             readonly priority?: number | undefined;
-            /** `never`: at most one attempt, even when its machine is lost. */
+            /** When the job is retried. With `never`, it has at most one attempt, even if its machine is lost. */
             readonly retry?: 'never' | JobRetry | undefined;
-            /** `process`: it sees the machine as any process does. `sandbox`: it sees a read-only system, its own files and its own processes. By default, its queue or its machine decides. */
+            /** How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides. */
             readonly isolation?: 'process' | 'sandbox' | undefined;
             /** Network access of a job in a sandbox or an image: `outgoing` (default), or `none`, which allows only the API of the cluster. */
             readonly network?: 'outgoing' | 'none' | undefined;
-            /** What the token in its environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in its project, as far as its submitter may. */
+            /** What the token in the job's environment may do. `own`, the default: submit and follow children. `project`: also upload files, use names, images and secrets, and start pipelines and test runs in the job's project, as far as its submitter may. */
             readonly access?: 'own' | 'project' | undefined;
           }
         | undefined;

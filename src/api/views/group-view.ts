@@ -10,7 +10,9 @@ export const groupLeaseView = z
     durationMs: z.int(),
     state: z
       .enum(['held', 'released', 'expired'])
-      .describe('`released`: the group has finished or was cancelled, and needs no more renewals.'),
+      .describe(
+        'The state of the lease. `released` means that the group has finished or was cancelled, and needs no more renewals.',
+      ),
   })
   .meta({ id: 'GroupLease' });
 export type GroupLeaseView = Wire<typeof groupLeaseView>;
@@ -24,12 +26,15 @@ export const groupView = z
     state: z.enum(['open', 'closed', 'finished']),
     maxRunning: z.int().nullable(),
     failFast: z.boolean(),
-    counts: z.record(z.enum(JOB_STATES), count).describe('How many of its jobs are in each state.'),
+    counts: z.record(z.enum(JOB_STATES), count).describe('The number of jobs of the group in each state.'),
     createdBy: z.string(),
     createdAt: time,
     finishedAt: time.nullable(),
-    cancelledBy: z.string().nullable().describe('Who or what cancelled its jobs; null if the group was not cancelled.'),
-    lease: groupLeaseView.optional().describe('Absent if the group was created without a lease.'),
+    cancelledBy: z
+      .string()
+      .nullable()
+      .describe('Who or what cancelled the jobs of the group; null if the group was not cancelled.'),
+    lease: groupLeaseView.optional().describe('The lease of the group. Absent if the group was created without one.'),
     index: z.int(),
   })
   .meta({ id: 'Group' });

@@ -45,7 +45,9 @@ const claims = z
     const count = Object.keys(given).length;
     return count > 0 && count <= LIMITS.identityClaims;
   }, `must name 1 to ${LIMITS.identityClaims} claims`)
-  .describe('All must match. `*` stands for any text. `/a/b` is the member `b` of the claim `a`.');
+  .describe(
+    'The claims that an identity token must all match. In a value, `*` stands for any text. The name `/a/b` means the member `b` of the claim `a`.',
+  );
 
 /** A grant as a client writes it. Its role is replaced by the scopes of that role. */
 const givenGrant = z
@@ -83,7 +85,9 @@ const login = z.strictObject({
   clientSecret: z
     .exactOptional(short)
     .describe('The secret of an installed application, if the provider demands one. Anyone can read it.'),
-  flow: z.exactOptional(z.enum(LOGIN_FLOWS)).describe('Default: `device` if the provider offers it.'),
+  flow: z
+    .exactOptional(z.enum(LOGIN_FLOWS))
+    .describe('The OAuth flow of the login. Default: `device` if the provider offers it.'),
   redirectUri: z
     .exactOptional(
       short.refine(
@@ -91,7 +95,9 @@ const login = z.strictObject({
         'must be an http URL on loopback without a query, such as http://localhost:8400/callback',
       ),
     )
-    .describe('For the flow `browser`. Without a port, a free one is used. Default: `http://127.0.0.1/callback`.'),
+    .describe(
+      'The redirect URI for the flow `browser`. Without a port, a free one is used. Default: `http://127.0.0.1/callback`.',
+    ),
 });
 
 export const loginView = z.object({
@@ -105,7 +111,9 @@ export const loginView = z.object({
 const common = {
   issuer: issuer.describe('The URL of the provider, exactly as in the `iss` claim of its tokens.'),
   audience: short.describe('The `aud` of the tokens that are meant for this cluster.'),
-  keys: z.exactOptional(keySet).describe('Its public keys. Default: fetched from the provider.'),
+  keys: z
+    .exactOptional(keySet)
+    .describe('The public keys of the provider. Default: they are fetched from the provider.'),
   ca: z
     .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
     .describe('CA certificates that verify the server, in PEM format.'),

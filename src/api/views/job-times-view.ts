@@ -10,13 +10,13 @@ const COMMAND_LENGTH = 60;
 export const jobTimesView = z
   .object({
     id: z.string(),
-    title: z.string().describe('Its name, or else the beginning of its command.'),
+    title: z.string().describe('The name of the job, or else the beginning of its command.'),
     state: z.enum(JOB_STATES),
     dependsOn: z.array(z.string()).describe('The ids of the jobs that have to be final first.'),
     submittedAt: time,
     finalAt: time.nullable(),
     attempts: z.array(attemptView.pick({ state: true, startedAt: true, endedAt: true })),
-    index: z.int().describe('Events up to this index of the log are included.'),
+    index: z.int().describe('The log index up to which events are reflected in this item.'),
   })
   .meta({ id: 'JobTimes' });
 export type JobTimesView = Wire<typeof jobTimesView>;

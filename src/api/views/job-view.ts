@@ -16,11 +16,16 @@ import type { Wire } from '../fields/wire.ts';
 const usage = z.object({
   cpuUserMs: z.number(),
   cpuSystemMs: z.number(),
-  maxRssBytes: z.number().nullable().describe('Null if it stayed below the memory usage of the runner process.'),
+  maxRssBytes: z
+    .number()
+    .nullable()
+    .describe('The peak resident set size in bytes; null if it stayed below the memory usage of the runner process.'),
   memoryPeakBytes: z
     .number()
     .optional()
-    .describe('The peak of all its processes together, including the page cache. Absent: unknown.'),
+    .describe(
+      'The peak memory usage of all processes of the attempt together, in bytes, including the page cache. Absent if unknown.',
+    ),
   readBytes: z.number().optional().describe('Bytes read from disk.'),
   writtenBytes: z.number().optional().describe('Bytes written to disk.'),
 });
@@ -30,11 +35,15 @@ export const attemptView = z.object({
   runner: z.string(),
   runnerName: z
     .exactOptional(z.string())
-    .describe('The name of its machine, which is kept after the machine is gone. Absent: unknown.'),
-  pool: z.exactOptional(z.string()).describe('The label `pool` of its machine. Absent: none, or unknown.'),
+    .describe("The name of the attempt's machine, which is kept after the machine is gone. Absent if unknown."),
+  pool: z
+    .exactOptional(z.string())
+    .describe("The label `pool` of the attempt's machine. Absent if it has none, or if unknown."),
   devices: z
     .exactOptional(z.array(z.object({ kind: z.string(), labels: z.record(z.string(), z.string()) })))
-    .describe('The devices that it holds or held, by the name of their resource. Absent: none, or unknown.'),
+    .describe(
+      'The devices that the attempt holds or held, by the name of their resource. Absent if there are none, or if unknown.',
+    ),
   state: z.enum(['assigned', 'running', 'succeeded', 'failed', 'timedOut', 'cancelled', 'lost', 'preempted']),
   assignedAt: time,
   startedAt: time.nullable(),
@@ -47,11 +56,13 @@ export const attemptView = z.object({
     .object({
       rootDigest: z.string().describe('The digest of the root of the tree, as `sha256:…`.'),
       entries: z.int().describe('The number of files, folders and symbolic links.'),
-      bytes: z.int().describe('The total size of the files.'),
-      lost: z.exactOptional(z.literal(true)).describe('The backup that was restored lacked some or all of them.'),
+      bytes: z.int().describe('The total size of the files, in bytes.'),
+      lost: z
+        .exactOptional(z.literal(true))
+        .describe('Present if the cluster was restored from a backup that lacked some or all of the files.'),
     })
     .nullable()
-    .describe('Its output files; null if it has none, has not ended, or they were not kept.'),
+    .describe('The output files of the attempt; null if it has none or has not ended, or if they were not kept.'),
 });
 export type AttemptView = Wire<typeof attemptView>;
 
@@ -72,21 +83,23 @@ export const jobView = z
     submittedBy: z.string(),
     submittedAt: time,
     finalAt: time.nullable(),
-    exitCode: z.int().nullable().describe('The exit code of the last attempt.'),
+    exitCode: z.int().nullable().describe('The exit code of the last attempt, or null if there is none.'),
     signal: z.string().nullable(),
     reason: z.string().nullable(),
     attempts: z.array(attemptView),
     parent: z.string().nullable(),
-    awaitedBy: z.exactOptional(z.string()).describe('A job that waits for this one. It may also be its parent.'),
+    awaitedBy: z
+      .exactOptional(z.string())
+      .describe('The id of a job that waits for this one. That job may also be its parent.'),
     group: z.string().nullable(),
     schedule: z
       .object({
         name: z.string(),
-        due: time.nullable().describe('Null if the schedule was triggered manually.'),
+        due: time.nullable().describe('The scheduled time, or null if the schedule was triggered manually.'),
       })
       .nullable()
-      .describe('The schedule that submitted it, with the scheduled time; otherwise null.'),
-    waitsFor: waitView.nullable().describe('Why it is not queued yet; null unless it waits.'),
+      .describe('The schedule that submitted the job, or null if no schedule did.'),
+    waitsFor: waitView.nullable().describe('Why the job is not queued yet; null unless its state is `waiting`.'),
     index: z.int(),
   })
   .meta({ id: 'Job' });

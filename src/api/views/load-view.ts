@@ -9,41 +9,47 @@ import { CONDITIONS, runnerSummary, type RunnerSummary, toRunnerSummary } from '
 /** The maximum length of the lists in the view. */
 const EXAMPLES = 8;
 
-const cpu = z.number().describe('The processors that running jobs have requested.');
+const cpu = z.number().describe('The number of processors that running jobs have requested.');
 
 export const loadView = z.object({
-  running: count.describe('Live attempts.'),
-  queued: count.describe('Jobs that wait for a runner.'),
+  running: count.describe('The number of attempts that are assigned or running.'),
+  queued: count.describe('The number of jobs that wait for a runner.'),
   cpu,
   oldestQueued: z.object({ id: z.string(), name: z.string().nullable(), submittedAt: time }).nullable(),
   pausedQueues: z
     .array(z.object({ name: z.string(), queued: count }))
-    .describe(`The ${EXAMPLES} paused queues that hold most of these jobs.`),
+    .describe(`The paused queues with the most queued jobs, at most ${EXAMPLES}.`),
   runners: z
     .object({
       counts: z.record(z.enum(CONDITIONS), count),
-      cpu: z.number().describe('The processors of those that are not lost.'),
+      cpu: z.number().describe('The number of processors of the runners that are not lost.'),
       busiest: z
         .array(runnerSummary)
-        .describe(`The ${EXAMPLES} that have the largest share of their processors in use.`),
+        .describe(`The ${EXAMPLES} runners that have the largest share of their processors in use.`),
     })
     .nullable()
-    .describe('Null without the scope `runners:read`.'),
+    .describe('A summary of the runners, or null if the caller lacks the scope `runners:read`.'),
 });
 export type LoadView = Wire<typeof loadView>;
 
 const series = z.array(z.number().nullable());
 
 export const loadHistoryView = z.object({
-  start: time.describe('When the first step begins. The last one contains the present.'),
+  start: time.describe('When the first step begins. The last step contains the current time.'),
   stepMs: count,
-  running: series.describe('Like each series, it has one value for each step: the mean, or null if that is unknown.'),
+  running: series.describe(
+    'The number of attempts that were assigned or running. Like every series, it has one value for each step: the mean, or null if that is unknown.',
+  ),
   queued: series,
-  cpu: series.describe('The processors that running jobs have requested.'),
-  cpuTotal: series.nullable().describe('The processors of all runners. Null without the scope `runners:read`.'),
+  cpu: series.describe('The number of processors that running jobs have requested.'),
+  cpuTotal: series
+    .nullable()
+    .describe('The number of processors of all runners, or null if the caller lacks the scope `runners:read`.'),
   finished: series.describe('The number of jobs that became final, in any state.'),
-  failed: series.describe('Those of them that neither succeeded nor were cancelled.'),
-  pools: z.array(z.object({ name: z.string(), machines: series })).describe('Those that had machines, by name.'),
+  failed: series.describe('The number of finished jobs that neither succeeded nor were cancelled.'),
+  pools: z
+    .array(z.object({ name: z.string(), machines: series }))
+    .describe('The pools that had machines in the period, sorted by name.'),
 });
 export type LoadHistoryView = Wire<typeof loadHistoryView>;
 

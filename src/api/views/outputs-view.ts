@@ -17,7 +17,10 @@ export type OutputItem = Wire<typeof outputItem>;
 
 export const outputsView = z
   .object({
-    rootDigest: z.string().nullable().describe('Null if the job has no output files.'),
+    rootDigest: z
+      .string()
+      .nullable()
+      .describe('The root digest of the tree of output files, or null if the job has none.'),
     entries: z.int(),
     bytes: z.int(),
     items: z.array(outputItem),

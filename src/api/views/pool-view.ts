@@ -14,21 +14,24 @@ const HOUR_MS = 60 * 60 * 1000;
 export const poolStatus = z.object({
   name: z.string(),
   state: z.enum(['active', 'paused', 'deleting']),
-  revision: count.describe('Grows with each change of the settings.'),
-  manager: z.string().nullable().describe('The member that manages it. Null: no live member has its engine.'),
+  revision: count.describe('A number that increases with each change of the settings.'),
+  manager: z
+    .string()
+    .nullable()
+    .describe('The member that manages the pool, or null if no live member has its engine.'),
   problem: z
     .object({
       kind: z.enum(PROBLEM_KINDS),
       message: z.string(),
       since: time,
       failures: count,
-      retryAt: time.describe('Until then it requests no machine.'),
+      retryAt: time.describe('The time until which the pool requests no machine.'),
     })
     .nullable(),
   mismatch: z
     .string()
     .nullable()
-    .describe('How its machines differ from its settings, while that keeps a job waiting.'),
+    .describe("How the pool's machines differ from its settings, if that keeps a job waiting; otherwise null."),
 });
 /** What an event says about a pool. */
 export type PoolStatusView = Wire<typeof poolStatus>;
@@ -42,21 +45,29 @@ export const poolView = z
         driver: z.looseObject({ kind: z.enum(DRIVER_KINDS), engine: z.string().optional() }),
       })
       .describe(
-        'As `PUT` accepts them. Only administrators get the options of the driver, `url` and `ca`; a token that is limited to projects gets only its own in `projects`.',
+        'The settings of the pool, in the form that `PUT` accepts. Only administrators get the options of the driver, `url` and `ca`. A token that is limited to projects gets only its own in `projects`.',
       ),
     written: z
       .exactOptional(z.record(z.string(), z.unknown()))
       .describe(
-        'The settings as they were sent, without defaults. Only for administrators, and not in lists of pools.',
+        'The settings as they were sent, without defaults. Only administrators get them, and lists of pools omit them.',
       ),
-    index: z.exactOptional(count).describe('Identifies these settings, for `ifIndex`.'),
-    machines: z.record(z.enum(MACHINE_STATES), count).describe('Their numbers by state.'),
-    startMs: count.nullable().describe('The recent time from a request until the machine runs.'),
-    machineHours: z.number().describe('Of all its machines ever, from their acceptance by the engine, busy or not.'),
+    index: z.exactOptional(count).describe('The version of these settings, for `ifIndex`.'),
+    machines: z.record(z.enum(MACHINE_STATES), count).describe('The number of machines in each state.'),
+    startMs: count
+      .nullable()
+      .describe(
+        'The moving average of the time from a request until the machine runs, in milliseconds; null until one has started.',
+      ),
+    machineHours: z
+      .number()
+      .describe(
+        'The total hours of all machines that the pool has ever had, busy or not, counted from when the engine accepted them.',
+      ),
     projectHours: z
       .array(z.object({ project: z.string().nullable(), hours: z.number() }))
       .describe(
-        'The time of ended attempts, each multiplied by the largest share that it requested of a resource of its machine. Null stands for further projects. Lists of pools have none.',
+        'The hours that each project has used: the durations of its ended attempts, each multiplied by the largest share that the attempt requested of any resource of its machine. The project null stands for all further projects. Empty in lists of pools.',
       ),
   })
   .meta({ id: 'Pool' });
@@ -67,21 +78,32 @@ export const machineView = z
     name: z.string(),
     pool: z.string(),
     state: z.enum(MACHINE_STATES),
-    revision: count.describe("The last revision of the pool's settings that gives such a machine."),
-    id: z.string().nullable().describe('Its id in the engine.'),
-    worker: z.string().nullable().describe('The id of its worker, also after that has ended.'),
+    revision: count.describe("The last revision of the pool's settings that would give the same machine."),
+    id: z.string().nullable().describe('The id of the machine in the engine, or null if it is not known yet.'),
+    worker: z
+      .string()
+      .nullable()
+      .describe("The id of the machine's worker, even after the worker has ended; null if none has joined."),
     requestedAt: time,
-    changedAt: time.describe('When it entered its state.'),
+    changedAt: time.describe('When the machine entered its current state.'),
     joinedAt: time.nullable(),
-    lostAt: time.nullable().describe('Since when its worker is lost.'),
-    attempts: count.describe('Those that have ended on it.'),
-    message: z.string().nullable().describe('What the engine says about it, why it is removed, or what it lacks.'),
+    lostAt: time.nullable().describe("When the machine's worker was lost, or null if it is not lost."),
+    attempts: count.describe('The number of attempts that have ended on the machine.'),
+    message: z
+      .string()
+      .nullable()
+      .describe(
+        'What the engine reports about the machine, why it is being removed, or what it lacks; otherwise null.',
+      ),
   })
   .meta({ id: 'Machine' });
 /** What an event says about a machine. */
 export type MachineStatusView = Wire<typeof machineView>;
 
-export const busyMachineView = z.object({ ...machineView.shape, jobs: count.describe('The jobs that it has now.') });
+export const busyMachineView = z.object({
+  ...machineView.shape,
+  jobs: count.describe('The number of jobs that the machine has now.'),
+});
 export type MachineView = Wire<typeof busyMachineView>;
 
 /**

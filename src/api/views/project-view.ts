@@ -6,7 +6,7 @@ import { limitsView, share, toLimitsView } from './queue-view.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
-const bytes = z.int().describe('Bytes.');
+const bytes = z.int().describe('A size in bytes.');
 
 export const projectView = z
   .object({
@@ -17,26 +17,28 @@ export const projectView = z
         queued: z.int().nullable(),
         storage: bytes.nullable(),
         logs: bytes.nullable(),
-        requests: z.int().nullable().describe('HTTP requests per second, at each node.'),
+        requests: z.int().nullable().describe('The maximum number of HTTP requests per second, at each node.'),
       })
-      .describe('Limits for its jobs in all queues together. Null: no limit.'),
+      .describe('Limits for the jobs of the project in all queues together. A value of null means no limit.'),
     imageExpiry: z
       .object({
-        ttlMs: z.int().describe('Images are deleted when they were neither pushed nor pulled for this long.'),
+        ttlMs: z
+          .int()
+          .describe('The time in milliseconds after which images that were neither pushed nor pulled are deleted.'),
         project: z.string().describe('The project that has this setting: this one, or one above it.'),
       })
       .optional()
-      .describe('Absent: its images do not expire.'),
-    queued: count.describe('Jobs that are waiting or queued.'),
-    running: count.describe('Live attempts.'),
+      .describe('When the images of the project expire. Absent if they do not.'),
+    queued: count.describe('The number of jobs that are waiting or queued.'),
+    running: count.describe('The number of attempts that are assigned or running.'),
     used: resourcesView,
     stored: z.object({
-      files: bytes.describe('Bytes of inputs, output files of retained jobs, caches and images.'),
+      files: bytes.describe('The size of inputs, output files of retained jobs, caches and images, in bytes.'),
       inputs: bytes.optional().describe('The part of `files` that is the inputs of unfinished jobs and of schedules.'),
       logs: bytes,
     }),
     share,
-    index: z.int().nullable().describe('The log index of the last change; null if it has no settings.'),
+    index: z.int().nullable().describe('The log index of the last change; null if the project has no settings.'),
   })
   .meta({ id: 'Project', description: 'The settings and the usage of a project and everything below it.' });
 export type ProjectView = Wire<typeof projectView>;

@@ -11,14 +11,14 @@ export const limitsView = z
   .object({
     running: z.int().nullable(),
     cpu: z.number().nullable(),
-    memory: z.number().nullable().describe('Bytes.'),
+    memory: z.number().nullable().describe('The maximum total memory, in bytes.'),
   })
-  .describe('Null: no limit.');
+  .describe('Limits for running jobs. A value of null means no limit.');
 export type QueueLimitsView = Wire<typeof limitsView>;
 
 export const share = z
   .number()
-  .describe('Its dominant share: the largest fraction that it uses of any resource of the cluster.');
+  .describe('The dominant share: the largest fraction that these jobs use of any resource of the cluster.');
 
 const projectInQueue = z.object({ project: z.string(), queued: count, running: count, used: resourcesView, share });
 
@@ -30,7 +30,7 @@ export const queueView = z
     strategy: z.enum(STRATEGIES),
     preemption: z
       .enum(['off', 'requeue'])
-      .describe('Whether its jobs may be stopped, and queued again, for jobs of higher priority.'),
+      .describe('Whether jobs of the queue may be stopped, and queued again, for jobs of higher priority.'),
     limits: limitsView,
     projectLimits: limitsView,
     memory: z
@@ -39,13 +39,15 @@ export const queueView = z
     isolation: z
       .array(z.enum(ISOLATIONS))
       .nullable()
-      .describe('The isolations that its jobs may use. Null: all are allowed, and the machine chooses the default.'),
-    queued: count.describe('Jobs that wait for a runner.'),
-    running: count.describe('Live attempts.'),
+      .describe(
+        'The isolation modes that jobs of the queue may use. With null, all are allowed, and the machine chooses the default.',
+      ),
+    queued: count.describe('The number of jobs that wait for a runner.'),
+    running: count.describe('The number of attempts that are assigned or running.'),
     used: resourcesView,
     share,
     projects: z.array(projectInQueue).describe('The projects with queued or running jobs.'),
-    index: z.int().nullable().describe('The log index of its last change; null if it has the default settings.'),
+    index: z.int().nullable().describe('The log index of the last change; null if the queue has the default settings.'),
   })
   .meta({ id: 'Queue' });
 export type QueueView = Wire<typeof queueView>;

@@ -10,13 +10,20 @@ export type RunnerCondition = (typeof CONDITIONS)[number];
 
 export const runnerSummary = z.object({
   id: z.string(),
-  name: z.string().nullable().describe('For the runner of a member, its label `host`.'),
-  pool: z.string().nullable().describe('Its label `pool`.'),
-  condition: z.enum(CONDITIONS).describe('The last of these that applies. Only the first two get jobs.'),
+  name: z
+    .string()
+    .nullable()
+    .describe('The name of the runner, or null if it has none. For a member, this is its label `host`.'),
+  pool: z.string().nullable().describe('The label `pool` of the runner, or null if it has none.'),
+  condition: z
+    .enum(CONDITIONS)
+    .describe(
+      'The condition of the runner; if several apply, the last in this list. Only `busy` and `idle` runners get jobs.',
+    ),
   jobs: count,
   cpu: z.number(),
-  cpuUsed: z.number().describe('What its jobs have requested.'),
-  memory: z.number().describe('Bytes.'),
+  cpuUsed: z.number().describe('The number of processors that the jobs of the runner have requested.'),
+  memory: z.number().describe('The total memory of the runner, in bytes.'),
   memoryUsed: z.number(),
 });
 export type RunnerSummary = Wire<typeof runnerSummary>;

@@ -36,23 +36,29 @@ export const runnerView = z
       .object({ name: z.string(), token: z.string(), maxJobs: count, resources: z.enum(['counted', 'uncounted']) })
       .optional()
       .describe(
-        'Present for a hosted runner, which is not a member of the cluster and polls any node for jobs with this token. `uncounted`: it manages its capacity itself, and `total` is zero.',
+        'Present for a hosted runner, which is not a member of the cluster and polls any node for jobs with this token. If `resources` is `uncounted`, the runner manages its capacity itself, and `total` is zero.',
       ),
     worker: z
       .object({
         name: z.string(),
         pool: z.string(),
-        projects: z.exactOptional(z.array(z.string())).describe('The projects whose jobs it runs. Absent: all.'),
-        token: z.exactOptional(z.string()).describe('The id of the token of its pool, unless its machine had its own.'),
-        machine: z.exactOptional(z.string()).describe('Its machine, if the cluster manages that.'),
-        endsAt: z.exactOptional(time).describe('When its machine ends, if that is known.'),
+        projects: z
+          .exactOptional(z.array(z.string()))
+          .describe('The projects whose jobs the worker runs. Absent means all.'),
+        token: z
+          .exactOptional(z.string())
+          .describe(
+            "The id of the pool's token with which the worker registered. Absent if its machine had its own token.",
+          ),
+        machine: z.exactOptional(z.string()).describe('The machine of the worker, if it belongs to a managed pool.'),
+        endsAt: z.exactOptional(time).describe('When the machine of the worker ends, if that is known.'),
         jobsLeft: z
           .exactOptional(count)
-          .describe('With `--max-jobs`: the jobs that it may still run, including its current ones.'),
+          .describe('The number of jobs that a worker with `--max-jobs` may still run, including its current ones.'),
       })
       .optional()
       .describe('Present for a worker, which is not a member of the cluster.'),
-    running: z.array(z.string()).describe('Ids of the jobs assigned or running there.'),
+    running: z.array(z.string()).describe('The ids of the jobs that are assigned to the runner or running on it.'),
     load: z
       .object({ load1: z.number(), memoryFree: z.number(), diskFree: z.number() })
       .nullable()
@@ -90,26 +96,34 @@ function toHostedView({ name, token, maxJobs, resources }: HostedRunner): Runner
 export const platformView = z.object({
   os: z.string(),
   arch: z.string(),
-  runners: z.int().describe('The ready runners that could run it.'),
-  jobs: z.int().describe('How many such jobs they and the machines in `pools` hold together when they are idle.'),
+  runners: z.int().describe('The number of ready runners that could run the job.'),
+  jobs: z
+    .int()
+    .describe('How many such jobs these runners and the machines in `pools` can run at once when they are idle.'),
   devices: z
     .exactOptional(z.array(runnerView.shape.labels))
     .describe('For a job with custom resources: the labels of each such device of these runners.'),
   contended: z
     .exactOptional(z.boolean())
-    .describe('For such a job: whether a job outside its group, with at least its priority, waits for them.'),
+    .describe(
+      'For a job with custom resources: whether a job outside its group, with at least its priority, waits for them.',
+    ),
   pools: z
     .exactOptional(
       z.array(
         z.object({
           name: z.string(),
-          machines: z.int().describe('How many it can add to the ready runners, including those that are starting.'),
+          machines: z
+            .int()
+            .describe('How many machines the pool can add to the ready runners, including those that are starting.'),
           labels: runnerView.shape.labels,
           total: runnerView.shape.total,
         }),
       ),
     )
-    .describe('Pools that can add machines for it. Those that are paused or back off count only if nothing else does.'),
+    .describe(
+      'The pools that can add machines for the job. Pools that are paused or backing off count only if nothing else can run it.',
+    ),
 });
 /** How many jobs of one kind the machines of one platform hold. */
 export type PlatformView = Wire<typeof platformView>;

@@ -11,7 +11,7 @@ const error = z.object({ code: z.string(), message: z.string() });
 const due = time
   .nullable()
   .describe(
-    'The time from the cron expression; for missed firings, the first one. Null if the schedule was triggered.',
+    'The scheduled time of the firing, or of the first of several missed firings. Null if the schedule was triggered manually.',
   );
 
 export const firingView = z
@@ -22,9 +22,11 @@ export const firingView = z
     job: z
       .string()
       .nullable()
-      .describe('The id of the job, if the firing submitted one or will do so when the previous jobs have ended.'),
+      .describe(
+        'The id of the job, if the firing submitted one or will do so when the previous jobs have ended; otherwise null.',
+      ),
     count: count.describe('The number of firings that this entry represents: more than one if several were missed.'),
-    error: error.nullable().describe('Why the job was refused.'),
+    error: error.nullable().describe('Why the job was refused, or null if it was not.'),
   })
   .meta({ id: 'Firing' });
 /** A firing, or a number of times that were missed. */
@@ -33,7 +35,9 @@ export type FiringView = Wire<typeof firingView>;
 export const scheduleView = z
   .object({
     name: z.string(),
-    project: z.string().describe('That of its jobs. Other projects may have a schedule of the same name.'),
+    project: z
+      .string()
+      .describe('The project of the schedule and its jobs. Other projects may have a schedule of the same name.'),
     cron: z.string(),
     timeZone: z.string(),
     spec: jobSpecSchema,
@@ -42,26 +46,34 @@ export const scheduleView = z
     paused: z.boolean(),
     state: z
       .enum(['active', 'paused', 'over'])
-      .describe('`over`: the cron expression has no further times, or is no longer valid.'),
-    next: z.array(time).describe('The next times at which it fires: several, or one in a list of schedules.'),
-    unfinished: count.describe('The number of its jobs that are not final.'),
+      .describe(
+        'The state of the schedule. `over` means that the cron expression has no further times, or is no longer valid.',
+      ),
+    next: z
+      .array(time)
+      .describe('The next times at which the schedule fires. A list of schedules has only the first of them.'),
+    unfinished: count.describe('The number of jobs of the schedule that are not final.'),
     buffered: z
       .object({ due, job: z.string() })
       .nullable()
-      .describe('The firing that waits until those jobs have ended.'),
+      .describe('The firing that waits until the unfinished jobs have ended, or null if there is none.'),
     fired: count,
     skipped: count,
     missed: count,
-    missedCount: z.enum(['exact', 'atLeast']).describe('`atLeast`: more firings were missed than were counted.'),
+    missedCount: z
+      .enum(['exact', 'atLeast'])
+      .describe('Whether `missed` is exact. `atLeast` means that more firings were missed than were counted.'),
     refused: count,
     firings: z.array(firingView).describe('The last firings, newest first.'),
     lastError: z.object({ at: time, ...error.shape }).nullable(),
-    owner: z.string().describe('The principal that submits its jobs.'),
+    owner: z.string().describe('The principal that submits the jobs of the schedule.'),
     createdAt: time,
     changedAt: time,
     index: z
       .int()
-      .describe('Grows with each edit and firing. From level 5, it is valid as `ifIndex` until the next edit.'),
+      .describe(
+        'A number that increases with each edit and firing. From cluster level 5, it stays valid as `ifIndex` until the next edit.',
+      ),
   })
   .meta({ id: 'Schedule' });
 export type ScheduleView = Wire<typeof scheduleView>;

@@ -10,7 +10,9 @@ export const secretView = z
     project: z.string(),
     state: z
       .enum(['set', 'lost'])
-      .describe('`lost`: the cluster was restored from a backup, and the value must be set again.'),
+      .describe(
+        'The state of the value. `lost` means that the cluster was restored from a backup, and the value must be set again.',
+      ),
     createdAt: time,
     changedAt: time,
   })

@@ -6,30 +6,38 @@ import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { bucketView } from './bucket-view.ts';
 
-const bytes = z.int().describe('Bytes, with all copies.');
+const bytes = z.int().describe('A size in bytes, including all copies.');
 const keptBytes = z.int().describe('The part of `bytes` that is never evicted: the kinds `work` and `lasting`.');
 
 export const limitUseView = z
   .object({
-    name: z.string().describe('As refusals report it. Later versions add names.'),
+    name: z.string().describe('The name of the limit, as errors report it. Later versions may add names.'),
     what: z.string().describe('What the limit counts.'),
-    project: z.string().nullable().describe('Null: the limit is that of the cluster or of a member.'),
-    member: z.string().nullable().describe('Null: the limit is that of the cluster or of a project.'),
+    project: z
+      .string()
+      .nullable()
+      .describe('The project that the limit applies to; null for a limit of the cluster or of a member.'),
+    member: z
+      .string()
+      .nullable()
+      .describe('The member that the limit applies to; null for a limit of the cluster or of a project.'),
     unit: z.enum(['count', 'bytes']),
     used: z.int(),
     max: z.int(),
     percent: z.int(),
-    warning: z.string().nullable().describe('Null: there is enough room.'),
-    remedies: z.array(z.object({ how: z.string(), command: z.string() })).describe('With a warning: what makes room.'),
+    warning: z.string().nullable().describe('A warning about the limit, or null if there is enough room.'),
+    remedies: z
+      .array(z.object({ how: z.string(), command: z.string() }))
+      .describe('The ways to make room, if there is a warning.'),
   })
-  .meta({ id: 'LimitUse', description: 'How full a limit is that fills up as the cluster ages.' });
+  .meta({ id: 'LimitUse', description: 'The usage of a limit that fills up over the life of the cluster.' });
 export type LimitUseView = Wire<typeof limitUseView>;
 
 export const limitUsesView = z.object({
   limits: z
     .array(limitUseView)
     .describe(
-      `Those with a warning first, then the fullest; at most ${LIMITS.listMax}. Those of the cluster and its members need the scope \`cluster:read\`.`,
+      `The limits: those with a warning first, then the fullest; at most ${LIMITS.listMax}. Limits of the cluster and its members need the scope \`cluster:read\`.`,
     ),
 });
 export type LimitUsesView = Wire<typeof limitUsesView>;
@@ -38,20 +46,29 @@ export const storageMemberView = z.object({
   id: z.string(),
   state: z
     .enum(['counted', 'counting', 'noAnswer', 'tooOld'])
-    .describe('`counting`: its store is large, or it has just started. `tooOld`: its version cannot count.'),
+    .describe(
+      'Whether the member has counted its blobs. `counting`: its store is large, or it has just started. `tooOld`: its version cannot count.',
+    ),
   usage: z.object({ capacityBytes: z.int(), bytes, keptBytes, countedAt: time }).nullable(),
   bucket: z
     .object({
-      uploadedUntil: time.nullable().describe('All that it had at this time is in the bucket. Null: not known yet.'),
+      uploadedUntil: time
+        .nullable()
+        .describe('Everything that the member had at this time is in the bucket. Null if that time is not known yet.'),
       failure: z.object({ since: time, message: z.string() }).nullable(),
     })
     .optional()
-    .describe('Absent without a bucket, and for a member that did not answer.'),
+    .describe(
+      "The state of the member's uploads to the bucket. Absent without a bucket, and if the member did not answer.",
+    ),
 });
 export type StorageMemberView = Wire<typeof storageMemberView>;
 
 export const storageProjectView = z.object({
-  project: z.string().nullable().describe('Without those below it. Null: uploads that name no project.'),
+  project: z
+    .string()
+    .nullable()
+    .describe('The project, excluding its subprojects. Null stands for uploads that name no project.'),
   bytes,
   keptBytes,
   kinds: z
@@ -66,22 +83,34 @@ export const bucketStorageView = z.object({
   usage: z
     .object({ bytes: z.int(), keptBytes, projects: z.array(storageProjectView) })
     .nullable()
-    .describe('As the fields of the same names for the members, with one copy. Null: the count has not ended.'),
+    .describe(
+      'The usage of the bucket, with the same fields as for the members, but counting one copy. Null until the count has ended.',
+    ),
   details: z
     .object({ ...bucketView.shape, blobs: count, damagedBlobs: count })
     .nullable()
-    .describe('Null without the scope `cluster:read`, and for one project.'),
+    .describe(
+      'The settings and blob counts of the bucket. Null without the scope `cluster:read`, or if one project was requested.',
+    ),
 });
 export type BucketStorageView = Wire<typeof bucketStorageView>;
 
 export const storageView = z
   .object({
-    bytes: bytes.describe('Bytes of all projects that are asked for and that the caller may see, with all copies.'),
+    bytes: bytes.describe('The size in bytes of all requested projects that the caller may see, including all copies.'),
     keptBytes,
-    projects: z.array(storageProjectView).describe(`The largest first; at most ${LIMITS.listMax}.`),
-    uncountedMembers: count.describe('Members whose blobs are missing from these sizes.'),
-    members: z.array(storageMemberView).describe('Empty without the scope `cluster:read`, and for one project.'),
-    bucket: bucketStorageView.optional().describe('With a bucket, the other sizes are those of a cache of it.'),
+    projects: z
+      .array(storageProjectView)
+      .describe(`The usage of each project, the largest first; at most ${LIMITS.listMax}.`),
+    uncountedMembers: count.describe('The number of members whose blobs are missing from these sizes.'),
+    members: z
+      .array(storageMemberView)
+      .describe('The usage of each member. Empty without the scope `cluster:read`, or if one project was requested.'),
+    bucket: bucketStorageView
+      .optional()
+      .describe(
+        "The usage of the bucket, if the cluster has one. The other sizes then describe the members' cache of the bucket.",
+      ),
     ...limitUsesView.shape,
   })
   .meta({ id: 'Storage' });

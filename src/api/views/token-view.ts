@@ -37,27 +37,33 @@ const pool = z
   .regex(/^[A-Za-z0-9._/:+@-]+$/, 'must be a value of the label "pool"');
 
 const limits = {
-  queues: names.describe('The queues that its jobs may use. Default: all.'),
+  queues: names.describe("The queues that the token's jobs may use. Default: all."),
   priority: z
     .int()
     .min(0)
     .max(LIMITS.priorityMax)
-    .describe('The highest priority of its jobs. Default: any, but one above 50 counts only within the project.'),
+    .describe(
+      "The highest priority of the token's jobs. Default: any, but a priority above 50 counts only within the project.",
+    ),
   isolation: z
     .array(z.enum(ISOLATIONS))
     .min(1)
     .max(ISOLATIONS.length)
     .describe(
-      'How its jobs may be isolated. Default: `sandbox` and `image`. A `process` can reach other jobs and the data of the node.',
+      "The isolation modes that the token's jobs may use. Default: `sandbox` and `image`. A `process` can reach other jobs and the data of the node.",
     ),
   images: images.describe(
-    'The images that its jobs may use, such as `team-a/*` or `docker.io/library/debian`. Default: all.',
+    "The images that the token's jobs may use, such as `team-a/*` or `docker.io/library/debian`. Default: all.",
   ),
-  secrets: secretNames.describe('The secrets of the projects that its jobs may use, such as `CI_*`. Default: all.'),
+  secrets: secretNames.describe(
+    "The secrets of the projects that the token's jobs may use, such as `CI_*`. Default: all.",
+  ),
   pools: listOf(pool).describe(
-    'Its jobs run only on runners whose label `pool` has one of these values. Default: all runners.',
+    "The token's jobs run only on runners whose label `pool` has one of these values. Default: all runners.",
   ),
-  access: z.literal('own').describe('Its jobs cannot have `"access": "project"`. Default: they can.'),
+  access: z
+    .literal('own')
+    .describe('If set, the token\'s jobs cannot have `"access": "project"`. By default they can.'),
 } satisfies { readonly [Name in keyof Required<JobLimits>]: z.ZodType };
 
 /** What a token may do in some projects. */
@@ -68,7 +74,7 @@ export const grant = z
     privileged: z
       .exactOptional(z.literal(true))
       .describe(
-        'Its jobs may have privileged services, which are root on their machines. Only `admin` can grant this.',
+        "Allows the token's jobs to have privileged services, which are root on their machines. Only `admin` can grant this.",
       ),
     ...z.strictObject(limits).exactPartial().shape,
   })
@@ -102,17 +108,21 @@ export const runnerTerms = z.strictObject({
 
 /** The terms of a token with which the workers of a pool register. */
 export const workerTerms = z.strictObject({
-  pool: pool.describe('The value of their label `pool`.'),
+  pool: pool.describe("The value of the workers' label `pool`."),
   projects: z
     .exactOptional(names)
-    .describe('The projects whose jobs they run; `team-a/*` stands for all that begin with `team-a/`. Default: all.'),
-  uses: z.exactOptional(z.int().min(1)).describe('How many workers may ever register with it. Default: any number.'),
+    .describe(
+      'The projects whose jobs the workers run; `team-a/*` stands for all that begin with `team-a/`. Default: all.',
+    ),
+  uses: z
+    .exactOptional(z.int().min(1))
+    .describe('How many workers may ever register with the token. Default: any number.'),
 });
 
 const countedTerms = z.object({
   ...workerTerms.shape,
-  used: count.describe('Workers that have ever registered with it.'),
-  present: count.describe('Those of them that the cluster still knows.'),
+  used: count.describe('The number of workers that have ever registered with the token.'),
+  present: count.describe('The number of those workers that the cluster still knows.'),
 });
 
 export const tokenView = z
@@ -120,7 +130,9 @@ export const tokenView = z
     id: z.string(),
     name: z.string(),
     scopes: z.array(scope),
-    grants: z.exactOptional(z.array(grant)).describe('Permissions in specific projects. Absent: none.'),
+    grants: z
+      .exactOptional(z.array(grant))
+      .describe('The permissions of the token in specific projects. Absent if it has none.'),
     expiresAt: time.nullable(),
     runners: z.exactOptional(runnerTerms).describe('Present if the token is for hosted runners only.'),
     workers: z.exactOptional(countedTerms).describe('Present if the token can only register workers.'),
@@ -130,11 +142,14 @@ export type TokenView = Wire<typeof tokenView>;
 
 export const callerView = z
   .object({
-    id: z.string().nullable().describe('The id of its token. Null: it is a job, or the cluster needs no token.'),
+    id: z
+      .string()
+      .nullable()
+      .describe("The id of the caller's token; null if the caller is a job, or if the cluster needs no token."),
     name: z.string(),
-    scopes: z.array(scope).describe('Its permissions in the whole cluster.'),
-    grants: z.array(grant).describe('Its permissions in specific projects.'),
-    defaultProject: z.string().describe('The project of its requests that name none.'),
+    scopes: z.array(scope).describe('The permissions of the caller in the whole cluster.'),
+    grants: z.array(grant).describe('The permissions of the caller in specific projects.'),
+    defaultProject: z.string().describe("The project of the caller's requests that specify none."),
     expiresAt: time.nullable(),
   })
   .meta({ id: 'Caller' });
@@ -147,9 +162,11 @@ export type CreatedToken = Wire<typeof createdToken>;
 
 export const tokenUsesView = z
   .object({
-    schedules: z.array(z.object({ project: z.string(), name: z.string() })).describe('Their jobs would be refused.'),
-    gitlabConnections: z.array(z.string()).describe('They would request no further jobs.'),
-    pipelines: z.array(z.string()).describe('They would start no further jobs until they are resumed.'),
+    schedules: z
+      .array(z.object({ project: z.string(), name: z.string() }))
+      .describe('The schedules whose jobs would be refused.'),
+    gitlabConnections: z.array(z.string()).describe('The GitLab connections that would request no further jobs.'),
+    pipelines: z.array(z.string()).describe('The pipelines that would start no further jobs until they are resumed.'),
     runners: z.array(z.string()).describe('Hosted runners and workers that would lose their jobs and get no others.'),
   })
   .meta({ id: 'TokenUses' });

@@ -7,11 +7,11 @@ export function errorsPage(): string {
 
 The HTTP API reports an error as \`application/problem+json\`, with a stable \`code\` and a readable \`detail\`. It may also name the wrong \`field\` or the exceeded [\`limit\`](limits.md). The command line prints the code in parentheses, followed by what to do next.
 
-After status 429 or 503, wait for the seconds in \`Retry-After\` and repeat the request at any node. Give submissions an \`Idempotency-Key\`, so that repeating them creates no second job.
+After status 429 or 503, wait for the number of seconds in \`Retry-After\` and repeat the request at any node. Give submissions an \`Idempotency-Key\`, so that repeating them creates no second job.
 
 ${markdownTable(['code', 'status', 'meaning'], Object.entries(ERROR_GUIDE).toSorted(byCode).map(toRow))}
 
-The client and the command line have codes of their own for requests without a valid response: \`noNodeReachable\`, \`outcomeUnknown\` and \`badAnswer\` ([client](client.md#errors)).
+The client and the command line have their own codes for requests that get no valid response: \`noNodeReachable\`, \`outcomeUnknown\` and \`badAnswer\` ([client](client.md#errors)).
 `;
 }
 

@@ -10,24 +10,24 @@ Jobs of [GitLab servers](../guides/gitlab-server.md) and of [\`quorate pipeline\
 
 ## What a job finds
 
-The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#helpers) outside the job's image runs the hooks and handles sources, caches and artifacts, so the image needs only \`sh\`. The entrypoint gets all variables, and starts in the image's \`WorkingDir\`. Services get the public ones and their own, and see \`/builds\`.
+The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#helpers) outside the job's image runs the hooks and handles sources, caches and artifacts, so the image needs only \`sh\`. The entrypoint gets all variables, and starts in the image's \`WorkingDir\`. Services get the public variables and their own, and can see \`/builds\`.
 
 | subject | difference |
 | - | - |
 | plain processes | \`/builds\` is a folder of the job's work folder, so \`CI_PROJECT_DIR\` differs between jobs |
 | files | They belong to the image's user, and are not writable for others. An entrypoint or a service that changes to another user can only read them |
-| helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. What the machine lacks of git and git-lfs is taken from the image |
+| helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. If the machine lacks git or git-lfs, the missing program is taken from the image |
 | stages | \`script\` and \`after_script\` share one start of the container, so the entrypoint runs once, and background processes last until the end |
 | services | A job without an \`image\` ignores them. They start after the checkout, and share the job's address and ports. So the job has no name \`build\`, and a server that trusts \`localhost\`, as PostgreSQL does, accepts any password |
 | container | It has no volume \`/cache\`, and lacks the capabilities \`NET_RAW\`, \`MKNOD\` and \`AUDIT_WRITE\`. Only a [Docker daemon](../guides/docker.md) can be privileged |
 | \`PATH\` | A value of the job applies to its commands, but not to the entrypoint |
 | shell | PowerShell is not supported |
 
-No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#machines-with-gitlab-runner) or below [level 5](../operations/upgrading.md#levels). The image then needs git and the usual file commands, the entrypoint gets no variables, and services get none with a private value or a path.
+No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#machines-with-gitlab-runner) or below [level 5](../operations/upgrading.md#levels). The image then needs git and the usual file commands, the entrypoint gets no variables, and services get no variables whose value is private or a path.
 
 ## Variables that a runner reads
 
-\`warning\` means that the value is ignored and the log says so. A name that ends with \`*\` stands for all others that begin like it. Variables that only tune transfers or clean up have no effect.
+\`warning\` means that the value is ignored and the log says so. A name that ends with \`*\` stands for all other variables with that prefix. Variables that only tune transfers or clean up have no effect.
 
 ${markdownTable(
   ['variable', 'jobs of servers', 'pipelines', 'note'],

@@ -24,15 +24,15 @@ Below [level ${FEATURES.raisedLimits}](../operations/upgrading.md#levels), these
 
 ## Shared limits
 
-Some limits apply to all projects together. Requests count for the project of their token, and all tokens for the whole cluster count as one project.
+Some limits apply to all projects together. A request is counted against the project of its token. All cluster-wide tokens together count as one project.
 
 These limits have a reserve, so that one project cannot lock out the others: ${sharedBy('refusing')}.
 
-The reserve adds a quarter to the limit, and a project may hold four fifths of what the others leave. If one team has all 10,000 secrets, a second can still set 2,000, and a third 400. For limits of the whole cluster, this needs [level 3](../operations/upgrading.md#levels).
+The reserve adds a quarter to the limit, and each project may use four fifths of what the other projects leave free. For example, if one team has all 10,000 secrets, a second team can still set 2,000, and a third 400. For limits of the whole cluster, this needs [level 3](../operations/upgrading.md#levels).
 
-Above these limits, the projects that hold most lose their oldest records: ${sharedBy('removing')}.
+When one of the following limits is exceeded, the projects with the most records lose their oldest ones: ${sharedBy('removing')}.
 
-The remaining ones are shared in other ways:
+The remaining limits are shared in other ways:
 
 ${markdownTable(['limits', 'how it is shared'], explained())}
 `;

@@ -8,12 +8,12 @@ export const PASSPHRASE_FLAG = defineFlags({
 });
 
 const CLUSTER_FLAG = defineFlags({
-  '--cluster <ID>': 'use only the backups of this cluster, if the target has those of several',
+  '--cluster <ID>': 'use only the backups of this cluster, if the target holds several clusters',
 });
 
 export const BACKUP_CHOICE_FLAGS = defineFlags({
   ...CLUSTER_FLAG,
-  '--backup <ID>': 'one of the backups in the target (default: the newest)',
+  '--backup <ID>': 'backup to use from the target (default: the newest)',
 });
 
 const KEEP_FLAG = defineFlags({
@@ -63,7 +63,7 @@ content and secrets. With --full and a passphrase, secrets are included; nothing
       flags: {
         '--keep <N>': { help: 'delete all but the last N backups (default: keep all)', parse: atLeastOne },
         ...CLUSTER_FLAG,
-        '--without-lock': 'for a target that is too full even for a lock; no backup may start meanwhile',
+        '--without-lock': 'skip the lock if the target is too full for it; no backup may start meanwhile',
       },
       epilog: '\nNeeds no cluster. A bucket with versioning frees the space only when its old versions expire.',
     },

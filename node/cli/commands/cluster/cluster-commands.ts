@@ -46,13 +46,13 @@ export const CLUSTER = defineCommand({
     release: { description: 'let the leader decide again whether a member votes', operands: member },
     transfer: { description: 'transfer leadership to a voter', operands: member },
     upgrade: { description: 'enable the features of a new version once all members run it' },
-    'rotate-key': { description: 'replace the cluster key and revoke all join tokens, without a stop' },
+    'rotate-key': { description: 'replace the cluster key and revoke all join tokens, without downtime' },
     set: {
       description: 'change cluster settings, such as the number of voters',
       flags: {
         '--voters <N>': { help: 'desired number of voters', choices: VOTER_COUNTS.map(String) },
         '--replace-dead-after <DURATION>':
-          'replace a voter with a learner after it is silent for this long, or "never"',
+          'replace a voter that is unreachable for this long with a learner, or "never"',
         '--upgrade-after <DURATION>': 'enable a new version this long after all members run it, or "never"',
         '--issuer-url <URL>': 'where other systems find the keys that verify identity tokens of jobs, or "none"',
       },

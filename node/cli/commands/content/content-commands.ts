@@ -62,7 +62,7 @@ Prints the key that was found.
 
 export const STORAGE = defineCommand({
   name: 'storage',
-  description: 'show what uses the space of the cluster, and give it a bucket',
+  description: 'show the storage usage of the cluster, or configure a bucket',
   subcommands: {
     show: {
       description: 'show the stored content by project and kind, the shares of projects, and the fullest limits',
@@ -73,7 +73,7 @@ export const STORAGE = defineCommand({
       description: "keep the content in a bucket, so that the members' disks are only a cache",
       operands: { '<ADDRESS>': 's3://BUCKET/PREFIX' },
       flags: {
-        '--space <SIZE>': 'most space that the content may use there (default: unchanged, at first 10TiB)',
+        '--space <SIZE>': 'maximum size of the content in the bucket (default: unchanged, initially 10TiB)',
         '--member-credentials': "use the credentials, region and endpoint for S3 that each member's machine has",
       },
       epilog: `

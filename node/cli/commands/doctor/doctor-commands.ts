@@ -4,7 +4,7 @@ import { JSON_FLAG } from '../../flags/options.ts';
 import { UP, WORKER } from '../node/node-commands.ts';
 
 const BUNDLE_FLAGS = defineFlags({
-  '--bundle <FILE>': 'also write what a bug report needs to this file, as JSON without secrets',
+  '--bundle <FILE>': 'also write diagnostics for a bug report to this file, as JSON without secrets',
   '--log <FILE>': { help: 'with --bundle: include the end of this log of a node or worker', repeatable: true },
 });
 
@@ -15,7 +15,7 @@ const EXIT_CODES =
 
 export const DOCTOR = defineCommand({
   name: 'doctor',
-  description: 'try what a machine and a cluster need, and show how to repair it',
+  description: 'check a machine and its cluster for problems, and suggest fixes',
   subcommands: {
     up: {
       description: 'check this machine for `quorate up` with the same settings, and its cluster if there is one',

@@ -18,7 +18,7 @@ export const POOL = defineCommand({
     pause: { description: 'start no more machines until the pool is resumed; its jobs wait', operands },
     resume: { description: 'let a pool start machines again, after a pause or a problem', operands },
     delete: {
-      description: 'remove the machines of a pool once their jobs have ended, and then the pool',
+      description: 'delete a pool and its machines, once their jobs have ended',
       operands,
       flags: { '--force': 'forget its machines at once without stopping them, if its engine is gone' },
     },
