@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { Busboy, type BusboyFileStream, type BusboyHeaders, type BusboyInstance } from '@fastify/busboy';
 import type { JobAttempt } from '../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { nullIfAbsent } from '../../../node/platform/fs/files.ts';
 import { type RouteAnswer, type CoreServices, readChunks } from '../../../node/server/index.ts';
 import { unzip, type UnzipLimit, zipFolder } from '../archives/zip.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
@@ -159,7 +160,8 @@ async function unpackOutputs(
   });
   await rm(join(work, FOLDERS_FILE), { recursive: true, force: true });
   // The archive lacks this folder if the job has written nothing to it.
-  await rename(join(work, OUTPUTS_FOLDER), outputs).catch(() => mkdir(outputs));
+  const moved = await rename(join(work, OUTPUTS_FOLDER), outputs).catch(nullIfAbsent);
+  if (moved === null) await mkdir(outputs);
   return { work, outputs };
 }
 
@@ -167,7 +169,7 @@ async function unpackOutputs(
 async function foldersOfJob(work: string): Promise<readonly string[]> {
   const file = join(work, FOLDERS_FILE);
   // The file is optional: only the script for framed logs writes it.
-  const stats = await lstat(file).catch(() => null);
+  const stats = await lstat(file).catch(nullIfAbsent);
   if (stats === null || !stats.isFile() || stats.size > FOLDERS_FILE_BYTES) return [];
   return (await readFile(file, 'utf8')).split('\n').filter((line) => line.startsWith('/'));
 }

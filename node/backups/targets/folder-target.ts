@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type FileHandle, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
-import { syncFolder } from '../../platform/fs/files.ts';
+import { nullIfAbsent, syncFolder } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
 import {
   type ObjectRange,
@@ -156,9 +156,4 @@ async function createFolderDurably(path: string): Promise<void> {
     if (errorCode(error) !== 'EEXIST') throw error;
   });
   await syncFolder(dirname(path));
-}
-
-function nullIfAbsent(error: unknown): null {
-  if (errorCode(error) === 'ENOENT') return null;
-  throw error;
 }

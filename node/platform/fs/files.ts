@@ -35,13 +35,14 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
+/** Returns null for the error of a path that does not exist, and rethrows any other error. */
+export function nullIfAbsent(error: unknown): null {
+  if (errorCode(error) === 'ENOENT') return null;
+  throw error;
+}
+
 export async function readIfPresent(path: string): Promise<Buffer | null> {
-  try {
-    return await readFile(path);
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
-    throw error;
-  }
+  return await readFile(path).catch(nullIfAbsent);
 }
 
 /** Returns the text of a file, or an empty string if it cannot be read for any reason. */
