@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { verified } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from './local-store.ts';
@@ -84,7 +84,7 @@ export class Scrubber {
         if (this.#stop.signal.aborted) return;
       }
     } catch (error) {
-      if (!(error instanceof Fault)) throw error;
+      if (!(error instanceof Fault) || isLackOfResources(error)) throw error;
       logger.error({ blob: formatName(name), err: error }, 'a blob on this disk is damaged and was set aside');
       await store.setAside(name);
     }
@@ -93,6 +93,11 @@ export class Scrubber {
   async #pause(ms: number): Promise<void> {
     await sleepOrAbort(ms, { signal: this.#stop.signal });
   }
+}
+
+/** Returns whether a read has failed for a lack of file descriptors or memory, which says nothing about the blob. */
+function isLackOfResources({ causedBy, cause }: Fault): boolean {
+  return causedBy === 'machine' && errorCode(cause) !== 'EIO';
 }
 
 /**

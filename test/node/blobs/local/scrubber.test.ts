@@ -1,9 +1,12 @@
 import { truncate, writeFile } from 'node:fs/promises';
 import { pino } from 'pino';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import type { LocalStore } from '../../../../node/blobs/local/local-store.ts';
 import { Scrubber } from '../../../../node/blobs/local/scrubber.ts';
+import { storageError } from '../../../../node/platform/fs/storage-error.ts';
+import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { filesIn, nameOf, openStore, put, sample } from '../support.ts';
 
@@ -41,6 +44,20 @@ test('blobs with changed or missing bytes are found and set aside; the others st
   expect(store.damaged).toBe(2);
   expect(store.index.blobs).toBe(98);
   expect(await filesIn(folder)).toHaveLength(100);
+});
+
+test.each([
+  ['EMFILE', 0],
+  ['EIO', 1],
+  ['EACCES', 1],
+])('after a read that fails with %s, %i blobs are set aside', async (code, damaged) => {
+  const disk = systemDisk(new Semaphore(2));
+  const store = await openStore(await tempFolder(), { disk });
+  await put(store, sample(1, BLOB_LIMITS.shortBytes + 1));
+  vi.spyOn(disk, 'open').mockRejectedValueOnce(storageError(Object.assign(new Error(code), { code }), 'reading'));
+  start(store, () => 10_000_000);
+  await until(async () => (await store.index.note('scrub')) === '10000000 ');
+  expect(store.damaged).toBe(damaged);
 });
 
 test('a round starts only after its interval, also after a restart', async () => {
