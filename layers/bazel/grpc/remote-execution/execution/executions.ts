@@ -53,6 +53,8 @@ interface Followed extends SharedJob {
   readonly digest: Digest;
   /** The action of the job, or null if it has not been read yet. */
   readonly action: KnownAction | null;
+  /** Whether the client has a hold. Holds are only counted, so a release without one would end that of another. */
+  readonly hasHold: boolean;
 }
 
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
@@ -84,7 +86,7 @@ export class Executions {
       return yield endedOperation(digest, failedResponse(error));
     }
     const { id, job } = await this.#submit(request, action, place, call);
-    yield* this.#follow({ id, job, digest, action }, call);
+    yield* this.#follow({ id, job, digest, action, hasHold: true }, call);
   }
 
   /**
@@ -94,9 +96,8 @@ export class Executions {
   async *wait(id: JobId, call: AuthenticatedCall): Operations {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
-    // The client can follow the job without a hold, which is refused if the job has just ended or is not shared.
-    if (!isFinalView(job)) await this.#dependencies.holds.acquire(call.identity, id).catch(() => {});
-    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null }, call);
+    const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
+    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold }, call);
   }
 
   /**
@@ -109,6 +110,17 @@ export class Executions {
     // A final job never changes, so `changedJob` returns at once and needs no real signal.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
     return operationOfJob(job, actionOfJob(job), followed && (await this.#respond(followed, null, reader)));
+  }
+
+  async #tryToHold(identity: Identity, id: JobId): Promise<boolean> {
+    try {
+      await this.#dependencies.holds.acquire(identity, id);
+      return true;
+    } catch {
+      // The client can follow the job without a hold, which is refused if the job has just ended or is not shared. If
+      // the hold was added despite the error, the job merely runs to its end.
+      return false;
+    }
   }
 
   async #submit(
@@ -133,7 +145,10 @@ export class Executions {
     return await this.#dependencies.core.share(identity, spec, key, signal);
   }
 
-  async *#follow({ id, job: first, digest, action }: Followed, { identity, signal }: AuthenticatedCall): Operations {
+  async *#follow(
+    { id, job: first, digest, action, hasHold }: Followed,
+    { identity, signal }: AuthenticatedCall,
+  ): Operations {
     let state: JobState | null = null;
     let reported: Stage | null = null;
     try {
@@ -154,7 +169,7 @@ export class Executions {
         yield operationOfJob(job, digest, null);
       }
     } finally {
-      if (state === null || !isFinalState(state)) this.#dependencies.holds.releaseLater(identity, id);
+      if (hasHold && (state === null || !isFinalState(state))) this.#dependencies.holds.releaseLater(identity, id);
     }
   }
 

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { FollowedJob } from '../../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView } from '../../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../../src/content/cas/digest.ts';
-import { Rejection } from '../../../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../../src/base/ids.ts';
 import {
   type CachePartition,
@@ -90,23 +90,35 @@ it('returns a result that is too large for the cache', async () => {
   expect(response).toMatchObject({ status: { code: status.OK }, result: { exitCode: 0 } });
 });
 
-it('reports that the image of an action cannot be pulled, although the job tries again', async () => {
-  const reason = 'its image: the registry does not answer';
+const PULL_FAILURE = 'its image: the registry does not answer';
+
+/** Waits for an action whose image cannot be pulled, and returns its status and the jobs whose holds are released. */
+async function waitWithoutImage(acquire: () => Promise<void>) {
   const job = {
     id: 'job',
     state: 'waiting',
     finalAt: null,
     spec: { command: [], image: 'registry.example/app', labels: { action: `${formatName(ACTION)}/${ACTION.size}` } },
-    attempts: [{ attempt: 2, state: 'lost', startedAt: null, reason }],
+    attempts: [{ attempt: 2, state: 'lost', startedAt: null, reason: PULL_FAILURE }],
     waitsFor: { why: 'backoff', until: '' },
   } as unknown as JobView;
-  const left: string[] = [];
+  const released: string[] = [];
   const dependencies = {
     core: { job: async () => job },
-    holds: { take: async () => {}, leave: (_: unknown, id: string) => void left.push(id) },
+    holds: { acquire, releaseLater: (_: unknown, id: string) => void released.push(id) },
   } as unknown as ExecutionsDependencies;
   const call = { signal: new AbortController().signal } as AuthenticatedCall;
   const { status: end } = await responseIn(new Executions(dependencies).wait(job.id as JobId, call) as never);
-  expect(end).toMatchObject({ code: status.UNAVAILABLE, message: reason });
-  expect(left).toEqual(['job']);
+  return { end, released };
+}
+
+it('reports that the image of an action cannot be pulled, although the job tries again', async () => {
+  const { end, released } = await waitWithoutImage(async () => {});
+  expect(end).toMatchObject({ code: status.UNAVAILABLE, message: PULL_FAILURE });
+  expect(released).toEqual(['job']);
+});
+
+it('releases no hold for a client that did not get one', async () => {
+  const { released } = await waitWithoutImage(() => Promise.reject(new Fault('noLeader', 'there is no leader')));
+  expect(released).toEqual([]);
 });
