@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
+import { errorCode } from '../../../../src/base/errors.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { RENAME_CALLS } from '../overlay/rename-calls.ts';
 import { AF_VSOCK, NEW_NAMESPACES, REFUSED_CALLS, TIOCLINUX, TIOCSTI } from '../sandbox/sandbox-seccomp.ts';
@@ -83,11 +84,16 @@ export async function prepareSeccomp(
 
 /**
  * Returns the part of podman's profile that applies to this processor and to containers with these capabilities, as OCI
- * runtimes expect it. If that profile is missing, it returns a shorter one that refuses what sandboxes refuse.
+ * runtimes expect it. If that profile is missing or unusable, it returns a shorter one that refuses what sandboxes
+ * refuse.
  */
-export function readSeccompProfile(capabilities: readonly string[], path: string = PROFILE): SeccompProfile {
+export function readSeccompProfile(
+  { logger }: { readonly logger: Pick<Logger, 'warn'> },
+  capabilities: readonly string[],
+  path: string = PROFILE,
+): SeccompProfile {
   const { seccomp, image } = ARCHITECTURES[process.arch] ?? UNKNOWN;
-  const profile = readProfile(path);
+  const profile = readProfile(path, logger);
   if (profile === null) return { defaultAction: 'SCMP_ACT_ALLOW', syscalls: REFUSED_IN_SANDBOXES };
   const includes = ({ caps = [], arches = [] }: Conditions) =>
     caps.every((name) => capabilities.includes(name)) && (arches.length === 0 || arches.includes(image));
@@ -121,11 +127,16 @@ export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): 
   return { ...profile, listenerPath, syscalls: [...others, { names: RENAME_CALLS, action: 'SCMP_ACT_NOTIFY' }] };
 }
 
-function readProfile(path: string): Profile | null {
+function readProfile(path: string, logger: Pick<Logger, 'warn'>): Profile | null {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as Profile;
-  } catch {
-    // The file is missing where podman is not installed. The caller then uses the rules of sandboxes.
+  } catch (err) {
+    // The file is missing where podman is not installed.
+    if (errorCode(err) !== 'ENOENT')
+      logger.warn(
+        { err, path },
+        "containers get the weaker seccomp rules of sandboxes, because podman's profile is unusable",
+      );
     return null;
   }
 }

@@ -62,7 +62,7 @@ export async function detectContainers(
   if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
   if (typeof root === 'string') return root;
   const compile = (profile: SeccompProfile) => prepareSeccomp({ logger }, { profile, runtime: runtime.kind });
-  const seccomp = await compile(readSeccompProfile(CAPABILITIES));
+  const seccomp = await compile(readSeccompProfile({ logger }, CAPABILITIES));
   const renames = await openRenames();
   const gpus = new GpuAllocator({ logger });
   const program = await sealProgram(runtime.executable);

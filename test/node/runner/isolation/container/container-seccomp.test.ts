@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { CAPABILITIES, containerConfig } from '../../../../../node/runner/isolation/container/container-config.ts';
 import {
   prepareSeccomp,
@@ -25,22 +25,30 @@ test('a container gets the rules for its capabilities and its processor', () => 
     ],
   };
   writeFileSync(join(folder, 'seccomp.json'), JSON.stringify(profile));
-  const read = readSeccompProfile(['CAP_SYS_CHROOT'], join(folder, 'seccomp.json'));
+  const logger = { warn: vi.fn() };
+  const read = readSeccompProfile({ logger }, ['CAP_SYS_CHROOT'], join(folder, 'seccomp.json'));
   const allowed = (name: string) => ({ names: [name], action: 'SCMP_ACT_ALLOW' });
   expect(read).toMatchObject({ defaultErrnoRet: 38, syscalls: [allowed('read'), allowed('chroot')] });
   const refused = { action: 'SCMP_ACT_ERRNO', names: expect.arrayContaining(['mount', 'bpf']) };
-  const shorter = readSeccompProfile([], join(folder, 'missing'));
+  const shorter = readSeccompProfile({ logger }, [], join(folder, 'missing'));
   expect(shorter.syscalls[0]).toMatchObject(refused);
   // Otherwise a job could make a user namespace, in which it has all capabilities.
   const newUser = { index: 0, value: 0x10000000, valueTwo: 0x10000000, op: 'SCMP_CMP_MASKED_EQ' };
   expect(shorter.syscalls).toContainEqual(expect.objectContaining({ names: ['clone'], args: [newUser] }));
+  expect(logger.warn).not.toHaveBeenCalled();
+  writeFileSync(join(folder, 'damaged'), '{');
+  expect(readSeccompProfile({ logger }, [], join(folder, 'damaged'))).toEqual(shorter);
+  expect(logger.warn).toHaveBeenCalledOnce();
 });
 
 test('crun gets the compiled filter, so that it does not compile the profile for each container', async () => {
   const logger = pino({ enabled: false });
   const user = { name: null, uid: 0, gid: 0, additionalGids: [], home: '/' };
   const configFor = async (runtime: 'crun' | 'runc') => {
-    const seccomp = await prepareSeccomp({ logger }, { profile: readSeccompProfile(CAPABILITIES), runtime });
+    const seccomp = await prepareSeccomp(
+      { logger },
+      { profile: readSeccompProfile({ logger }, CAPABILITIES), runtime },
+    );
     const surroundings = { rootfs: '/', hostname: '', shared: [], seccomp };
     return containerConfig({ command: [], env: {}, cwd: '/', user }, surroundings);
   };
