@@ -1,6 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { isAbsolute, join, normalize } from 'node:path';
-import { errorMessage } from '../../../../src/base/errors.ts';
+import { errorCode, errorMessage } from '../../../../src/base/errors.ts';
 import type { TestStepResult } from '../frameworks/common/framework.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { REPORT_FILES, writePieces } from '../results/report-files.ts';
@@ -26,8 +26,11 @@ export class CoverageMerger {
    * @param subfolder where the step has run, relative to the folder of the user's command
    */
   async add({ folder, root }: TestStepResult, subfolder = '.'): Promise<void> {
-    // A folder that cannot be read counts as having no coverage, which must not fail the run.
-    for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
+    const entries = await readdir(folder, { withFileTypes: true }).catch((error: unknown) => {
+      if (errorCode(error) !== 'ENOENT') this.#problems.push(errorMessage(error));
+      return [];
+    });
+    for (const entry of entries) {
       if (!entry.isFile() || !entry.name.startsWith('coverage')) continue;
       await this.#addFile(join(folder, entry.name), root, subfolder).catch(({ message }: Error) => {
         this.#problems.push(`${entry.name}: ${message}`);

@@ -2,6 +2,7 @@ import { glob } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { z } from 'zod';
+import { errorMessage } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { TestStepResult } from '../frameworks/common/framework.ts';
@@ -35,14 +36,10 @@ export class Remarks {
   async add({ folder, root, output }: TestStepResult, mask: Mask): Promise<void> {
     const readable: Mask = (text) => clipOutput(withRelativePaths(mask(stripVTControlCharacters(text)), root));
     for await (const file of glob(['remarks.jsonl', '*/remarks.jsonl'], { cwd: folder })) {
-      for await (const text of linesIn(join(folder, file))) {
-        if (this.#lengthLeft < 0) return;
-        const line = Line.safeParse(parseJsonOrNull(text)).data;
-        if (line === undefined) continue;
-        if (line.kind === 'uncaptured') this.#addText('output', BATCH_SOURCE, markedIfCut(output, readable));
-        else if (line.kind === 'duration') this.#addDuration(readable(line.source), line.ms, line.count);
-        else this.#addText(line.kind, readable(line.source), readable(line.text));
-      }
+      // Remarks do not decide the result, so a file that cannot be read must not fail the run.
+      await this.#addFile(join(folder, file), output, readable).catch((error: unknown) => {
+        this.#addText('warning', BATCH_SOURCE, `its output and warnings cannot be read: ${errorMessage(error)}`);
+      });
     }
   }
 
@@ -57,6 +54,17 @@ export class Remarks {
     );
     const slowest = [...this.#durations].toSorted(([, a], [, b]) => b - a).slice(0, this.#slowestCount);
     return [...texts, ...slowest.map(([source, ms]) => durationRemark(source, ms))];
+  }
+
+  async #addFile(path: string, output: string, readable: Mask): Promise<void> {
+    for await (const text of linesIn(path)) {
+      if (this.#lengthLeft < 0) return;
+      const line = Line.safeParse(parseJsonOrNull(text)).data;
+      if (line === undefined) continue;
+      if (line.kind === 'uncaptured') this.#addText('output', BATCH_SOURCE, markedIfCut(output, readable));
+      else if (line.kind === 'duration') this.#addDuration(readable(line.source), line.ms, line.count);
+      else this.#addText(line.kind, readable(line.source), readable(line.text));
+    }
   }
 
   #addText(kind: 'output' | 'warning', source: string, text: string): void {

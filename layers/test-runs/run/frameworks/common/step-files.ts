@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { splitLines } from '../../../../../src/base/line-splitter.ts';
 import { quote } from '../../../../../src/base/text.ts';
+import { nullIfAbsent } from '../../../../../node/platform/fs/files.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { TestStep, TestStepResult } from './framework.ts';
 
@@ -50,7 +51,7 @@ export async function readExitCode(result: TestStepResult, name: string): Promis
  */
 export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): AsyncGenerator<string, void> {
   // A step that has crashed or is still running may not have written the file.
-  await using file = await open(path).catch(() => null);
+  await using file = await open(path).catch(nullIfAbsent);
   if (file === null) return;
   const clip = (text: string): string => clipOutput(text, maxLength);
   const options = { endings: 'lf', maxLength: 2 * maxLength, onOverflow: clip } as const;

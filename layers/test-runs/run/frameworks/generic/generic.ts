@@ -7,6 +7,7 @@ import { LIMITS } from '../../../../../src/base/limits.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
+import { readIfPresent } from '../../../../../node/platform/fs/files.ts';
 import { readJunit } from '../../results/read-junit.ts';
 import type { Framework, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
@@ -223,7 +224,7 @@ function toTestResult({ id, suite, name }: Test, execution: Execution): TestResu
 /** Returns the execution whose files begin with `stem`, or null if it has not ended. */
 async function readExecution(stem: string, format: Format): Promise<Execution | null> {
   // The file does not exist until the command has ended.
-  const endLine = await readFile(`${stem}.end`, 'utf8').catch(() => '');
+  const endLine = (await readIfPresent(`${stem}.end`))?.toString() ?? '';
   const end = /^(\d+) ([\d.]+) ([\d.]+)\n$/.exec(endLine);
   if (end === null) return null;
   const report = await (format === 'junit' ? readRequiredCases(stem) : readTap(`${stem}.log`));

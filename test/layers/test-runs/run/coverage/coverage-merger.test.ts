@@ -118,3 +118,12 @@ it('returns an event if it cannot write', async () => {
     { kind: 'coverageFailed', reason: expect.stringContaining('ENOENT') },
   ]);
 });
+
+it('reports a folder that cannot be read, but not one that is missing', async () => {
+  const { path } = await projectFolder({ file: '' });
+  const merger = new CoverageMerger();
+  for (const name of ['missing', 'file'])
+    await merger.add({ exitCode: 0, output: '', folder: join(path, name), root: '/w0' });
+  const problems = [expect.stringContaining('ENOTDIR')];
+  expect(await merger.write(path)).toEqual([{ kind: 'coverageIncomplete', problems }]);
+});

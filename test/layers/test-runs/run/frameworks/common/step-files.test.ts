@@ -1,3 +1,4 @@
+import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { linesIn } from '../../../../../../layers/test-runs/run/frameworks/common/step-files.ts';
@@ -16,4 +17,11 @@ test('keeps both ends of a line that is too long', async () => {
   const lines = await read(`first${'x'.repeat(300_000)}last\nnext\n`, 100);
   expect(lines).toEqual([expect.stringMatching(/^firstx+\n.*\nx+last$/), 'next']);
   expect(lines[0]).toHaveLength(100);
+});
+
+test('takes only a missing file for an empty one', async () => {
+  const log = join((await projectFolder({})).path, 'log');
+  expect(await Array.fromAsync(linesIn(log))).toEqual([]);
+  await symlink(log, log);
+  await expect(Array.fromAsync(linesIn(log))).rejects.toMatchObject({ code: 'ELOOP' });
 });

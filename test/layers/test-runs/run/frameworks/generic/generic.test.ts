@@ -31,6 +31,10 @@ test('gives each test its own exit code and output', async () => {
   ]);
 });
 
+test('does not take a test whose exit code cannot be read for one that has not ended', async () => {
+  await expect(run('mkdir "$QUORATE_TEST_OUT/0.end"', 'a')).rejects.toMatchObject({ code: 'EISDIR' });
+});
+
 test('blames a shared exit code only on a test that ran alone', async () => {
   expect((await run('false {tests}')).summary).toEqual([]);
   expect((await run('false {tests}', 'a')).summary).toEqual(['failed a#a']);
