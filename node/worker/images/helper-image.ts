@@ -91,7 +91,9 @@ export class HelperImage {
     const layer = join(this.#folder, id);
     try {
       await mkdir(this.#folder, { recursive: true, mode: OWN_FOLDER_MODE });
-      await this.#removeUnused();
+      await this.#removeUnused().catch((err: unknown) => {
+        logger.warn({ err }, 'helper images that no job uses could not be removed');
+      });
       await copyPrograms(layer);
     } catch (err) {
       logger.warn({ err }, 'jobs run without their helper, because the programs of this machine cannot be copied');

@@ -1,8 +1,9 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
 import { type DiskShare, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
+import { nullIfAbsent, readIfPresent } from '../../platform/fs/files.ts';
 import type { ImageEngine } from './image-engine.ts';
 import type { ImageRecords } from './image-records.ts';
 
@@ -64,16 +65,17 @@ export class ImageEviction {
 /**
  * Returns the ids of the images of running jobs, which may have been started by an earlier process of this node.
  * @param attempts the parent of the attempts' folders
+ * @throws a system error, after which any image may be in use
  */
 export async function imagesOfAttempts(attempts: string): Promise<ReadonlySet<string>> {
   // The folder does not exist before a runner process has started.
-  const names = await readdir(attempts).catch(() => []);
+  const names = (await readdir(attempts).catch(nullIfAbsent)) ?? [];
   const lists = names.map(async (name) => {
     const key = parseAttemptName(name);
     if (key === null) return [];
     // An attempt without a container has no such file.
-    const text = await readFile(join(attemptLayout(attempts, key).container, 'images'), 'utf8').catch(() => '');
-    return text.split('\n');
+    const list = await readIfPresent(join(attemptLayout(attempts, key).container, 'images'));
+    return list?.toString().split('\n') ?? [];
   });
   return new Set((await Promise.all(lists)).flat());
 }

@@ -73,6 +73,15 @@ describe('the image of helpers', () => {
     expect(readdirSync(join(dataDir, 'runner/helper-images')).toSorted()).toEqual([used.id, newest.id].toSorted());
   });
 
+  it('of an earlier process stays while the images of an attempt cannot be read', async () => {
+    const dataDir = await newFolder();
+    const earlier = (await openImage(dataDir).prepare())!;
+    const container = join(dataDir, 'runner/attempts/019b0000-0000-7000-8000-000000000000-1/container');
+    mkdirSync(join(container, 'images'), { recursive: true });
+    expect(await openImage(dataDir).prepare()).not.toBeNull();
+    expect(existsSync(earlier.layers[0]!)).toBe(true);
+  });
+
   it('is missing for a minute after a failure', async () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     const copy = vi.fn(async (folder: string) => mkdirSync(folder)).mockRejectedValueOnce(new Error('disk full'));
