@@ -44,7 +44,11 @@ export class HostedFiles {
    * @throws a system error
    */
   async makeFolder(): Promise<string> {
-    this.#cleared ??= rm(this.#folder, { recursive: true, force: true });
+    this.#cleared ??= this.remove(this.#folder).catch((error: unknown) => {
+      // No folder of this process exists yet, so the next call can safely try again.
+      this.#cleared = null;
+      throw error;
+    });
     await this.#cleared;
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
     return await mkdtemp(join(this.#folder, 'job-'));
