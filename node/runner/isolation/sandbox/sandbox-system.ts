@@ -29,7 +29,7 @@ export interface SandboxSystem {
 /**
  * Describes the machine as it is now.
  * @param added the folders of `Assignment.sandboxPaths`
- * @throws the errors of `PublicCopy.update`
+ * @throws the errors of `PublicCopy.update`, or a system error
  */
 export type DescribeSystem = (added: readonly string[]) => SandboxSystem;
 
@@ -105,17 +105,26 @@ export function parentFolders(path: string): readonly string[] {
 
 /**
  * Returns the options that provide the resolver file, which is often a link into a folder that a sandbox does not have.
+ * @throws a system error if the changed file cannot be written, without which no host name would resolve
  */
 function resolverOptions(dataDir: string, shows: SandboxSystem['shows']): readonly string[] {
+  const resolver = findResolver();
+  if (resolver === null) return [];
+  const { path, text } = resolver;
+  const changed = resolverInside(text);
+  if (changed === null) return shows(path) ? [] : [...parentFolders(path), '--ro-bind', path, path];
+  const own = `${runnerRoot(dataDir)}/resolv.conf`;
+  if (!existsSync(own) || readFileSync(own, 'utf8') !== changed) writeFileSync(own, changed, { mode: 0o644 });
+  return [...parentFolders(path), '--ro-bind', own, path];
+}
+
+/** Returns the real path and the text of the machine's resolver file, or null if there is none that can be read. */
+function findResolver(): { readonly path: string; readonly text: string } | null {
   try {
     const path = realpathSync.native(RESOLVER);
-    const changed = resolverInside(readFileSync(path, 'utf8'));
-    if (changed === null) return shows(path) ? [] : [...parentFolders(path), '--ro-bind', path, path];
-    const own = `${runnerRoot(dataDir)}/resolv.conf`;
-    if (!existsSync(own) || readFileSync(own, 'utf8') !== changed) writeFileSync(own, changed, { mode: 0o644 });
-    return [...parentFolders(path), '--ro-bind', own, path];
+    return { path, text: readFileSync(path, 'utf8') };
   } catch {
-    // The machine may have no resolver file. After any failure, the sandbox starts without a special mount for it.
-    return [];
+    // The C library also does without a file that cannot be read.
+    return null;
   }
 }
