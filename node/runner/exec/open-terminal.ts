@@ -1,4 +1,4 @@
-import { constants, openSync } from 'node:fs';
+import { closeSync, constants, openSync } from 'node:fs';
 import { Fault } from '../../../src/base/errors.ts';
 import { createAllocator, loadLibc } from '../system/libc.ts';
 import type { PseudoTerminalSize } from '../protocol/exec-messages.ts';
@@ -45,11 +45,16 @@ export async function chooseOpenTerminal(): Promise<OpenTerminal | null> {
 
   return (size) => {
     const fd = openSync('/dev/ptmx', O_RDWR | O_NOCTTY | O_NONBLOCK);
-    argument.bytes.fill(0);
-    control(fd, TIOCSPTLCK);
-    control(fd, TIOCGPTN);
-    const path = `/dev/pts/${argument.bytes.readInt32LE(0)}`;
-    resize(fd, size);
-    return { fd, path, resize: (changed) => resize(fd, changed) };
+    try {
+      argument.bytes.fill(0);
+      control(fd, TIOCSPTLCK);
+      control(fd, TIOCGPTN);
+      const path = `/dev/pts/${argument.bytes.readInt32LE(0)}`;
+      resize(fd, size);
+      return { fd, path, resize: (changed) => resize(fd, changed) };
+    } catch (error) {
+      closeSync(fd);
+      throw error;
+    }
   };
 }
