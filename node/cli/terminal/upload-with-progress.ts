@@ -1,4 +1,5 @@
 import { realpath, stat } from 'node:fs/promises';
+import { errorCode, errorMessage } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { scanFolder, type ScannedEntry, type ScanOptions } from '../../blobs/trees/index.ts';
 import { DigestCache } from '../../client/digest-cache.ts';
@@ -17,7 +18,7 @@ interface UploadOptions {
 /**
  * Uploads the files of a folder that the cluster lacks.
  * @returns the digest of the tree's root, as `sha256:…`
- * @throws UsageError if the path is not a folder; Rejection `invalidTree`, `tooLarge`
+ * @throws UsageError if the path is not a folder or cannot be examined; Rejection `invalidTree`, `tooLarge`
  */
 export async function uploadWithProgress(
   context: ActionContext,
@@ -25,9 +26,7 @@ export async function uploadWithProgress(
   folder: string,
   { ignore, ifInterrupted }: UploadOptions,
 ): Promise<string> {
-  // A path that cannot be examined is reported below as not being a folder.
-  const isFolder = (await stat(folder).catch(() => null))?.isDirectory() ?? false;
-  if (!isFolder) throw new UsageError(`${folder} is not a folder`);
+  if (!(await isFolder(folder))) throw new UsageError(`${folder} is not a folder`);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {
     using bars = new DisposableStack();
     let sending = null as ProgressMeter | null;
@@ -46,6 +45,16 @@ export async function uploadWithProgress(
     signal.throwIfAborted();
     return root;
   });
+}
+
+async function isFolder(path: string): Promise<boolean> {
+  try {
+    return (await stat(path)).isDirectory();
+  } catch (error) {
+    const code = errorCode(error);
+    if (code === 'ENOENT' || code === 'ENOTDIR') return false;
+    throw new UsageError(`${path} cannot be read: ${errorMessage(error)}`);
+  }
 }
 
 async function* counted(
