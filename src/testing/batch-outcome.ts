@@ -3,6 +3,7 @@ import type { TaskMember, Task } from './task.ts';
 import type { Attachment, BatchResults, CaseResult, Test, TestResult } from './test.ts';
 import { hasFailure } from './verdicts.ts';
 
+/** The note on a failure that occurs only together with the test's neighbours: the other tests of its batch. */
 export const NEEDS_NEIGHBOURS = 'it passes alone, but not with the other tests of its batch';
 
 /** How a batch has ended, with the results that its framework reported. */
@@ -38,7 +39,7 @@ export function resultsOf(
   if (end === 'lost') return null;
   if (end === 'stopped') return found.size > 0 ? found : null;
   const running = missing.filter(({ test }) => test.id === unfinished?.test);
-  // The framework has stopped at a failure, as with `--bail`.
+  // The framework has stopped at a failure, as with `--bail`, so the tests without a result are not blamed.
   if (end === 'exited' && hasFailed && running.length === 0 && found.values().some(hasFailure)) return found;
   const isOnlyUnreported = end === 'exited' && !hasFailed;
   const withoutEvidence = isOnlyUnreported ? missing : missing.slice(0, 1);

@@ -3,7 +3,7 @@ import { failedPatterns, keepsFailing, type TaskMember } from './task.ts';
 import type { TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
-/** Records what a process has shown about the tests of a unit. It must be called before their results are recorded. */
+/** Updates `evidence` of a unit's tests from the outcome of a batch. Call it before their results are recorded. */
 export function noteEvidence(
   members: readonly TaskMember[],
   resultOf: (member: TaskMember) => TestResult | undefined,
@@ -59,9 +59,9 @@ export function failsInTurns(member: TaskMember, rules: VerdictRules): boolean {
 }
 
 /**
- * Returns whether a result has fewer of the always passing cases than an earlier one. The cases are counted and not
- * compared, because names may differ in each run. A case named like its suite is ignored, because Node reports an empty
- * file in that way.
+ * Returns whether a result has fewer passed cases than an earlier result, ignoring cases that have failed before. The
+ * cases are counted and not compared, because names may differ in each run. A case named like its suite is ignored,
+ * because Node reports an empty file in that way.
  */
 function lacksCases(result: TestResult, earlier: readonly TestResult[]): boolean {
   const namesIn = ({ cases }: TestResult, status: 'passed' | 'failed'): readonly string[] =>

@@ -126,7 +126,7 @@ export class PoolQueue {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
         return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
-      // A broken device that passes its checks must not use up all runs of a test.
+      // A task that had no result prefers another worker, so that a broken device cannot use up all of its runs.
       if (uncompletedOn.length > 0)
         return !uncompletedOn.includes(workerId) || workerIds.every((id) => uncompletedOn.includes(id));
       return !failedOn.has(machine) || machines.every((other) => failedOn.has(other));
@@ -168,8 +168,8 @@ export class PoolQueue {
   }
 
   /**
-   * Records results, and queues a retry or drops further runs. A failure that disappears without the neighbours is not
-   * excused yet: it is flaky only if the task also passes among them.
+   * Records results, and queues a retry or drops further runs. If a task has failed in a shared process and then passes
+   * without its `neighbours`, that batch is repeated: the failure is flaky only if the task passes there too.
    * @param runs the result of each test; some may lack one, as after a crash
    */
   complete(
@@ -212,7 +212,7 @@ export class PoolQueue {
   recheck(): void {
     for (const task of this.#tasks.filter(({ recheck }) => recheck === 'due')) {
       task.recheck = 'none';
-      // A quarantined test would hide the error again.
+      // Wholly quarantined tests that have failed are left out if possible, because they would hide the error again.
       const able = besideFailure(task);
       const rest = able.filter(
         (member) => failedPatterns(member).length === 0 || !isWhollyQuarantined(member.test, this.#options),
@@ -280,7 +280,7 @@ export class PoolQueue {
     this.#parts.push(...halves.map((half) => ({ tasks: half, repeats })));
   }
 
-  /** Runs these tasks again in an earlier batch. Others that wait for the same batch join them. */
+  /** Queues a repetition of an earlier batch to retry these tasks. Tasks that already wait for that batch join them. */
   repeat(tasks: readonly Task[], batch: readonly Task[]): void {
     const index = this.#parts.findIndex(
       (part) => part.repeats === batch && !part.tasks.some((task) => tasks.includes(task)),

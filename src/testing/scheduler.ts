@@ -176,8 +176,8 @@ export class Scheduler {
     });
     if (selection === null) return null;
     const { sharesProcess, claimsUnits } = this.#options;
-    // Short units at the end are easier to take over, so the order of priority is kept for that. Otherwise tests run in
-    // the order of the list, as they would with the framework alone.
+    // If units can be taken over and share no process, they keep the order of priority, because short units at the end
+    // are easier to take over. Otherwise they run in the order of the list, as they would with the framework alone.
     const inOrder = <Item>(items: readonly Item[], positionOf: (item: Item) => number): readonly Item[] =>
       claimsUnits && !sharesProcess ? items : items.toSorted((a, b) => positionOf(a) - positionOf(b));
     const tasks = inOrder(selection.tasks, positionOfTask);
@@ -410,7 +410,7 @@ export class Scheduler {
     return members.filter((member) => failsInTurns(member, this.#options));
   }
 
-  /** Queues the tasks again that are not meant for this worker's device but may suit another one, and returns them. */
+  /** Requeues and returns the tasks that are not meant for this worker's device, but may suit another device. */
   #handOver({ pool, deviceType }: Worker, tasks: readonly Task[], { results }: BatchOutcome): readonly Task[] {
     if (deviceType === undefined) return [];
     const queue = this.#queueOf(pool);
@@ -422,7 +422,7 @@ export class Scheduler {
     return waiting;
   }
 
-  /** Queues the tasks again whose failures only stand for a missing result, and returns them. */
+  /** Requeues and returns the tasks that have failed only because a result is missing. */
   #retryWithoutResult(
     { worker, tests }: Batch,
     found: ReadonlyMap<Task, ReadonlyMap<TaskMember, TestResult> | null>,
@@ -451,7 +451,7 @@ export class Scheduler {
     return [...unselected, ...uncompleted];
   }
 
-  /** Queues the tasks that have no result again. This does not count as a failure of their tests. */
+  /** Requeues the tasks that have no result. This does not count as a failure of their tests. */
   #runAgain(batch: Batch, { all, repeats }: RunningBatch, missing: readonly Task[], outcome: BatchOutcome): void {
     const { end, unfinished, results } = outcome;
     const queue = this.#queueOf(batch.worker.pool);

@@ -43,8 +43,8 @@ export interface Task {
   /** Whether the task has failed with its neighbours, and passed without them. */
   passesAlone: boolean;
   /**
-   * `due`: the task has passed in a process whose exit code may hide an error. `running`: it is being repeated because
-   * of that.
+   * The state of the task's recheck: a further run without the failed tests and cases, which shows whether their
+   * failure has hidden another error behind the same exit code. It is `due` until it is queued, and then `running`.
    */
   recheck: 'none' | 'due' | 'running';
   /** The number of runs that wait in the queue. */

@@ -14,6 +14,7 @@ export interface VerdictRules extends Pick<Strategies, 'passes'> {
   ) => boolean;
 }
 
+/** Returns whether the quarantine covers the whole test, and not only some of its cases. */
 export function isWhollyQuarantined(test: Test, { isQuarantined }: VerdictRules): boolean {
   return isQuarantined(test, { suite: test.suite, name: test.id });
 }
@@ -41,7 +42,8 @@ export function judge(
   const hidesCases = test.name === null && runs.every(({ cases }) => cases.every(({ outside }) => outside));
   const all = new Map(byName.flatMap(({ cases }) => [...cases]));
   const judged = Array.from(all, ([key, testCase]): CaseReport => {
-    // Failed cases may have hidden a failure outside of them, which appears only in a later run.
+    // Failed cases may have hidden a failure outside of them, which appears only in a later run. So an earlier run with
+    // cases that a recheck can omit must not count as a pass.
     const first = byName.findIndex(({ cases }) => cases.has(key));
     const relevant = byName.filter(({ run }, index) => index >= first || !run.cases.some(({ pattern }) => pattern));
     const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), testCase));
@@ -101,7 +103,7 @@ function attemptIn(
   { outside, execution, isSummary }: CaseResult,
 ): CaseReport['attempts'] {
   if (found === undefined) {
-    // A crash or a hang may lie in any execution.
+    // A crash or a hang belongs to no particular Java execution, so only a build that reached its end can excuse it.
     const comparable = cases.filter((other) =>
       execution === undefined ? isSummary || !other.isPartial : other.execution === execution,
     );

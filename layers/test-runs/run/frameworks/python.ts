@@ -96,7 +96,7 @@ function pythonFramework(
   const common = { split, updates: UPDATES.test(flags), seed: randomInt(SEEDS), run: randomUUID().replaceAll('-', '') };
   const isMeasured = findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) !== null;
   const withUsersDataFile = [
-    // Parameters that come from a set must have the same order in all batches.
+    // All batches share one hash seed, so that parameters that come from a set have the same order in each of them.
     `${FIND_MODULES} QUORATE_TEST_PYTHON=${name} PYTHONHASHSEED="\${PYTHONHASHSEED:-${common.seed}}"`,
     ...(isMeasured ? [COVERAGE_RUN] : []),
     withOwnPath(command),
@@ -138,7 +138,7 @@ function pythonFramework(
       listed = Map.groupBy(tests ?? [], familyOf);
       isOneUnit = reason !== undefined;
       if (isOneUnit) configured = { notices: [`all tests run in one process, because ${reason}`] };
-      // Without tests, the listing ends as the command would.
+      // Without tests, the listing exits as the command would, so 0 means that an empty suite passes.
       if (tests?.length === 0 && result.exitCode === 0) configured = { allowsEmpty: true };
       return tests !== null && (tests.length === 0 || isOneUnit || result.exitCode === 0) ? tests : readList(result);
     },

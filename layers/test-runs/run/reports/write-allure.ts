@@ -26,7 +26,7 @@ export function writeAllure(report: RunReport, folder: string): Promise<void> {
   return makeFolderAtomically(join(folder, REPORT_FILES.allure), async (part) => {
     const write = (kind: 'result' | 'container', content: object): string => {
       const uuid = randomUUID();
-      // For many small files this is several times as fast as the thread pool.
+      // The write is synchronous, because for many small files that is several times as fast as the thread pool.
       writeFileSync(join(part, `${uuid}-${kind}.json`), JSON.stringify({ uuid, ...content }));
       return uuid;
     };
@@ -76,7 +76,7 @@ function* placedAttempts(report: RunReport): Generator<readonly [CaseReport, Att
       latest = Math.max(latest, start);
       yield [testCase, attempt, start];
     }
-    // Allure shows the attempt that starts last as the result of the test.
+    // The deciding attempt gets the latest start, because Allure shows the last attempt as the result of the test.
     yield [testCase, deciding, Math.max(assignStart(deciding), latest + 1)];
   }
 }

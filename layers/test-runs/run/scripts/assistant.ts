@@ -71,8 +71,8 @@ export class Assistant {
   }
 
   /**
-   * Reports the loss of the assistant's worker.
-   * @throws WorkerLost once for each worker that can be replaced, and always if none can
+   * Throws if the assistant's worker has been lost.
+   * @throws WorkerLost once if the worker can be replaced, and on every call if it cannot
    */
   throwIfLost(): void {
     const loss = this.#loss;
@@ -84,7 +84,7 @@ export class Assistant {
     throw loss;
   }
 
-  /** Resolves some time after the signal has aborted. */
+  /** Resolves when the assistant has released its worker. Abort `dependencies.signal` to make it do so. */
   async ended(): Promise<void> {
     await this.#life;
   }

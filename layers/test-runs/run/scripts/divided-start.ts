@@ -19,7 +19,7 @@ import { type Label, labelled, withBothLabels } from './labels.ts';
 import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
-/** The raw data of coverage tools. A later step may report on these files, although they are of no use to a reader. */
+/** The raw data of coverage tools. These files are watched even if `isCache` holds, as a later step may read them. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
 
 /**
@@ -91,7 +91,7 @@ export class DividedStart {
     };
     const own: DispatchContext = {
       ...context,
-      // The workers have been set up before the script began.
+      // `setup` and `device` are removed, because the workers were set up before the script began.
       settings: { ...settings, workers: { ...settings.workers, setup: undefined, device: undefined } },
       quarantine: quarantine.isQuarantined ? { isQuarantined: withBothLabels(quarantine.isQuarantined, label) } : {},
       coverage: { add: (ran) => coverage.add(ran, folder), replace: (ran) => coverage.replace(ran, folder) },

@@ -3,14 +3,12 @@ import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
 
-/**
- * The part of a script's run that is on the worker. A hook notices each start of a framework, and calls ask.sh. That
- * saves the folder and the variables of the start, sends a request to the client, and waits for an exit code.
- *
- * Node and Python load their hooks through the observers of a whole command. Other frameworks have a shim in PATH.
- *
- * All functions take the folder of the requests, which is relative to the work folder.
- */
+// The worker's side of running a script. A hook notices each start of a framework, and calls ask.sh. ask.sh saves the
+// folder and the variables of the start, sends a request to the client, and waits for an exit code.
+//
+// Node and Python load their hooks through the observers of a whole command. Other frameworks have a shim in PATH.
+//
+// In all functions, `starts` is the folder of the requests, relative to the work folder.
 
 const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),

@@ -24,8 +24,9 @@ _fill() {
 const STAT_ARGUMENTS = `if [ -e bsd-stat ]; then set -- -f '%a %N'; else set -- -c '%X %n'; fi`;
 
 /**
- * Notices if a script reads a file of which its worker has only a part, because other batches have written it too. Such
- * a file gets an old time of access, and a second link, which keeps the evidence if the script removes the file.
+ * Detects whether a script reads a partial file: a file of which its worker has only a part, because other batches have
+ * written it too. Each partial file gets an old access time (atime), which a read updates. It also gets a hard link, so
+ * that the access time can be checked even if the script removes the file.
  *
  * A check such as `test -s` reads nothing, so placeholders make it find what it would after undivided tests.
  */
@@ -33,7 +34,7 @@ export class PartialFiles {
   readonly #run: (script: string) => Promise<Buffer>;
   readonly #links: string;
   readonly #all = new Map<string, FileState>();
-  /** The files that stand for those of other workers. They are empty, or have one empty line. */
+  /** The placeholders for files whose contents are on other workers. They are empty, or have one empty line. */
   readonly #placeholders = new Set<string>();
   #firstRead: string | null = null;
 
@@ -56,7 +57,8 @@ export class PartialFiles {
     const deleted = [...files.keys()].filter((path) => files.get(path) === 'deleted');
     const watched = [...this.#all.keys()].filter((path) => isInScope(path, scope) && this.#all.get(path) !== 'deleted');
     if (watched.length + deleted.length === 0) return;
-    // Tests may have been running here while the script went on elsewhere.
+    // Earlier reads are collected before the access times are reset, because parallel parts of the script may have gone
+    // on while the tests ran.
     await this.pause(scope);
     const commands = [...Map.groupBy(watched, (path) => posix.dirname(path))].flatMap(([folder, some]) => {
       const links = quote(`${this.#links}/${folder}/`);
@@ -65,7 +67,7 @@ export class PartialFiles {
         `mkdir -p ${quote(`${PROJECT}/${folder}`)} ${links}`,
         ...commandsForPaths('_fill', PROJECT, filled),
         ...commandsForPaths('_create', PROJECT, some),
-        // A new time of change makes git read the file too.
+        // git reads a file only if its times have changed, so we touch the file to make git's reads visible too.
         ...commandsForPaths('touch -c', PROJECT, some),
         ...commandsForPaths(`touch -c -a -t ${LONG_AGO.date}`, PROJECT, some),
         ...commandsForPaths('ln -f', PROJECT, some, links),
@@ -88,7 +90,7 @@ export class PartialFiles {
       STAT_ARGUMENTS,
       `find ${links} -type f -exec stat "$@" {} +`,
       `rm -rf ${links}`,
-      // The script may have replaced a placeholder.
+      // A placeholder is removed only if it is still blank, because the script may have replaced it with a real file.
       '_remove() { for _path; do [ "$(head -c 2 "$_path")" ] || rm -f "$_path"; done; }',
       ...commandsForPaths('_remove', PROJECT, placeholders),
     ];

@@ -132,7 +132,8 @@ export class ScriptRun implements AsyncDisposable {
   async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
     if (this.#state === 'whole') return await copy.run(step, folder, control);
     if (this.#state === 'settled') {
-      // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions.
+      // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions. So this
+      // attempt passes without running.
       await writeFile(join(folder, 'command.exit'), '0\n');
       return { exitCode: 0, output: '', folder, root: copy.work };
     }
@@ -144,7 +145,8 @@ export class ScriptRun implements AsyncDisposable {
     this.#workers.first = script;
     const ran = await script.run(step, folder, control).finally(() => (this.#workers.first = null));
     await this.stopTests();
-    // A lost worker may have had other starts, as when an argument contains the time. Their tests do not count.
+    // Starts that this attempt has not reached are dropped. They come from an earlier attempt, such as that of a lost
+    // worker, whose keys differ if an argument contains the time.
     if (ran.exitCode === 0) for (const key of this.#divided.keys()) if (!reached.has(key)) this.#divided.delete(key);
     if (this.divided.length === 0) {
       if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
@@ -165,7 +167,7 @@ export class ScriptRun implements AsyncDisposable {
     const isSettled = ending !== 'stopped' && !(await this.#hasUndividedCases(ran));
     if (isSettled) this.#state = 'settled';
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
-    // The batches have returned their own files, and those of the other steps are not results of tests.
+    // The script returns no changed files: the batches have returned theirs, and its other files are no test results.
     const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
     if (ending === 'failedByTests') return { ...ran, ...files, exitCode: 0, omitsSummary: true };
     return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };

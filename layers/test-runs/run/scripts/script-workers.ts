@@ -10,7 +10,10 @@ import type { StartAnswer } from './hooks.ts';
 
 /** If a new first worker gets no machine within this time, the assistants give up theirs. */
 const PLACEMENT_MS = 5000;
-/** An assistant is late when it has needed this many times as long as the first worker to reach a start, plus a margin. */
+/**
+ * Limits how long the retries of a start wait for assistants: `factor` times as long as the first worker needed to
+ * reach that start, plus `marginMs`.
+ */
 const LATE = { factor: 2, marginMs: 5000 };
 
 /** One worker, which takes part in one start at a time. */
@@ -85,7 +88,8 @@ export class ScriptWorkers implements AsyncDisposable {
   /** Returns the workers for a start, which it may use until `close` is called. */
   open(divided: DividedStart): Site {
     for (const other of this.#open.keys()) {
-      // Nothing shows which of two equal starts an assistant has reached, and they may differ in their variables.
+      // Two open starts with the same folder and command run only on the first worker. Their variables may differ, and
+      // nothing shows which of the two an assistant has reached.
       if (other.start.call === divided.start.call) {
         other.needsFirstWorker = true;
         divided.needsFirstWorker = true;
@@ -160,7 +164,7 @@ export class ScriptWorkers implements AsyncDisposable {
   ): Promise<Workspace> {
     for (;;) {
       seat.assistant?.throwIfLost();
-      // The first batches leave a share for an assistant that is on its way.
+      // A called assistant counts as placed before it reaches the start, so that the first batches leave tests for it.
       if (seat.assistant?.isCalled && seat.worksOn === null) onPlaced();
       const script = this.#scriptOf(seat);
       const start = script?.held.get(divided.start.key);
@@ -208,7 +212,7 @@ export class ScriptWorkers implements AsyncDisposable {
   #nextFor(seat: Seat): DividedStart | undefined {
     if (seat.worksOn !== null) return undefined;
     const workersOf = (divided: DividedStart): number => this.#seats.filter((one) => one.worksOn === divided).length;
-    // An assistant that joined a start without a share for it would be missing from those that it reaches later.
+    // An assistant joins a start only if that has tests for one more worker, so that it stays free for later starts.
     const needsAssistant = (divided: DividedStart): boolean =>
       !divided.needsFirstWorker && workersOf(divided) < this.#demandOf(divided);
     return [...seat.wantedBy]

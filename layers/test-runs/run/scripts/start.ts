@@ -19,8 +19,8 @@ export interface FrameworkStart {
   /** The folder and the command as one string. Several starts of one script can have the same call. */
   readonly call: string;
   /**
-   * The folder, relative to the root of the project, which is `.`. It is null if the folder is outside of the project,
-   * or if the worker's paths contain quotes or backslashes.
+   * The working folder, relative to the root of the project (`.` for the root itself). It is null if the folder is
+   * outside of the project, or if the worker's paths contain quotes or backslashes.
    */
   readonly folder: string | null;
   /**
@@ -67,7 +67,7 @@ export async function* readStarts(
 function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
   const [, id = '', cwd = '', output, engine = '', variables = '', name = '', program = '', ...args] = fields;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
-  // Paths are restored in scripts, where they are quoted already.
+  // `onWorker` inserts the paths into text that is already quoted, so they must have no quotes or backslashes.
   const canRestore = !/['"\\]/.test(work + program);
   const folder = canRestore && path.split('/')[0] !== '..' ? path : null;
   const first = name === program ? name : `${INTERPRETERS}/${name}`;

@@ -10,15 +10,15 @@ import { ADDED_FIELDS } from './instrumentation-output.ts';
 import type { InstrumentationSelection } from './selection.ts';
 import { DISCARD_VIDEO, SAVE_VIDEO, startVideo } from './video.ts';
 
-/** The shell scripts with which a test worker drives its Android device through adb. */
+// The shell scripts with which a test worker drives its Android device through adb.
 
 /** A folder on the device whose files apps may read. */
 const DEVICE_FOLDER = '/data/local/tmp';
 const TEST_FILE = `${DEVICE_FOLDER}/quorate-tests`;
 const LOGCAT_LINES = 5000;
 /**
- * The last line of a command on the device. Only this line shows that the connection has lasted, because adb has no
- * reliable exit code.
+ * The marker that a command on the device prints last. adb has no reliable exit code, so only this marker shows that
+ * the connection did not break during the command.
  */
 const END = 'QUORATE_END';
 /** The prefix of the line with the device's properties on which `@SdkSuppress` and `@RequiresDevice` depend. */
@@ -93,6 +93,7 @@ export interface Instrumentation {
   readonly name: string;
 }
 
+/** The step that checks after a timeout whether Android still runs, and captures the logcat and a screenshot. */
 export const INSPECT_STEP: TestStep = stepOf([
   'expect_android "$QUORATE_TEST_OUT"/inspection',
   'capture "$QUORATE_TEST_OUT"',
@@ -123,7 +124,7 @@ export function installStep(
       const command = splits.length > 0 ? 'install-multiple' : 'install';
       return `install_apk ${quote(base)} ${command} $grant ${options} ${shellWords([base, ...splits])}`;
     }),
-    // A class may read its parameters from such a file while it is listed.
+    // The files are pushed before the listing, because a test class may read its parameters from a pushed file.
     ...resetFiles(pushed, []),
   ]);
   const removals = [
@@ -175,7 +176,7 @@ function quietly(command: string): string {
 /** Returns the step that lists the tests of each instrumentation without running them. */
 export function listStep(all: readonly Instrumentation[], settings: AndroidSettings): TestStep {
   const args: Record<string, string> = { ...settings.instrumentationArgs, ...settings.listingArgs, log: 'true' };
-  // Marathon tolerates an APK without this listener, and annotations are known without it.
+  // The listener is dropped: the APK may lack it, which Marathon tolerates, and we read annotations from the APK.
   if (args['listener']?.endsWith('.TestAnnotationProducer')) delete args['listener'];
   const commands = all.map((instrumentation) => {
     const onDevice = amInstrument(instrumentation, [], args);

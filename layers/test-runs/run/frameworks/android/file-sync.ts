@@ -10,7 +10,7 @@ import type {
 } from '../../settings/android-settings.ts';
 import { NO_FOLDER, type PulledArchive } from '../common/framework.ts';
 
-/** The commands that bring the files of tests to a device and back. */
+// The commands that push the files of tests to a device, and pull them from it.
 
 /** The folders on a device that files are pushed to. The paths are literal, because `adb push` expands no variables. */
 const PUSH_ROOTS = { LOCAL_TMP: '/data/local/tmp', EXTERNAL_STORAGE: '/sdcard' } as const;
@@ -23,7 +23,7 @@ export const PULL_ROOTS = {
   EXTERNAL_STORAGE: '"${EXTERNAL_STORAGE:-/sdcard}"',
   APP_DATA: '.',
 } as const;
-/** The beginning of the paths of archives that wait on a device for the end of their batch. */
+/** The path prefix of the archives that `saveBeforeClearing` writes on a device. They are pulled after the batch. */
 const SAVED = `${PULL_ROOTS.LOCAL_TMP}/quorate-saved-`;
 const COVERAGE: PulledFolder = { root: 'APP_DATA', path: 'coverage', groupedBy: ['pool'] };
 

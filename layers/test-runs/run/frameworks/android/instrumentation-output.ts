@@ -44,7 +44,7 @@ export interface InstrumentationOutput {
   readonly failedClasses: ReadonlySet<string>;
   /** What went wrong with the instrumentation, or null if it has run to its end. */
   readonly problem: string | null;
-  /** Android has not said how the instrumentation ended, so the app need not be the cause of the problem. */
+  /** Whether the instrumentation was aborted or has no result code. If so, the app may not have caused `problem`. */
   readonly isCutOff: boolean;
   /** The folder with the logcat and screenshot that were captured after the instrumentation, if it did not end well. */
   readonly capture: string | undefined;

@@ -22,7 +22,8 @@ export type InstrumentationSelection =
 
 /**
  * Selects tests with the argument `class` if their names fit into it, and otherwise with a file.
- * @param whole the classes that run with all their tests. Their tests are not named, because that would narrow them.
+ * @param whole the classes that run with all their tests. Their tests are not named, because the runner would then run
+ *   only the named ones.
  */
 export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>): InstrumentationSelection {
   const names = namesOf(tests, whole);
@@ -31,8 +32,9 @@ export function selectTests(tests: readonly Test[], whole: ReadonlySet<string>):
 }
 
 /**
- * Selects scenarios of Cucumber, which reads no file of names. A scenario that its argument cannot express runs with
- * its whole feature, or else with all features.
+ * Selects Cucumber scenarios with the argument `class`, because Cucumber reads no file of names. A scenario whose name
+ * contains a separator runs with its whole feature. All features run if the name of a feature contains a separator, or
+ * if the argument would be too long.
  */
 export function selectScenarios(tests: readonly Test[], whole: ReadonlySet<string>): InstrumentationSelection {
   const unnamable = tests.filter(({ name }) => CUCUMBER_SEPARATOR.test(name ?? ''));

@@ -55,8 +55,8 @@ export class ListedNames {
   }
 
   /**
-   * Finds the tests that a whole class has reported instead of a listed one, as happens with random parameters.
-   * @returns no tests if they are fewer than the listed tests that they replace, because then one of those has not run
+   * Returns the unlisted variants of `test` that its class has reported instead of it, as with random parameters.
+   * Returns none if more listed variants are missing than were replaced, because then a listed test has not run.
    */
   substitutesFor(test: TestName, reported: readonly ReportedTest[]): readonly ReportedTest[] {
     const related = reported.filter((one) => one.suite === test.suite && isVariantOf(one, test));

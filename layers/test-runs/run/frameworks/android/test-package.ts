@@ -81,7 +81,8 @@ export class TestPackage {
     this.#listedOn = await this.#readDevice(step);
     const { listingArgs } = this.#settings;
     const unlisted = Array.from(this.#unlisted(tests), (one) => this.#testOf(one));
-    // The tests of a run must not depend on which device happens to list them.
+    // Tests that depend on the device are added even with `listingArgs`, unless these have a filter, because the tests
+    // of a run must not depend on which device happens to list them.
     const added = unlisted.filter(
       (test) => !listingArgs || (this.#classes.dependsOnDevice(test) && !hasFilter(listingArgs)),
     );
@@ -140,7 +141,7 @@ export class TestPackage {
     const running = tests.find((test) => outcomes.get(test)?.status === 'running');
     return {
       results: new Map(outcomes.entries().flatMap(([test, outcome]) => resultEntry(test, outcome, step))),
-      // `@AfterClass` may not have run yet.
+      // Until the instrumentation has ended, `@AfterClass` may still fail tests that have passed.
       mayHideError: !hasEnded,
       ...(running && { unfinished: { test: running.id } }),
       ...(error !== undefined && { error }),
@@ -185,7 +186,7 @@ export class TestPackage {
       if (outcomes.get(test)?.status !== 'failed')
         outcomes.set(test, { ...crash, ...(isUncompleted && { isUncompleted }) });
     for (const [test, outcome] of outcomes) {
-      // A test that is not listed may have further parameters, which have not run.
+      // An unlisted test that has not failed runs again, because the crash may have cut off some of its parameters.
       if (outcome.status !== 'failed' && !this.#listed.has(test)) outcomes.delete(test);
       else if (isUncompleted && outcome.status === 'failed' && DEAD_SYSTEM.test(outcome.stack))
         outcomes.set(test, { ...outcome, isUncompleted });
@@ -207,7 +208,7 @@ export class TestPackage {
           whole.has(test.suite) ? this.#absentFromClass(test, ending) : this.#absentByName(test, ending),
         );
     }
-    // The result of a class stands for all its tests.
+    // A class that is reported as a whole has one result for all its tests, which explains the missing reports.
     const isExplained =
       output.tests.some(({ name }) => name === WHOLE_CLASS) ||
       outcomes.values().some(({ status }) => status === 'failed');
@@ -247,10 +248,10 @@ export class TestPackage {
     if (worst !== undefined) return worst.status === 'running' ? failure(NOT_RUN, output) : worst;
     const excluded = this.#exclusionOf(test, ending);
     if (excluded !== null) return excluded;
-    // A runner that finds no test at all is more likely broken than selective.
+    // If the runner has listed no test at all, it is probably broken, so the test fails instead of being skipped.
     if (this.#listed.isEmpty) return failure(NOT_RUN, output);
     if (!this.#listed.has(test)) {
-      // A runner may give tests names that do not show their methods, so any of those may be this one.
+      // A runner may report a test under a name that matches no method, so a failure under that name counts here.
       const renamed = output.tests.filter((one) => one.suite === test.suite && !this.#classes.hasMethod(one));
       return (
         renamed.find(({ status }) => status === 'failed') ?? skip('its class has no test of this name in the runner')
@@ -265,7 +266,7 @@ export class TestPackage {
    */
   #exclusionOf(test: Test, { device }: EndedInstrumentation): Outcome | null {
     const isListed = this.#listed.has(test);
-    // A custom filter may also depend on the state of a device.
+    // A custom filter may depend on the device's state, so it can exclude a test even on the device that listed it.
     const suitsDevice = isListed && device === this.#listedOn && !this.#classes.hasCustomFilter(test);
     if (this.#classes.dependsOnDevice(test) && !suitsDevice) return { ...skip(NO_DEVICE), isUnsuited: true };
     return !isListed && hasFilter(this.#settings.instrumentationArgs)
@@ -284,7 +285,7 @@ export class TestPackage {
 
   #testOf({ suite, name }: TestName): Test {
     const tags = this.#classes.annotationsOf({ suite, name });
-    // Several modules may have a class of the same name.
+    // With several test APKs, ids begin with the package, because two modules may have a class of the same name.
     const prefix = this.#settings.outputs.length > 1 ? `${this.instrumentation.package}/` : '';
     const id = prefix + qualifiedName({ suite, name });
     const method = !this.#settings.listingArgs && { method: withoutParameters(name) };

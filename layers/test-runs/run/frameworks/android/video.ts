@@ -3,10 +3,9 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { VideoSettings } from '../../settings/android-settings.ts';
 import { PULL_ROOTS } from './file-sync.ts';
 
-/**
- * The commands that record the screen during a batch. The recorder runs on the device and has no connection to the
- * worker, so the batch never waits for it, and the video is complete even after a timeout.
- */
+// The commands that record the screen during a batch. The recorder runs on the device and has no connection to the
+// worker, so the batch never waits for it, and the video is complete even after a timeout. A video consists of parts,
+// each of which is the file of one run of `screenrecord`.
 
 const PREFIX = `${PULL_ROOTS.LOCAL_TMP}/quorate-video`;
 /** The files of the recorder, as words for the shell of a device. */

@@ -18,8 +18,8 @@ const SWITCH =
   /^-([as]|-(no-.*|100|all|cache|check-coverage|clean|instrument|merge-async|per-file|silent|skip-full|source-map))$/;
 const SETTINGS = 'package.json .c8rc .c8rc.json .nycrc .nycrc.json .nycrc.yml .nycrc.yaml nyc.config.js nyc.config.cjs';
 /**
- * The settings that make the tool count files outside of the project's own code. Batches do not save the coverage of
- * dependencies, and that of our plugins must not count.
+ * The settings that make the tool count files outside of the project's own code. With them the command runs whole,
+ * because batches do not save the coverage of dependencies, and our plugins must not be counted.
  */
 const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modules/i;
 
@@ -59,7 +59,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const name = basename(found.program.at(-1) ?? '', '.js');
   const commandStart = startOfCommand(found.args);
   const flags = found.args.slice(0, commandStart).filter((word) => word !== '--');
-  // These commands read the data of earlier tests.
+  // These subcommands of c8 and nyc run no tests, so there is nothing to divide.
   if (/^(report|check-coverage|merge|instrument)$/.test(found.args[commandStart] ?? '')) return null;
   const framework = await detect({ ...request, command: found.args.slice(commandStart) });
   if (framework === null || !JAVASCRIPT_FRAMEWORK.test(framework.name) || found.program.includes('npm'))

@@ -60,7 +60,8 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
     ...(ASKS_FOR_UPDATE.test(request.command.join(' ')) && { updatesFiles: true }),
     list: { script: `${shellWords(list)} >"$QUORATE_TEST_OUT/list"` },
     async readList(result) {
-      // Older versions cannot list. If the configuration is wrong instead, the command itself reports that.
+      // After a failed listing the command runs whole: the tool is either too old to list, or its configuration is
+      // wrong, which the command then reports itself.
       const listed = result.exitCode === 0 ? tool.readList(await listedLines(result)) : [];
       if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
       isSingle = listed.length === 1;

@@ -19,8 +19,8 @@ const QUESTIONS: Readonly<Record<string, string | null>> = {
 const LOCK_FILES = { poetry: 'poetry.lock', pipenv: 'Pipfile.lock', pdm: 'pdm.lock' };
 const LAUNCHER = new RegExp(`^(?:${[...Object.keys(QUESTIONS), 'hatch'].join('|')})$`);
 /**
- * A filter that prints its input only if that is a single line. A matrix has several environments, and none of them can
- * stand for the others.
+ * A filter that prints its input only if that is a single line. hatch prints a path for each environment of a matrix,
+ * and no single one of these paths would be the right answer.
  */
 const ONLY_LINE = `awk '{ line = $0 } END { if (NR == 1) print line }'`;
 
@@ -29,7 +29,7 @@ export function findLaunchers(command: readonly string[], folder: string): reado
   const found = findProgram(command, LAUNCHER);
   if (found === null) return [];
   const name = basename(found.program.at(-1) ?? '');
-  // Options before `run` may choose another project.
+  // The options before `run` are kept, because they may choose another project.
   const options = found.args.slice(0, Math.max(found.args.indexOf('run'), 0));
   const isRun = found.args[0] === 'run' || options[0]?.startsWith('-') === true;
   // The name of a launcher can also be an argument, as in `python manage.py test poetry`.
@@ -58,7 +58,7 @@ export function findLaunchersOfProject(folder: string): readonly PythonLauncher[
 
 /** Returns the name of the environment of `hatch OPTIONS run ARGS`, as a word for a shell. */
 function environmentOfHatch(options: readonly string[], args: readonly string[]): string {
-  // Arguments that begin with a sign select from a matrix.
+  // Arguments that begin with `+` or `-` select from a matrix, so they are skipped to find `ENVIRONMENT:COMMAND`.
   const prefix = /^([^:]+):/.exec(args.find((word) => !/^[+-]/.test(word)) ?? '');
   const name = (prefix ?? /(?:^| )(?:-e ?|--env[ =])(\S+)/.exec(options.join(' ')))?.[1];
   return name === undefined ? '"${HATCH_ENV:-default}"' : quote(name);

@@ -4,7 +4,7 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { Framework } from '../common/framework.ts';
 
 /**
- * The file that sitecustomize.py leaves if a framework starts behind a virtual environment that its step has created.
+ * The marker file that sitecustomize.py writes if the step has created a virtual environment for the framework.
  * If the framework runs outside of that environment, the file names the framework's interpreter.
  */
 const MARK = 'new-environment';

@@ -28,7 +28,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   const args = sortArguments(found.args, FLAGS);
   const noxfile = textOfFiles(request.folder, ['noxfile.py']);
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
-  // Each session is a function at the top level.
+  // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
   const nox = (...own: string[]): string[] => [...found.program, '--nocolor', ...args.kept, ...own, ...args.positional];
   return environmentsFramework(request, {

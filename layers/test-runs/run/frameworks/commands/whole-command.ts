@@ -38,6 +38,7 @@ export interface WholeCommand {
   readonly folder: string;
 }
 
+/** Returns the notice that tells the user why a command is not divided. */
 export function wholeNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
 }
@@ -159,9 +160,9 @@ exit $quorate_code`,
 }
 
 /**
- * Reads the result of a command that ran whole. Only the exit code decides. A failure always has a case of its own,
- * because the command may have stopped at a failed case: neither the quarantine of that case nor its success in another
- * attempt shows that the rest passes.
+ * Reads the result of a command that ran whole. Only the exit code decides. Unless `result.omitsSummary` is set, a
+ * nonzero exit code adds a failed case for the command itself. The command may have stopped at its first failed case,
+ * so neither the quarantine of that case nor its success in another attempt shows that the remaining cases pass.
  */
 export async function readWhole(test: Test, result: TestStepResult, observer?: Observer): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'command');

@@ -51,7 +51,8 @@ export interface TestStepResult {
   /** The real path of the project on the machine where the step ran. */
   readonly root: string;
   /**
-   * Whether the step was a script with divided tests. Its exit code then gets no failed case, which would be retried.
+   * Set for a script with divided tests that must not be retried. `readWhole` then adds no failed case for the script's
+   * exit code, because that case would cause a retry.
    */
   readonly omitsSummary?: true;
 }
@@ -183,7 +184,10 @@ export interface FolderPull {
   readonly archives: readonly PulledArchive[];
 }
 
-/** What a device sends instead of the archive of a folder that does not exist. An empty answer could be a lost connection. */
+/**
+ * The text that a device sends instead of an archive if the folder does not exist. An empty answer could not be told
+ * from a lost connection.
+ */
 export const NO_FOLDER = 'QUORATE_NO_FOLDER';
 
 /** A tar archive of a folder of a device. */
@@ -206,7 +210,10 @@ export interface Script {
 
 /** What a framework knows only after it has listed the tests. */
 export interface Configured extends Partial<Pick<Framework, 'notices' | 'sharesProcess' | 'isOneTest' | 'startupMs'>> {
-  /** The ids of tests that `--filter` may select by what is known only while they run. The framework applies it to them. */
+  /**
+   * The ids of the tests for which `--filter` can be decided only after they have run, such as Java classes with
+   * several executions. The framework filters their results itself.
+   */
   readonly filteredLater?: readonly string[];
   /** Whether each batch starts servers or runs setup projects. */
   readonly hasCostlyStart?: true;
@@ -235,9 +242,9 @@ export interface FrameworkRequest {
   /** Whether all tests may run in several test pools, whose coverage is merged. */
   readonly hasPools?: boolean;
   /**
-   * Whether later steps of a script may read the files that the command writes. Either `conclude` and `report` write
-   * such a file from the data of all batches, or each batch writes its path, which shows the caller that it is
-   * incomplete.
+   * Whether the command is part of a script, whose later steps may read the files that the command writes. The
+   * framework must then produce each of these files in one of two ways: `conclude` and `report` write it from the data
+   * of all batches, or every batch writes to its path, so that the caller notices that the file is incomplete.
    */
   readonly isFollowed?: boolean;
   /** The patterns that select tests, for a framework whose ids are known only while the tests run. */
@@ -245,7 +252,7 @@ export interface FrameworkRequest {
 }
 
 /**
- * Returns the framework for a command, or null if the command belongs to another one.
+ * Returns the framework for a command, or null if this detector does not recognize the command.
  * @throws NotDivided if the command must run whole
  * @throws UsageError if the command would never end
  */

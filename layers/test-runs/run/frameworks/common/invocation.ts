@@ -6,8 +6,8 @@ const LAUNCHER =
   /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
 
 /**
- * The programs of frameworks. The words after one are its own arguments, such as a folder with the name of another
- * framework.
+ * The programs of frameworks. `findProgram` matches no word after such a program, because that word is an argument,
+ * such as a folder that is named like another framework.
  */
 const FRAMEWORK = /(^|\/)(pytest|vitest|jest|_?mocha|playwright)(\.[cm]?js)?$/;
 

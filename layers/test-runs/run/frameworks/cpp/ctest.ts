@@ -85,7 +85,8 @@ export function detectCtest(request: FrameworkRequest, runWhole: (reason: NotDiv
   const installed = named.length === 0 && (isNamed || has('CMakeLists.txt')) ? buildsIn(folder) : named;
   if (!isNamed && installed.length === 0) return null;
   const whole = runWhole(new NotDivided(NOT_DIVIDED, ctestObserver(request)));
-  // A folder that the command names and the user lacks is meant to be the worker's, as in an image.
+  // If `--test-dir` names a build that this machine lacks, the user means a folder of the worker, as in its image. So
+  // the build need not be this run's copy.
   if (named.length === 0 && command.includes('--test-dir')) return { ...whole, installed };
   return { ...expectingOwnBuilds(whole, request), installed };
 }
@@ -119,7 +120,7 @@ export function escapedForCtest(name: string): string {
 /** Fails a whole command on a cluster if it has tested a build of other sources. */
 export function expectingOwnBuilds(whole: Framework, request: FrameworkRequest): Framework {
   const files = ['Makefile', 'CMakePresets.json', 'CMakeUserPresets.json'].map((name) => join(request.folder, name));
-  // A generated Makefile is moved with its build.
+  // A Makefile that CMake has generated is not searched for paths, because they are rewritten when its build is moved.
   const written = files.map((file) => readTextOrEmpty(file)).filter((one) => !one.startsWith('# CMAKE generated'));
   const text = [...request.command, scriptOf(request), ...written].join('\n');
   const paths = Array.from(new Set(text.match(OUTER_PATH)), (path) => `"${path.replace('~', '$HOME')}"`);

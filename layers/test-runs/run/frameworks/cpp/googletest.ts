@@ -33,11 +33,12 @@ export async function detectGoogleTest(request: FrameworkRequest): Promise<Frame
   if (!isNamed && (path === null || !(await hasSignature(path)))) return null;
   const inProject = path?.startsWith(`${folder}/`) ? relative(folder, path) : null;
   const words = [inProject === null ? program : `./${inProject}`, ...args.filter((word) => !REPLACED_FLAG.test(word))];
-  // A retry in another order would hide the failure that `--gtest_shuffle` has found.
+  // All batches use one seed, because a retry in another order would hide a failure that `--gtest_shuffle` has found.
   const seed = `export GTEST_RANDOM_SEED=\${GTEST_RANDOM_SEED:-${randomInt(1, LARGEST_SEED)}}`;
   const start = `${ENVIRONMENT}\n${seed}\n${shellWords(words)}`;
   const builds = namedBuilds({ command: [program], folder });
-  // Most programs need no paths, but none may find the libraries or data of another checkout.
+  // Most programs do not use the paths in their build, so they may run even if the build cannot be moved. That is not
+  // allowed on a cluster machine that has the user's path too, where they could load another checkout's files.
   const mayStay = `${IS_LOCAL} || [ ! -e ${quote(folder)} ]`;
   const moved = (step: TestStep): TestStep => (builds.length > 0 ? withMovedBuild(folder, step, mayStay) : step);
   return {
@@ -99,7 +100,8 @@ async function readList(result: TestStepResult): Promise<readonly Test[]> {
 async function readResults(tests: readonly Test[], result: TestStepResult): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'gtest');
   const read = withDetails((await readOutput(tests, readStepLines(result, 'gtest.log'))).conclude(exitCode), detailsOf);
-  // A crash has another exit code, and may have prevented tests that `--gtest_also_run_disabled_tests` selects.
+  // Disabled tests count as skipped only after a normal exit. With `--gtest_also_run_disabled_tests`, a crash may be
+  // the reason why they have not run.
   if (exitCode !== 0 && exitCode !== 1) return read;
   const disabled = tests.filter(({ id }) => /(?:^|[./])DISABLED_/.test(id));
   return { ...read, results: new Map([...disabled.map(skipped), ...read.results]) };

@@ -19,7 +19,7 @@ export async function readMarks(lines: AsyncIterable<string>): Promise<readonly 
     const { indent, mark, text = '' } = MARKED.exec(line)?.groups ?? {};
     const name = text.replace(SUFFIX, '');
     const summary = SUMMARY.exec(line);
-    // Node repeats its failures after the summary.
+    // Node prints each failure again after the summary, below a line `test at`. These repetitions must not count.
     const isRepeated = previous.startsWith('test at ');
     previous = line;
     if (summary !== null) {
@@ -31,7 +31,7 @@ export async function readMarks(lines: AsyncIterable<string>): Promise<readonly 
       }
       pending = [];
     } else if (mark === '▶') open.add(indent + name);
-    // Linters print their warnings with these marks, but without a time.
+    // Linters print `⚠` and `✖` too, so these marks count only with a test's suffix, such as its duration.
     else if (mark !== undefined && !isRepeated && (!'⚠✖'.includes(mark) || name !== text)) {
       const isSkipped = !'✔✘✖'.includes(mark) || text.includes('ms) # ');
       const verdict = mark === '✔' ? 'passed' : 'failed';

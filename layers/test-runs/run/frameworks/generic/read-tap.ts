@@ -70,7 +70,7 @@ class Level {
       this.#adopt(this.#takeSubtests(null));
       this.#child = new Level(child);
     });
-    // The parser removes this field from the diagnostics.
+    // `duration_ms` identifies node:test. The raw lines are searched, because the parser drops it from the diagnostics.
     parser.on('line', (line: string) => (this.#isOfNode ||= line.startsWith('  duration_ms: ')));
     parser.on('assert', (point: Result) => {
       this.#points += 1;

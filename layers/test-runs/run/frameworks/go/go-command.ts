@@ -8,7 +8,7 @@ const SWITCH =
 /** The flags that decide which packages and files there are, and that `go list` therefore needs too. */
 const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 
-/** A path that leads each process to its own worker's work folder. */
+/** A path to the work folder that is the same on all workers. `STABLE_PATHS` opens that folder as descriptor 7. */
 export const OWN_WORK = '/proc/self/fd/7';
 
 /**

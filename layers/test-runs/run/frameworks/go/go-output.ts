@@ -65,7 +65,7 @@ class PackageRun {
 
   add({ Action: action, Test: name, Output: output, Elapsed: seconds }: z.infer<typeof EVENT>): void {
     const ms = Math.round(seconds * 1000);
-    // A test that the listing has missed still counts.
+    // A test that the listing has missed must still count, so its cases go to the package's first test in this batch.
     const test = this.#tests.get(name.replace(/\/.*/, '')) ?? this.#tests.values().next().value;
     if (action === 'run' && test !== undefined) this.#started.set(name, this.#transcript.start(test, name));
     const started = this.#started.get(name) ?? null;
@@ -74,7 +74,7 @@ class PackageRun {
     else if (started !== null) {
       started.status = STATUSES[action] ?? started.status;
       started.ms += ms;
-      // The time of a test does not include its parallel subtests.
+      // Only parallel tests pause. Their time is counted separately, because that of their parent does not include it.
       if (action === 'pause') started.isNested = false;
     } else if (name === '' && action in ENDS) this.#end = { exitCode: action === 'fail' ? 1 : 0, ms };
   }
@@ -132,7 +132,7 @@ export function explainCase(
   if (status !== 'failed') return skipReason ? { message: skipReason } : {};
   const message = output ? reasonIn(output) : 'a subtest failed, or the test failed without a message';
   const levels = name.split('/').map((level) => `^${level.replaceAll(/[\\.+*?()|[\]{}^$]/g, '\\$&')}$`);
-  // Only the failed subtests are omitted, so that the others run.
+  // The parent of a failed subtest gets a pattern that matches nothing, so that a recheck runs its other subtests.
   const isParent = others.some((one) => one.status === 'failed' && one.name.startsWith(`${name}/`));
   return {
     ...(name !== suite && { pattern: isParent ? '^$' : levels.join('/') }),

@@ -16,8 +16,8 @@ import { mergeProfiles, SAVE_PROFILE } from './merge-profiles.ts';
 /** The most bytes in the names of the tests of one process. Linux allows 128 KiB in one argument. */
 const NAMES_BYTES = 64 * 1024;
 /**
- * The flags, and below the variables, that ask to update files. Go defines none, but suites and libraries agree on
- * these words.
+ * The flags that ask tests to update their golden files. `UPDATE_VARIABLE` matches the variables that do the same. Go
+ * defines neither, but suites and libraries agree on these words.
  */
 const UPDATE_FLAG = /^--?[\w.-]*(?:update|golden|regen|rewrite|overwrite|record|bless)[\w.-]*(?:$|=(?!false$|0$))/i;
 const UPDATE_VARIABLE = /^(?:\w+_)?(?:UPDATE_(?:SNAPS|SNAPSHOTS?|GOLDENS?|GOLDEN_FILES)|GOLDEN_UPDATE|UPDATE)$/;
@@ -156,15 +156,15 @@ function scriptOf(
   // Go follows the first alternative that matches, so parents precede their subtests.
   const omits = tests.flatMap((test) => test.omits ?? []).toSorted();
   if (omits.length > 0) flags.push(`-skip=${quote([go.flags.get('skip') || [], omits].flat().join('|'))}`);
-  // A retry in another order would hide the failure that shuffling has found.
+  // All batches use one seed, because a retry in another order would hide a failure that shuffling has found.
   if (go.flags.get('shuffle') === 'on') flags.push(`-shuffle=${seed}`);
   if (go.flags.entries().some(([name, value]) => name.startsWith('cover') && value !== 'false'))
     flags.push(`-coverprofile="$QUORATE_TEST_OUT/coverage-${index}.out"`);
   const packages = [...new Set(tests.map(({ suite }) => suite))];
-  // Go rejects programs with equal names in one folder.
+  // The programs are cached only if their names differ, because Go rejects equal names in one output folder.
   const names = new Set(packages.map((path) => basename(path.replace(/\/v(?![01]$)\d+$/, ''))));
   if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
-  // Go omits debug information by itself only without `-o`.
+  // With `-o`, Go no longer strips debug information by itself, so we ask for that.
   if (!go.flags.has('ldflags')) flags.push('${programs:+"-ldflags=-s -w"}');
   return `${withLogFiles(go.test(packages, flags), `${index}`)} || failed=$?`;
 }

@@ -11,7 +11,7 @@ const ABOUT_EXECUTION = /\\\(|\[\(\]|@|(?<!\(\?):/;
 /** An expression that is plain up to the parenthesis, so that this first part must match the class. */
 const CLASS_BEFORE_EXECUTION = /^(\^?(?:[\w.]|\\\.)+) \\\([^|]*$/;
 
-/** One execution of an outer class. */
+/** An outer class, and the part of the build that has run it: `module@execution` in Maven, or `:task` in Gradle. */
 interface Execution {
   readonly className: string;
   readonly execution: string;

@@ -109,7 +109,7 @@ export async function readGradleEvents(result: TestStepResult): Promise<BuildObs
   }
   const all = [...classes.values()];
   const hasCrashed = CRASH.test(result.output);
-  // Gradle also reports the end of a class whose JVM has crashed.
+  // After a crash, every class counts as running, because Gradle also reports the end of a class whose JVM has crashed.
   const running = all.filter(({ name, isRunning }) => name !== '' && (isRunning || hasCrashed)).map(({ name }) => name);
   // The runs are sorted, because only their order distinguishes equally named cases, and tasks may run in parallel.
   const sorted = [...classes.keys()].toSorted().flatMap((key) => classes.get(key) ?? []);

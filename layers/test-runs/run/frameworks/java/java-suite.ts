@@ -96,7 +96,8 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     configured() {
       const filteredLater = listed.map(({ id }) => id).filter((id) => filter.isUndecided(id));
       if (filteredLater.length > 0) return { filteredLater };
-      // A filter that matches nothing may mean a class that is not listed.
+      // An empty result passes only after a batch has run, because a filter that matches nothing may mean a class that
+      // is not listed.
       return hasRun ? { allowsEmpty: true } : {};
     },
     run(tests) {
@@ -148,7 +149,8 @@ async function readBatch(
   const results = new Map(batch.map(({ id }) => [id, { ms: 0, cases: [] as CaseResult[] }]));
   const executions = classes.map((run) => ({ ...run, className: outerClass(run.name) }));
   for (const { name, execution, scope, ms, cases } of executions.filter((one) => filter.counts(one, executions))) {
-    // The members of a suite class may be reported under their own names.
+    // The members of a suite class may be reported under their own names, so a selected class that is not in the batch
+    // counts for the batch's last test.
     const result =
       results.get(testOf(name)) ?? (scope === 'selected' ? results.get(batch.at(-1)?.id ?? '') : undefined);
     if (result === undefined) continue;
@@ -168,12 +170,12 @@ async function readBatch(
   const outside = `the tests failed outside of a class\n${step.output}`;
   if (!hasStopped) {
     const error = continues && hasFailed && !classes.some(hasFailure) ? outside : damage;
-    // A continued build exits with 0 despite its failures.
+    // With the file `continue`, the build exits with 0 despite failed tests, so the results must show the failure.
     const mayHideError = results.values().some(hasFailure);
     for (const result of results.values()) Object.assign(result, { mayHideError });
     return { results, mayHideError, ...(error !== undefined && { error }) };
   }
-  // A crash has no execution, so only a build that reaches its end shows that it was flaky.
+  // The case for a crash has no `execution`, so only a retry whose build reaches its end can make the crash flaky.
   if (hasCrashed && last !== undefined)
     results.get(last)?.cases.push({ ...outsideCase(last, 'the JVM ended during this class'), output: step.output });
   // If these failures are excused, the other classes run again. The failed classes may have further executions too, so

@@ -107,8 +107,8 @@ export const OBSERVER: Observer = {
 };
 
 /**
- * Returns a script to put before any other one, so that the cases of mocha, jest, vitest and Playwright in that are
- * reported as those of one test.
+ * Returns the first lines and the files of a step that runs any command whole. If the command starts mocha, jest,
+ * vitest or Playwright, their cases are reported as cases of `test`.
  */
 export function observeJavaScript(test: string): Required<Pick<TestStep, 'script' | 'files'>> {
   return withPlugins({ script: SET_OPTIONS }, { whole: test });
@@ -196,10 +196,10 @@ export function findNodeTool(request: FrameworkRequest, tool: string, undivided:
   const args = command.slice(program.length);
   const flag = args.find((word) => undivided.test(word.replace(/=.*/s, '')));
   if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, OBSERVER);
-  // npx needs longer to start than many tests need to run.
+  // An installed tool is started without npx, because npx needs longer to start than many tests need to run.
   const isInstalled = program.join(' ') === `npx ${tool}` && existsSync(join(folder, 'node_modules/.bin', tool));
   const launcher = existsSync(join(folder, '.pnp.cjs')) && program[0] !== 'yarn' ? ['yarn', 'exec'] : [];
-  // npm keeps all flags before `--` for itself.
+  // npm keeps all flags before `--` for itself, so `--` is added to pass the arguments on to the tool.
   const separator = program.includes('npm') && !program.includes('--') ? ['--'] : [];
   const start = startOf(isInstalled ? [tool] : [...launcher, ...program, ...separator]);
   return { start, args: args.filter((word) => !separator.includes(word)), isWrapped: found === null };

@@ -66,7 +66,8 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
   return {
     name: 'vitest',
     startupMs: 700,
-    // The lines of one file start together, and listing them imports the files.
+    // With `--split test`, a batch neither claims units nor continues the listing process: the selected tests of a file
+    // start together, and the listing has already imported the files.
     ...(split !== 'test' && { claimsUnits: true, ...(!found.isWrapped && { select: selectionOf }) }),
     ...(updatesFiles && { updatesFiles }),
     ...pluginSteps({ split, options, list, merge: () => list }),

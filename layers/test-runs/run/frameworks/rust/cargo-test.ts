@@ -83,7 +83,7 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   let programs: ReadonlyMap<string, Program> = new Map();
   return {
     name: 'cargo',
-    // Each further worker has to compile the project.
+    // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
@@ -146,7 +146,7 @@ async function programsIn(lines: AsyncIterable<string>): Promise<ReadonlyMap<str
 async function readProgram({ id, suite }: Test, name: string, result: TestStepResult): Promise<BatchResults> {
   const exitCode = await readExitCode(result, name);
   const lines = readStepLines(result, `${name}.log`);
-  // Each doctest has a process of its own.
+  // A failed doctest cannot hide another error, because each doctest has a process of its own.
   const mayHideError = exitCode !== 0 && !id.endsWith(` ${DOCTESTS}`) && 'inUnit';
   if (exitCode !== null)
     return { results: new Map([[id, { ...(await readLibtestOutput(suite, lines, exitCode)), mayHideError }]]) };
@@ -160,7 +160,7 @@ function detailsOf({ suite, name, status }: CaseResult, program: Program | undef
   const { packageName, source } = program;
   const file = source === DOCTESTS ? name.replace(/ - .*/s, '') : source;
   if (status !== 'failed') return { file };
-  // rustdoc divides its filter at spaces.
+  // rustdoc splits its filter at spaces, so a doctest is selected by its item or its file, not by its full name.
   const filter = source === DOCTESTS ? [/ - ([^\s(]+) /.exec(name)?.[1] ?? file] : ['--exact', name];
   return {
     file,

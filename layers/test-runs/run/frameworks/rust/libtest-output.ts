@@ -97,7 +97,8 @@ async function scan(lines: AsyncIterable<string>): Promise<Output> {
     appendLine(read.all, line);
     const seconds = SUMMARY.exec(line)?.groups?.['seconds'];
     const heading = read.cases.get(SECTION.exec(line)?.groups?.['name'] ?? '');
-    // Captured output may contain that of another test program.
+    // A test's captured output may contain the summary of another test program, so inside such a section a summary
+    // counts only after a list of failures.
     const isEnd = seconds !== undefined && (section === undefined || (listed?.length ?? 0) > 0);
     if (isEnd) {
       const isListed = listed !== null || line.startsWith('test result: ok');

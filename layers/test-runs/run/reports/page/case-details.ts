@@ -132,7 +132,7 @@ export class CaseDetails {
           ),
           element('span', {}, failureReason(testCase)),
         ]),
-        // Browsers expand the element for a link to its content, but not for a link to itself.
+        // The anchor is on the content, because browsers expand `details` only for a link to something inside it.
         element('div', { id: this.anchorOf(testCase) }, [
           selector !== null && element('p', {}, 'Select with ', element('code', { class: 'selector' }, selector)),
           shown.map((equal) => this.#attempts(equal)),

@@ -73,7 +73,7 @@ export function withDifferences(output: string): Content {
 function stylesOf(lines: readonly string[]): readonly (Style | undefined)[] {
   let diff: Diff | null = null;
   return lines.map((printed, index) => {
-    // pytest marks each line of an error.
+    // pytest begins each line of an error with `E`. A space replaces it, so that the columns stay the same.
     const line = printed.replace(/^E(?= |$)/, ' ');
     const text = line.trim();
     const indent = line.length - line.trimStart().length;
@@ -104,7 +104,7 @@ function diffBegunBy(text: string, indent: number, next: string, current: Diff |
   return isUnified && current?.column !== indent ? { minus: current?.minus ?? 'red', column: indent, indent } : null;
 }
 
-/** Marks the part between the beginning and the end that both lines share, unless they share nothing. */
+/** Highlights the part of `line` between the prefix and the suffix that it shares with `other`, if it shares any. */
 function withChange(line: string, other: string): Content {
   const prefix = PREFIX.exec(line)?.[0] ?? '';
   const wordsOf = (text: string): readonly string[] => text.replace(PREFIX, '').match(/[\p{L}\p{N}\p{M}]+|./gsu) ?? [];
