@@ -4,6 +4,7 @@
  * or its machine has ended.
  */
 export const CLEAN_UP_SCRIPT = '/data/local/tmp/quorate-clean-up';
+/** The marker that `CLEAN_UP_COMMAND` prints on success. */
 export const CLEANED_UP = 'QUORATE_CLEAN';
 /**
  * The command that runs the script in the shell of a device. Old devices report no exit codes, so the command prints

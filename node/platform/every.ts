@@ -6,8 +6,8 @@ export interface Repeating {
 
 /**
  * Calls `action` whenever the monotonic clock reaches a multiple of `ms` that is at least half a period after the
- * previous call or the start. Timers with related periods then share one wake-up, which costs an idle process more than
- * their work does.
+ * previous call or the start. Timers with related periods then share one wake-up. This matters because waking up costs
+ * an idle process more than the actions do.
  */
 export function every(ms: number, action: () => void): Repeating {
   let timer: NodeJS.Timeout | null = null;

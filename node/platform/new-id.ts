@@ -3,7 +3,7 @@ import { v7 } from 'uuid';
 
 const ID_BYTES = 16;
 /**
- * The number of ids for which random bytes are fetched at once. One such call costs more than all the rest of an id.
+ * The number of ids for which random bytes are fetched at once. A fetch costs more than the rest of making an id.
  */
 const POOL_IDS = 256;
 const COUNTER_MAX = 0xffff_ffff;

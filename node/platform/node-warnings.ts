@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 
-/** The ways in which a node can be weaker than its operator intended. See docs/operations/troubleshooting.md. */
+/** The conditions in which a node is degraded and needs its operator. See docs/operations/troubleshooting.md. */
 export const NODE_WARNING_CODES = [
   'limitsNotEnforced',
   'isolationMissing',
@@ -43,9 +43,9 @@ export interface NodeWarning {
 const DETAIL_LENGTH = 1_000;
 
 /**
- * Collects the ways in which this node is currently weaker than it was configured. Every part reports here, and not
- * only to the log: `quorate cluster status` on any member shows these warnings. They are not stored, so a part reports
- * again after a restart.
+ * Collects the ways in which this node is currently degraded. Components report here, and not only to the log, because
+ * `quorate cluster status` on any member shows these warnings. They are not stored, so a component must report again
+ * after a restart.
  */
 export class NodeWarnings {
   readonly #logger: Pick<Logger, 'info' | 'warn'>;
@@ -57,7 +57,7 @@ export class NodeWarnings {
 
   /**
    * Replaces the warning with this code and subject, and logs the change if it is one.
-   * @param detail what is weaker, why, and what to do; null if the condition is over. Everyone who may read the status
+   * @param detail what is wrong, why, and what to do; null if the condition is over. Everyone who may read the status
    *   of the cluster sees it.
    * @param subject distinguishes warnings with one code. It is one of a fixed set, such as the name of a setting.
    */

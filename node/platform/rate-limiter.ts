@@ -38,7 +38,7 @@ export class RateLimiter {
 
   /**
    * Counts the uses in any case, and returns the time to wait before the first of them. A large number of uses delays
-   * the callers after this one. This suits callers that wait instead of refusing.
+   * later callers. This suits callers that wait instead of refusing.
    */
   reserve(uses = 1): number {
     const delayMs = this.delayMs();

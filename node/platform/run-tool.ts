@@ -118,7 +118,7 @@ async function collectOutput(
   });
   child.stderr.setEncoding('utf8');
   child.stderr.on('data', (text: string) => (output.stderr = (output.stderr + text).slice(-STDERR_LENGTH)));
-  // A program may end without reading; its exit code says why.
+  // Write errors are ignored, because a program may exit without reading its input. Its exit code says why.
   child.stdin.on('error', () => undefined).end(input);
 
   return await promise.finally(() => {

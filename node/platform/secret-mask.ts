@@ -17,7 +17,7 @@ const SPREAD = 0x9e3779b1;
 /** For each byte, 1 if it can be part of a token, and otherwise 0. */
 const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.test(String.fromCharCode(byte))));
 
-/** The number of leading bytes by which a form is looked up; each form is longer. */
+/** The length of a key: the leading bytes by which a text to mask is looked up. Every such text is longer. */
 const KEY_BYTES = 4;
 /**
  * Longer texts are searched for in parts. This limits how much is held back when the output pauses, and masks parts of
@@ -35,6 +35,7 @@ interface Candidates {
   hasBase64: boolean;
 }
 
+/** The forms of a secret: the encodings in which it may appear in an output. */
 interface Forms {
   readonly plain: readonly Buffer[];
   /** The forms in base64, which may have a line break anywhere after their key. */

@@ -33,7 +33,7 @@ export class SharedLimit {
   }
 
   /**
-   * Checks that the project may have one more.
+   * Checks that the project may use one more unit of the limit, such as one more request.
    * @throws Rejection `tooManyRequests`, which names `field`
    */
   check(project: string, field?: string): void {
@@ -45,7 +45,7 @@ export class SharedLimit {
   }
 
   /**
-   * Counts one more for the project.
+   * Takes one unit of the limit for the project.
    * @throws the errors of `check`
    */
   acquire(project: string, field?: string): void {
@@ -58,7 +58,7 @@ export class SharedLimit {
   }
 
   /**
-   * Counts one more for the project until the signal aborts.
+   * Takes one unit of the limit for the project until the signal aborts.
    * @throws the errors of `check`
    */
   acquireUntil(project: string, signal: AbortSignal): void {

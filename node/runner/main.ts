@@ -89,7 +89,7 @@ function lockFolder(layout: RunnerLayout, incarnation: Incarnation): RunnerFile 
     return own;
   } catch (error) {
     if (!(error instanceof Fault)) throw error;
-    // A socket inside the folder belongs to the runner process that is alive.
+    // A socket inside the folder belongs to the runner process that is alive, so only a private one is removed.
     if (dirname(socket) !== layout.root) removeSocket(socket);
     process.stderr.write(`${error.message}\n`);
     process.exit(ALREADY_RUNNING_EXIT_CODE);
@@ -166,7 +166,7 @@ async function startRunner(
   );
   serving.resolve();
   const close = async (): Promise<void> => {
-    // A trial that still runs would leave its folder and its control group.
+    // We wait for the trials of isolations, because an unfinished one would leave its folder and control group behind.
     await withTimeout(complete, KILL_MARGIN_MS);
     await processes.close();
     await server.close();
@@ -236,6 +236,6 @@ async function stopJobs(runner: Runner, why: EndOfProcess, graceMs: number): Pro
   while (runner.live > 0 && performance.now() < deadline) await sleep(10);
 }
 
-// A bundle cannot await here. The exit code applies if the process runs out of work before `main` ends it.
+// The bundled program cannot use top-level await. The exit code applies if the event loop empties before `main` ends.
 process.exitCode = 1;
 void main();

@@ -36,7 +36,7 @@ export interface RunnerOptions extends Pick<JobProcessLimits, 'signalOrder'> {
   readonly diskLimit: DiskLimitOptions | null;
   /** The memory that the machine offers to jobs; null if that is unknown. */
   readonly memoryBytes: number | null;
-  /** The incarnation of an idle process that this one replaces unnoticed by the cluster; null for a new one. */
+  /** The incarnation to inherit from an idle process, so that the cluster sees no restart; null for a new one. */
   readonly incarnation: Incarnation | null;
 }
 

@@ -142,8 +142,8 @@ export class Runner {
     const isNew = this.#attempts.stateOf(assignment) === 'unknown';
     if (after !== undefined && isNew) return this.#successors.add(assignment, after);
     this.#successors.remove(assignment);
-    // After an update, this process may get jobs that were meant for the previous one. A job that is stopped meanwhile
-    // does not start.
+    // After an update, this process may get its predecessor's jobs before it has tried their isolation, so they wait
+    // for the detection. A job that is stopped meanwhile does not start.
     if (this.#isDetecting && !enclosures.has(isolation)) void detection.then(() => this.#start(assignment));
     else if (assignment.devices !== undefined) this.#devices.start(assignment);
     else this.#attempts.start(assignment);
@@ -156,7 +156,8 @@ export class Runner {
       this.#onStart?.();
       return send({ kind: 'event', event });
     }
-    // The node must withdraw an unplugged device before it gives the capacity of this attempt to the next job.
+    // Devices are released before the end is sent, so that the node can withdraw an unplugged device before it gives
+    // the capacity of this attempt to the next job.
     this.#devices.releaseEnded();
     send({ kind: 'event', event }, this.#successors.reserveAfter(event));
     // The callback runs before the next message, so `withdraw` does not reach an attempt whose predecessor was
@@ -228,7 +229,7 @@ export class Runner {
   }
 
   #welcome(): void {
-    // A node that was restarted hands back the successors that this process does not hold.
+    // Waiting successors are dropped, because a restarted node hands back all attempts that are not listed as held.
     this.#successors.clear();
     this.#devices.dropWaiting();
     this.#sendWelcome();

@@ -46,7 +46,7 @@ export interface AttemptLayout {
   /** The outcome file after it was committed. */
   readonly forgotten: string;
   readonly meta: string;
-  /** What a container needs besides the folders above; see `isolation/container.ts`. */
+  /** The folder for a container's own files; see `isolation/container/container.ts`. */
   readonly container: string;
   /**
    * A folder that exists if the job sees its work folder as an overlay. `work` then has only what the job has created

@@ -25,8 +25,8 @@ const LAST_BYTES = 4096;
 const FIRST_GAP_MS = 500;
 
 /**
- * Records when the outputs of an attempt grew, in a file next to them. Jobs write directly into their output files,
- * which show only the time of the last write. An attempt that ends before its first check has no such file.
+ * Records when the outputs of an attempt grew, in a file next to them. The output files themselves show only the time
+ * of the last write. The file is missing if the attempt ends before its outputs are first measured.
  */
 export class OutputTimes {
   readonly #path: string;
@@ -48,7 +48,7 @@ export class OutputTimes {
     const wasEmptied = mark.stdout < stdout || mark.stderr < stderr;
     if (!wasEmptied && mark.at - at < this.#gapMs) return;
     this.#last = mark;
-    // The earlier marks described bytes that have been replaced.
+    // After a truncation, the earlier marks describe bytes that no longer exist, so they are dropped.
     if (wasEmptied) this.#marks = [];
     this.#marks.push(mark);
     if (this.#marks.length > MARKS_MAX) this.#thinOut();
@@ -86,7 +86,7 @@ function parseMark(line: string): readonly OutputMark[] {
 
 /**
  * Returns all marks for the bytes after `from`, possibly preceded by earlier marks. There are none for an attempt that
- * ended before its first check.
+ * ended before its outputs were first measured.
  */
 export async function readMarks(path: string, from: Omit<OutputMark, 'at'>): Promise<readonly OutputMark[]> {
   const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {

@@ -26,8 +26,8 @@ const OPEN_FILES = 256;
 /** A write buffer that holds fewer bytes than this is not flushed. */
 const FLUSH_BYTES_MIN = 1024 * 1024;
 /**
- * An optional flush needs free disk space of this many write buffers, because LevelDB refuses all writes after one has
- * failed.
+ * An optional flush needs free disk space of this many write buffers, because LevelDB refuses all further writes
+ * once a write has failed.
  */
 const FLUSH_ROOM_BUFFERS = 16;
 

@@ -20,15 +20,15 @@ const MIB = 1024 * 1024;
 const STAT_BLOCK_BYTES = 512;
 
 /**
- * The free space below which jobs are ended. Input files leave as much free. Blobs leave more, so they never cause jobs
- * to be ended.
+ * The free space below which jobs are ended. Preparing input files leaves at least this much free. The blob store
+ * leaves more, so it never causes jobs to be ended.
  */
 export const NEARLY_FULL: DiskShare = { part: 0.025, bytes: 256 * MIB };
 
-/** A machine that has run out of space removes cached input files until this is free. */
+/** The free space that a machine aims for when it removes cached input files after running out of space. */
 export const AMPLE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
 
-/** How long `diskUsage` makes synchronous calls, which are many times faster, before it yields to the event loop. */
+/** How long `diskUsage` may block the event loop. It uses synchronous calls because they are many times faster. */
 const TURN_MS = 2;
 
 export type DiskUnit = 'bytes' | 'inodes';

@@ -37,8 +37,8 @@ export async function lockFolder(path: string, user: 'node' | 'worker'): Promise
 }
 
 /**
- * Opens the database that serves as the lock. It holds no data, so a damaged one is created again. Its file `LOCK`
- * stays, because another process may hold that by now.
+ * Opens the database that serves as the lock. It holds no data, so it is recreated if it is damaged. Its file `LOCK`
+ * is kept, because another process may have locked that file by now.
  */
 async function openLock(location: string): Promise<Database<string>> {
   try {

@@ -7,7 +7,7 @@ import { Fault } from '../../../src/base/errors.ts';
  */
 const DISCARDED_BYTES = 64 * 1024;
 
-/** The answer of another system. Its body must be read or discarded. */
+/** An HTTP response from an external server. Its body must be read or discarded. */
 export class HttpAnswer {
   /** The URL that has answered, after all redirects. */
   readonly url: URL;
@@ -89,11 +89,10 @@ export class HttpAnswer {
   }
 
   /**
-   * Drops the body. The connection stays open for the next request, unless the
-   * body is long.
+   * Drops the body. The connection stays open for the next request, unless the body exceeds `DISCARDED_BYTES`.
    */
   discard(): void {
-    // A body that is too long or cut short only costs the connection.
+    // Errors are ignored, because a body that is too long or cut short merely closes the connection.
     this.bytes(DISCARDED_BYTES).catch(() => {});
   }
 }

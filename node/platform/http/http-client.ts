@@ -29,7 +29,7 @@ export interface FollowedRequest extends Omit<HttpRequest, 'method' | 'body'> {
   readonly method?: 'GET' | 'HEAD';
   /** Headers that only the origin of the first URL gets. */
   readonly credentials?: Headers;
-  /** Headers that depend on the URL. They replace the others. */
+  /** Returns headers that depend on the URL. They override `headers` and `credentials` of the same name. */
   readonly headersFor?: (url: URL) => Headers;
   /** Throws if a redirect must not be followed. */
   readonly check?: (next: URL, from: URL) => void;
@@ -110,7 +110,7 @@ export class HttpClient {
     const { stallMs, ca, clientCertificate } = this.#options;
     return new HttpTransport({
       protocol,
-      // Proxies often allow tunnels only to the port of HTTPS.
+      // Proxies often allow tunnels only to port 443, so plain HTTP is forwarded instead.
       proxy: proxy && { url: proxy, mode: protocol === 'https:' ? 'tunnel' : 'forward' },
       certificates: reach === 'anywhere' ? { ca, ...clientCertificate } : {},
       lookup: reach === 'public' ? lookupPublic(this.#lookup) : undefined,
@@ -139,7 +139,7 @@ async function sendWithResends(transport: HttpTransport, url: URL, request: Http
     try {
       return await transport.send(url, { ...request, headers: { ...DEFAULT_HEADERS, ...Object.fromEntries(given) } });
     } catch (error) {
-      // The host may have closed an idle connection in the moment in which it was used again.
+      // The host may have closed an idle connection just as it was reused, so idempotent reads are retried.
       const isRead = method === 'GET' || method === 'HEAD';
       if (!isRead || errorCode(error) !== 'ECONNRESET' || resends === RESENDS_MAX) throw error;
     }

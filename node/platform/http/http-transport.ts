@@ -53,7 +53,7 @@ export class HttpTransport {
 
   /**
    * Returns the answer whatever its status, also if it arrives before the whole body was sent.
-   * @throws ProxyError, a system error, that of the body, or the reason of the signal
+   * @throws ProxyError, a system error, an error of the request body's source, or the reason of the signal
    */
   async send(url: URL, { method = 'GET', headers, body, signal }: HttpRequest): Promise<HttpAnswer> {
     const { proxy, stallMs } = this.#options;
@@ -75,14 +75,14 @@ function exchange(
 ): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   let response: IncomingMessage | undefined;
-  // Node drops the rest of the response to a destroyed request, and may then end it as if it were whole.
+  // Node may end the response of a destroyed request as if it were complete, so the response is destroyed first.
   const fail = (cause: unknown): void => {
     reject(cause);
     response?.destroy(cause as Error);
     request.destroy();
   };
   const abort = addAbortListener(signal, () => fail(signal.reason));
-  // The socket's timeout is not enough: each byte of an endless head would restart it.
+  // The socket's timeout is not enough: each byte of endless response headers would restart it.
   let headTimer: NodeJS.Timeout | undefined;
   request.once('finish', () => {
     if (response === undefined && !request.destroyed) headTimer = setTimeout(() => fail(stallError()), stallMs);
@@ -126,7 +126,7 @@ async function writeBody(request: ClientRequest, body: HttpRequest['body']): Pro
   for await (const chunk of body instanceof Uint8Array ? [body] : (body ?? [])) {
     size += chunk.length;
     if (length !== null && size > length) throw new Error('the body is longer than its content-length');
-    // Node does not choose chunks by itself for GET and DELETE.
+    // Chunked encoding is set explicitly, because Node does not default to it for GET and DELETE.
     if (length === null && !request.headersSent) request.setHeader('transfer-encoding', 'chunked');
     for (let at = 0; at < chunk.length; at += WRITE_BYTES_MAX) {
       if (request.writableNeedDrain) await new Promise<void>((resolve) => (resume = resolve));

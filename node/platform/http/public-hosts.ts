@@ -5,8 +5,8 @@ import { abortable } from '../../../src/async/wait.ts';
 import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { hostOf } from '../net/address.ts';
 
-// The checks in this file keep requests out of private networks if a server has named their hosts. They throw Rejection
-// `forbidden`.
+// The checks in this file keep URLs that come from other servers from reaching private networks (server-side request
+// forgery). They throw Rejection `forbidden`.
 
 export type HostLookup = (host: string) => Promise<readonly LookupAddress[]>;
 

@@ -18,7 +18,7 @@ import { damagedBlocks } from './table-file.ts';
  * the table is intact then, the compaction has read intact data.
  */
 export const HELD = '.held';
-/** This file makes the next opening verify all tables. */
+/** The name of a marker file. If it exists, all tables are verified the next time the database is opened. */
 export const SUSPECT = 'SUSPECT';
 
 export interface DatabaseKeyRange {
@@ -34,6 +34,7 @@ export interface OpeningScope {
   readonly bytes: number;
 }
 
+/** The scope that verifies every table before the database is opened. */
 export const ALL_TABLES: OpeningScope = { ranges: [], bytes: Infinity };
 /** Verifying this many bytes adds about a fifth of a second to a start. */
 export const OPENING_BYTES = 32 * 1024 * 1024;
@@ -83,7 +84,7 @@ export async function checkWhileOpen(folder: string, step: PassStep): Promise<Pa
     await verifyCompacted(folder);
     return result;
   } catch (error) {
-    // If the mark cannot be written, the damage is still found again soon after the next opening.
+    // If the marker file cannot be written, the damage is still found again soon after the next opening.
     if (error instanceof Fault) await writeFile(join(folder, SUSPECT), '').catch(() => undefined);
     throw error;
   }
@@ -144,7 +145,7 @@ async function verifyCompacted(folder: string): Promise<void> {
   const inodeOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
   for (const name of await readdir(folder)) {
     const held = join(folder, name);
-    // In a copy of the folder, the two names are different files.
+    // Inodes are compared because, in a copy of the folder, the table and its former link are different files.
     if (!name.endsWith(HELD) || inodeOf(held) === inodeOf(held.slice(0, -HELD.length))) continue;
     await verifyTable(held);
     await rm(held, { force: true });

@@ -30,7 +30,7 @@ export function damagedBlocks(table: Buffer): readonly TableBlock[] | 'all' {
   return [...blocks, metaindex].filter((block) => !isIntact(table, block));
 }
 
-/** Makes LevelDB refuse a block, whose checksum it would ignore. */
+/** Makes LevelDB refuse a block by giving it an unknown compression type. LevelDB would ignore a wrong checksum. */
 export function invalidateBlock(table: Buffer, { offset, size }: TableBlock): void {
   table[offset + size] = UNKNOWN_COMPRESSION;
 }

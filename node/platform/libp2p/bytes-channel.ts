@@ -29,7 +29,7 @@ export async function* readBytes(
   const abort = (): void => {
     const error = asError(signal.reason);
     reader.fail(error);
-    // The caller may not read any further, and until the stream is closed, the peer sends all the rest.
+    // The caller might never read again, so the stream is aborted here to stop the peer from sending the rest.
     stream.abort(error);
   };
   signal.addEventListener('abort', abort, { once: true });
@@ -161,7 +161,7 @@ export class BytesResponder {
         stream.addEventListener('drain', done);
         stream.addEventListener('close', done);
       });
-      // The data that drained is written in a microtask, which may fill the stream again.
+      // The data that drained is written in a microtask, which may fill the stream again, so we wait for it.
       await Promise.resolve();
     }
   }

@@ -38,7 +38,7 @@ export class DuplexStream extends Duplex {
     try {
       this.#stream.resume();
     } catch {
-      // `resume` notifies the peer, which may be gone.
+      // `resume` notifies the peer, and throws if the peer is gone. The `close` event reports that.
     } finally {
       this.#isResuming = false;
     }
@@ -80,7 +80,7 @@ export class DuplexStream extends Duplex {
     for (const chunk of data instanceof Uint8Array ? [data] : data) {
       this.#meter.received(chunk.length);
       this.#isWanted = false;
-      // This may call `_read` at once.
+      // `push` may call `_read` synchronously, so `#isWanted` is reset first.
       this.push(chunk);
     }
     if (!this.#isResuming) this.#pauseIfFull();

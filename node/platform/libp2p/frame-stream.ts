@@ -38,7 +38,7 @@ export class FrameStream {
     this.stream.addEventListener('message', (event) => this.#receive(event.data));
     this.stream.addEventListener('remoteCloseWrite', () => this.#remoteClosed());
     this.stream.addEventListener('close', (event) => this.#finish(event.error ?? null));
-    // The stream may have closed after it was opened.
+    // The stream may have closed before the listeners were added, so its status is checked too.
     if (this.stream.status !== 'open') queueMicrotask(() => this.#finish(new Error(`stream ${this.stream.status}`)));
   }
 
@@ -54,7 +54,7 @@ export class FrameStream {
     try {
       this.stream.send(prefixLength(frame));
     } catch (error) {
-      // The sender does not expect `onClose` during its call.
+      // The abort is deferred, because the sender does not expect `onClose` during its call.
       queueMicrotask(() => this.abort(asError(error)));
       return 'closed';
     }

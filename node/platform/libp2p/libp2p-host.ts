@@ -81,7 +81,8 @@ function gossipOptions(protocols: ClusterProtocols, limits: NetworkLimits): Part
     heartbeatInterval: limits.gossipHeartbeatMs,
     maxInboundDataLength: limits.gossipMessageBytes,
     maxOutboundBufferSize: limits.gossipBufferBytes,
-    // Several members on one machine share an IP address, which the default score penalises. Members are trusted.
+    // Several members on one machine share an IP address, which the default score penalises. Members are trusted,
+    // so the penalties are turned off.
     scoreParams: { IPColocationFactorWeight: 0, behaviourPenaltyWeight: 0, decayInterval: limits.gossipScoreDecayMs },
   };
 }

@@ -57,8 +57,8 @@ export const NETWORK_LIMITS = {
   /** A member must answer on the control stream within this time of the connection. */
   sessionReadyTimeoutMs: 5000,
   /**
-   * The time limit of the whole check for a copy of a member, which may wait `streamOpenTimeoutMs` for each of two
-   * processes.
+   * The time limit for checking whether two processes run with the same member id. The check may wait
+   * `streamOpenTimeoutMs` for each of them.
    */
   copyCheckMs: 10_000,
   positionBytes: 4096,
@@ -105,7 +105,7 @@ export const NETWORK_LIMITS = {
 
   gossipMessageBytes: 64 * 1024,
   gossipBufferBytes: 1024 * 1024,
-  /** Adverts go to all connected members at once. The heartbeat only maintains the paths through third members. */
+  /** The heartbeat of gossipsub. It only maintains indirect paths: connected members get each message at once. */
   gossipHeartbeatMs: 3000,
   gossipScoreDecayMs: 60_000,
   gossipRepairMs: 1000,

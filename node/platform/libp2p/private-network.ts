@@ -34,7 +34,7 @@ export async function enterPrivateNetwork(
   await bytes.write(localNonce, options);
   const remoteNonce = (await bytes.read({ ...options, bytes: NONCE_BYTES })).slice();
   if (transport.direction === 'inbound') {
-    // Versions 0.1 and 0.2 send no MAC.
+    // Versions 0.1 and 0.2 send no MAC, so the first key is used if none matches.
     const mac = remoteNonce.subarray(RANDOM_BYTES);
     key = keys.find((candidate) => timingSafeEqual(signNonce(candidate, remoteNonce), mac)) ?? key;
   }
@@ -77,8 +77,8 @@ export class PrivateConnection extends AbstractMessageStream {
 
   override sendData(data: Parameters<MessageStream['send']>[0]): SendResult {
     const sentBytes = data.byteLength;
-    // A transport that is closing would throw, and the library would reset it before it has delivered the earlier
-    // bytes.
+    // The data is dropped if the transport is closing. `send` would throw, and libp2p would then reset the transport
+    // before the earlier bytes are delivered.
     if (this.#transport.status === 'closing') return { sentBytes, canSendMore: true };
     return { sentBytes, canSendMore: this.#transport.send(this.#encrypt(data.subarray())) };
   }
@@ -112,7 +112,7 @@ function signNonce(key: Uint8Array, nonce: Uint8Array): Uint8Array {
 function createCipher(key: Uint8Array, nonce: Uint8Array): Cipher {
   let position = 0;
   return (bytes) => {
-    // The library can begin only at the start of a block.
+    // The library can begin only at the start of a block, so the bytes are padded at the front.
     const offset = position % BLOCK_BYTES;
     const blocks = new Uint8Array(offset + bytes.length);
     blocks.set(bytes, offset);

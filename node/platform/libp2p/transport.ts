@@ -82,7 +82,7 @@ function connectionOptions(limits: NetworkLimits) {
     outboundStreamProtocolNegotiationTimeout: limits.streamOpenTimeoutMs,
     connectionCloseTimeout: limits.closeTimeoutMs,
     addressSorter: () => 0 as const,
-    // Member links redial, since they know more about the peer than libp2p.
+    // libp2p's reconnecting is off, because our links to members know more about the peer and redial themselves.
     reconnectRetries: 0,
   };
 }
@@ -104,7 +104,7 @@ export function tcpOptions(listen: Address, announce: readonly Multiaddr[]) {
   const announceFilter = (verified: readonly Multiaddr[]): Multiaddr[] => {
     if (announce.length > 0) return [...announce];
     const bound = listener?.getAddrs() ?? [];
-    // For `::`, libp2p lists only the IPv6 addresses of the machine.
+    // For `::`, libp2p lists only the IPv6 addresses of the machine, so the IPv4 addresses are added here.
     const ipv4 = listen.host === '::' && bound[0] !== undefined ? listIpv4Addresses(portOf(bound[0])) : [];
     // libp2p considers only private addresses verified, but a machine may have only public ones.
     const preferred = [...ipv4.filter(isPrivate), ...verified];

@@ -6,12 +6,12 @@ const HEADER = { bytes: 12, stream: 4, length: 8 } as const;
 const PLAIN_WINDOW_UPDATE = 0x00_01_00_00;
 
 /**
- * The total of held updates at which they are sent. Every window has at least 256 KiB, so a sender whose bytes were all
- * read can always send more.
+ * Delayed window updates are sent once they add up to this many bytes. Every window has at least 256 KiB, so a sender
+ * whose bytes were all read can always send more.
  */
 export const HELD_BYTES_MAX = 32 * 1024;
 /**
- * The number of streams with held updates at which they are sent. This bounds the memory for streams that have closed.
+ * Delayed window updates are also sent once this many streams have one. This bounds the memory for closed streams.
  */
 export const HELD_STREAMS_MAX = 64;
 
@@ -40,7 +40,7 @@ export function combineWindowUpdates(connection: MessageStream): MessageStream {
     get(target, name): unknown {
       if (name === 'send') return send;
       const value: unknown = Reflect.get(target, name);
-      // Methods use private fields, which a proxy lacks. The logger is a function with properties.
+      // Methods are bound because they use private fields, which a proxy lacks. A bound `log` would lose its fields.
       return typeof value === 'function' && name !== 'log' ? value.bind(target) : value;
     },
   });

@@ -53,8 +53,8 @@ function decodePem(bytes: Buffer, path: string): string {
 }
 
 /**
- * Throws unless the key belongs to the certificate and the chain is well-formed. Both checks are needed: a secure
- * context accepts empty texts, but only it checks the further certificates of the chain.
+ * Throws unless the key belongs to the certificate and the chain is well-formed. Both checks are needed:
+ * `createSecureContext` accepts empty texts, and `checkPrivateKey` ignores the rest of the chain.
  */
 function expectPair({ certificate, key }: Pick<TlsConfig, 'certificate' | 'key'>): void {
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) {

@@ -57,7 +57,7 @@ export class OAuthClient {
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
     const found = await requestProvider({ provider: name, url, expected: metadata, via });
     if (found.issuer === issuer) return new OAuthClient(provider, found, via);
-    // Entra's addresses for all tenants report a template.
+    // Entra's multi-tenant endpoints report an issuer with a placeholder, which needs different advice.
     const advice = found.issuer.includes('{tenantid}') ? 'that with the id of one tenant' : 'exactly that';
     throw loginFailed(name, `it reports the issuer ${found.issuer}, and the cluster has ${issuer}: it needs ${advice}`);
   }
@@ -70,7 +70,7 @@ export class OAuthClient {
   /** The URL at which the device flow begins, or null if the provider has none. */
   get deviceEndpoint(): string | null {
     const { device_authorization_endpoint: named, grant_types_supported: grants, token_endpoint: base } = this.metadata;
-    // GitLab lists the grant under this short name, and omits its endpoint.
+    // GitLab lists the grant as `device_code` and omits its endpoint, so we derive it from the token endpoint.
     const isGitLab = grants?.includes('device_code') === true && base.endsWith('/oauth/token');
     return named ?? (isGitLab ? new URL('authorize_device', base).href : null);
   }
@@ -181,7 +181,7 @@ export async function redeemCode(client: OAuthClient, pending: PendingLogin, fie
 
 function readCode({ provider: { name, issuer } }: OAuthClient, fields: Form): string {
   const { code, iss = issuer } = fields;
-  // The code of another provider must not be sent to this one (RFC 9207).
+  // The issuer is checked so that a code is never sent to a provider that did not issue it (RFC 9207).
   if (iss !== issuer) throw loginFailed(name, `the browser came back from another issuer: ${iss}`);
   const error = errorIn(name, fields);
   if (error !== null) throw error;

@@ -12,8 +12,8 @@ export interface BucketWait {
 }
 
 /**
- * Returns whether an error means that content cannot be read, or finds no room, until the bucket works again. Such
- * content is not lost.
+ * Returns whether an error means that content cannot be read or stored until the bucket works again. It does not mean
+ * that content is lost.
  */
 export function isBucketFault(error: unknown): error is Fault & { readonly code: 'bucketUnavailable' } {
   return error instanceof Fault && error.code === 'bucketUnavailable';

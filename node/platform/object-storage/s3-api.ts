@@ -112,7 +112,7 @@ export class S3Api {
       url: this.#urlOf({ key, query: { 'X-Amz-Expires': String(Math.ceil(lifetimeMs / 1000)) } }).href,
       signQuery: true,
       headers,
-      // The signer would leave out `Range`.
+      // Without this option, the signer would not sign `Range`.
       allHeaders: true,
       cache: this.#signingKeys,
     }).sign();
@@ -205,7 +205,7 @@ export function bucketUrl(
   { bucket, addressing }: Bucket,
 ): string {
   const service = endpoint ?? `https://${awsHost('s3', region)}`;
-  // The certificate of AWS does not cover the name of a bucket with dots.
+  // The wildcard certificate of AWS does not cover bucket names with dots, so these use path-style addressing.
   const usual = endpoint === null && /^[a-z0-9-]+$/.test(bucket) ? 'virtual' : 'path';
   if ((addressing ?? usual) === 'path') return `${service}/${bucket}`;
   const url = service.replace('://', `://${bucket}.`);

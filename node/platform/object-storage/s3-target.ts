@@ -83,7 +83,7 @@ export class S3Target implements StorageTarget {
 
   /**
    * Tests the service with requests that try to exceed a signed range. They include `If-Range`: by the rules of HTTP,
-   * one that does not match selects the whole object. AWS refuses that header unless it is signed, and some services
+   * a mismatch there selects the whole object. AWS refuses that header unless it is signed, and some services
    * ignore it, but no service has to do either.
    */
   async enforcesRanges(key: string): Promise<boolean> {
@@ -110,7 +110,7 @@ export class S3Target implements StorageTarget {
       const size = Number(this.#field(item, 'Size'));
       const modifiedAt = Date.parse(this.#field(item, 'LastModified'));
       if (!key.startsWith(query.prefix) || Number.isNaN(size + modifiedAt)) throw this.#malformed('object');
-      // Consoles create such objects to show empty folders.
+      // Keys that end with a slash are skipped: web consoles create them as placeholders for empty folders.
       if (!key.endsWith('/')) yield { key: key.slice(this.#options.prefix.length), size, modifiedAt };
     }
   }
@@ -186,7 +186,7 @@ export class S3Target implements StorageTarget {
     etag: string | undefined,
   ): Promise<HttpAnswer | 'absent' | 'empty'> {
     const isPart = offset > 0 || length < Infinity;
-    // HTTP has no empty ranges.
+    // HTTP has no empty ranges, so at least one byte is requested.
     const last = length < Infinity ? offset + Math.max(length, 1) - 1 : '';
     const headers = {
       ...(isPart && { range: `bytes=${offset}-${last}` }),
@@ -264,8 +264,8 @@ export class S3Target implements StorageTarget {
   }
 
   /**
-   * Returns the fields of a request that creates an object, with the headers for encryption. S3 refuses those in other
-   * requests, including the ones for parts.
+   * Returns the fields of a request that creates an object, with the headers for encryption. S3 refuses these headers
+   * in all other requests, including uploads of parts.
    */
   #newObject(key: string, others: S3Request['headers'] = {}): Pick<S3Request, 'key' | 'signal' | 'headers'> {
     const { sse, 'sse-kms-key-id': keyId } = this.#options;

@@ -25,12 +25,12 @@ export interface StorageTarget {
   delete(key: string): Promise<void>;
   /**
    * Removes what interrupted calls of `put` left below a folder. Calls that are still running there then fail.
-   * @param names matches the rest of their keys, because other programs may write there too
+   * @param names must match an upload's key after `prefix`; this spares the uploads of other programs
    */
   removeUnfinished(prefix: string, names: Pick<RegExp, 'test'>): Promise<void>;
   /**
    * Returns a URL at which anyone can read this one object for some time. Making it takes no request, and says nothing
-   * about whether the object exists. A folder has no such method.
+   * about whether the object exists. A target in a local folder lacks this method.
    * @param range a range whose exact `rangeHeader` a request must have; see `enforcesRanges`
    */
   signedAddress?(key: string, lifetimeMs: number, range?: ObjectRange): Promise<string>;

@@ -1,4 +1,4 @@
-/** Yields bytes in memory as a stream with one chunk, or none if they are empty, as the stores accept it. */
+/** Wraps bytes in a stream with a single chunk, or with no chunk if they are empty. */
 export async function* singleChunk<Bytes extends Uint8Array>(bytes: Bytes): AsyncGenerator<Bytes, void> {
   if (bytes.length > 0) yield bytes;
 }

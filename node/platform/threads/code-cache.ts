@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, lstatSync, mkdirSync, realpathSync }
 import { enableCompileCache } from 'node:module';
 import { dirname, isAbsolute, join } from 'node:path';
 
-/** Write permission for the group and others, and the bit with which they still cannot replace what is not theirs. */
+/** Write permission for the group and others, and the sticky bit, which stops them from replacing others' files. */
 const MODE = { writable: 0o022, sticky: 0o1000 };
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -28,7 +28,7 @@ export function codeCacheFolder(
 ): string | null {
   const beside = join(programFolder, '../node_modules/.cache/quorate');
   if (isWritable(beside)) return beside;
-  // The home of a job is removed with the job, and may be part of its outputs.
+  // Inside a job nothing is cached, because its home folder is temporary and may be part of its outputs.
   if (env['QUORATE_JOB_ID'] !== undefined) return null;
   const cache = env['XDG_CACHE_HOME'] ?? join(env['HOME'] ?? '', '.cache');
   const own = join(cache, 'quorate-code');

@@ -4,9 +4,8 @@ import { loadNativeMemory, type NativeMemory } from './native-memory.ts';
 
 const CHECK_MS = 4_000;
 /**
- * The number of idle intervals that count only as a gap in the work, during which nothing is collected. After a
- * collection that shrinks the heap, V8 compiles hot code again, and the next thousands of submissions take about a
- * fifth longer.
+ * The number of idle intervals to wait before collecting garbage, in case work resumes. After a collection that shrinks
+ * the heap, V8 compiles hot code again, and the next thousands of submissions take about a fifth longer.
  */
 const GAP_CHECKS = { afterStart: 1, afterWork: 6 } as const;
 /** A thread is idle while it uses less than this share of a processor. */
@@ -18,7 +17,8 @@ const LIGHT_SHARE = 0.5;
 /** During light work, buffers are freed after this many intervals. */
 const LIGHT_WORK_CHECKS = 15;
 /**
- * A collection needs the heap to have grown by both of these. For a small heap, half of its size replaces the bytes.
+ * Garbage is collected only after the heap has grown by this many bytes (or by half, if that is less), and also by
+ * `GROWTH_SHARE_MIN`.
  */
 const GROWTH_BYTES_MIN = 8 * 1024 * 1024;
 const GROWTH_SHARE_MIN = 0.1;
@@ -88,7 +88,7 @@ export function createIdleCheck(memory: ThreadMemory): () => void {
     release,
     // The second collection frees what finalizers held, and the pages that the first one left half empty.
     () => {
-      // Work may come before the next step, and what that leaves must count as growth.
+      // The baseline is taken now, so that memory left by work before the next step counts as growth.
       settledBytes = memory.heapBytes();
       release();
     },

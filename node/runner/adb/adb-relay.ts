@@ -23,7 +23,7 @@ import { type JobMappings, openJobMappings } from './job-mappings.ts';
 import { recordMappings, removeAddedMappings } from './mapping-record.ts';
 
 const CLEAN_UP_MS = 30_000;
-/** The end of the attempt is reported only afterwards, so a device that hangs gets little time. */
+/** The timeout for removing a job's forwards and reverses. It is short, because it delays the attempt's outcome. */
 const REMOVE_MAPPINGS_MS = 5_000;
 
 /** The port through which one attempt reaches its Android devices, and no others. */
@@ -56,7 +56,7 @@ export function openAdbRelay(
   const { android, spec, isolation = 'process' } = assignment;
   if (!android?.some((device) => needsRelay(assignment, device))) return null;
   const closed = new AbortController();
-  // Each forward and reverse, and each of their connections, waits for this signal.
+  // Each forward and reverse, and each of their connections, listens to this signal, so the limit is lifted.
   setMaxListeners(0, closed.signal);
   const devices = android.map(toAndroidDevice);
   const unrecorded = new Set<AndroidDevice>();
@@ -65,7 +65,7 @@ export function openAdbRelay(
     if (await recordMappings(device, recordFolder, signal)) unrecorded.delete(device);
     else unrecorded.add(device);
   };
-  // The tools of a plain process may bypass the relay, so a later record could include the job's own mappings.
+  // A plain process may bypass the relay, so the existing mappings are recorded at its start, not at its first request.
   const recordedAtStart = new Map<AndroidDevice, Promise<boolean>>();
   const cleanUps = new Map<AndroidDevice, Promise<void>>();
   const uses: (readonly [AndroidDevice, EndUse])[] = [];
@@ -105,7 +105,7 @@ export function openAdbRelay(
     clients.add(client.once('close', () => clients.delete(client)));
     void new AdbSession(new AdbConnection(client), access).serve();
   });
-  // Each connection needs descriptors of this process and of the shared server.
+  // Connections are limited, because each uses file descriptors in this process and in the shared adb server.
   server.maxConnections = LIMITS.adbConnections * android.length;
   server.on('error', (err) => logger.warn({ err }, 'a job cannot reach its Android devices'));
   const handle = new BoundSocket({ host: LOOPBACK });
@@ -182,7 +182,8 @@ function needsRelay({ spec, isolation = 'process' }: Assignment, { env, hardware
 }
 
 /**
- * Checks that no declared device is exposed. Unlike discovered devices, these are not examined before a job gets them.
+ * Checks that the relay is the only way to each device that the operator has declared; see `findExposure`. Unlike
+ * discovered devices, declared ones are not examined before a job gets them.
  * @throws AdbFailure
  */
 async function requireGuarded(devices: readonly Device[]): Promise<void> {

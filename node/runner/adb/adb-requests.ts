@@ -1,8 +1,8 @@
 /**
  * Classifies the requests that a job may send, following `smart_socket_enqueue`, `handle_host_request` and
  * `daemon_service_to_fd` in adb's source. The server reads a serial number as a pattern, such as `model:Pixel`, and
- * reuses transport ids after a restart. So a job's `AdbDeviceSelector` only chooses among the job's own devices, and is never
- * passed to the server.
+ * reuses transport ids after a restart. So a job's `AdbDeviceSelector` only chooses among the job's own devices, and
+ * is never passed to the server.
  */
 
 /** How a request names its device. */
@@ -46,9 +46,12 @@ const TO_DEVICE = new RegExp(
 );
 const SWITCH =
   /^host:(?:(?:transport|tport:serial):(.{1,255})|transport-id:(\d{1,20})|(?:transport-|tport:)(any|usb|local))$/;
-/** The server aborts on a `reverse:` that it does not know. */
+/** Matches only the known `reverse:` commands, because the server aborts on any other. */
 const REVERSE = new RegExp(`^reverse:(${MAPPING.source})$`);
-/** `tcp` and `local…` are sockets of the device. `tcpip` is missing, because it opens a way around the relay. */
+/**
+ * The device services that a job may use. `tcp` and `local…` are sockets of the device. `tcpip` is left out, because it
+ * opens a way around the relay.
+ */
 const SERVICES = new Set(
   `shell exec abb abb_exec sync framebuffer log jdwp track-jdwp track-app backup restore sideload sideload-host
   root unroot remount reboot reconnect enable-verity disable-verity
@@ -104,7 +107,6 @@ function isDeviceSocket(socket: string): boolean {
 
 /**
  * Returns the port of a TCP socket in adb's notation, such as `tcp:8080`.
- * @param socket such as `tcp:8080`
  */
 export function portOf(socket: string): number {
   return Number(socket.slice('tcp:'.length));

@@ -79,7 +79,7 @@ export class AdbSession {
       this.#client.socket.write(`FAIL${adbMessage(reason)}`, 'latin1');
     }
     this.#ended.abort();
-    // Closing a socket with unread input would discard the end of the answer.
+    // Closing a socket with unread input would discard the end of the answer, so we half-close it and drain the input.
     this.#client.socket.end();
     await (this.#input ?? this.#copyInput(null));
   }
@@ -103,7 +103,8 @@ export class AdbSession {
     const device = onlyOne(await this.#select(selector, this.#access.devices), selector);
     const server = await this.#request(device.server, `host:${command}:${device.serial}`);
     await this.#client.write(`OKAY${command === 'transport' ? '' : await server.read(TRANSPORT_ID_BYTES)}`);
-    // The server still accepts every request here, so the job's bytes pass unread only once a service has started.
+    // The server would still accept any request at this point, so the next one is checked too. The job's bytes are
+    // passed on unchecked only after a service has started.
     const request = await this.#readRequest();
     if (request.kind === 'reverse') {
       await this.#access.prepare(device);
@@ -161,7 +162,7 @@ export class AdbSession {
   ): Promise<void> {
     const findSerial = async (): Promise<string> => {
       const device = onlyOne(await this.#select(selector, devices), selector);
-      // A forward that a crashed job has left on the server may occupy the port.
+      // A forward that a crashed job has left on the server may occupy the port, so the clean-up runs first.
       await this.#access.prepare(device);
       return device.serial;
     };
@@ -173,7 +174,8 @@ export class AdbSession {
     devices: readonly AndroidDevice[],
   ): Promise<void> {
     const selected = await this.#select(selector, devices);
-    // `adb root` waits for the end of a transport, and the device may be back with a new id by then.
+    // `adb root` waits for a transport to disconnect. The device may already be back with a new id, so an unknown id
+    // counts as disconnected.
     const awaitsEnd = selector.by === 'id' && command === 'wait-for-any-disconnect';
     if (awaitsEnd && selected.length === 0) return await this.#client.write('OKAYOKAY');
     const { server, serial } = onlyOne(selected, selector);

@@ -12,7 +12,7 @@ export type DeviceContents = ReadonlySet<string>;
 
 const APP = 'package:';
 const LISTING_BYTES = 8 * 2 ** 20;
-/** `find` fails if a folder disappears meanwhile. */
+/** A listing is retried, because `find` fails if a folder disappears while it runs. */
 const LISTING_TRIES = 3;
 const COMMAND_BYTES = OLD_PACKET_BYTES - 'exec:\0'.length;
 /**
@@ -41,7 +41,6 @@ export function isFolder(name: string): boolean {
 
 /**
  * Returns the apps and shared files of a device, or null if no complete list could be read, for any reason.
- * @returns null if there is no complete list, for any reason
  */
 export async function listContents(device: AndroidDevice, signal: AbortSignal): Promise<DeviceContents | null> {
   const pathsIn = (section: string): string[] => section.split('\0').slice(0, -1);

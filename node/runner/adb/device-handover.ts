@@ -74,8 +74,8 @@ function ownerBetweenJobs({ wasUsed, added, unclear }: DeviceRecord): Owner {
 }
 
 /**
- * Returns who owns what has appeared during a job. If a file of the operator is gone, any new file may be that one
- * under another name.
+ * Returns who owns what has appeared during a job. If a file of the operator is gone, the job may have renamed it, so
+ * the owner of the new files is unknown.
  */
 function ownerDuringJob({ contents, added }: DeviceRecord, after: DeviceContents): Owner {
   const gone = new Set(contents).difference(new Set(added)).difference(after);
@@ -122,7 +122,8 @@ async function refuse({ recordFile }: DeviceUse, record: DeviceRecord, failure: 
 }
 
 /**
- * Returns the last project of a device if its record suggests that `beginUse` refuses all others, and otherwise null.
+ * Returns the project that last used a device if the record suggests that `beginUse` would refuse other projects, and
+ * otherwise null.
  * @throws AdbFailure or a system error
  */
 export async function suspectLeftovers(recordFile: string, use: 'held' | 'free'): Promise<string | null> {

@@ -46,7 +46,6 @@ export class DeviceReverses {
   /**
    * Sends a command that changes the reverses, and returns what follows the device's `OKAY`: a message with the port,
    * or nothing.
-   * @returns what follows the device's `OKAY`: a message with the port, or nothing
    */
   async change(command: string): Promise<string> {
     const answer = await this.#ask(command);
@@ -77,7 +76,6 @@ export class DeviceReverses {
 
   /**
    * Sends a `reverse:` command, and returns the device's whole answer.
-   * @returns all that the device answers
    */
   async #ask(command: string): Promise<string> {
     const { server, serial } = this.#device;

@@ -76,7 +76,7 @@ async function listensOnlyOnLoopback(port: number): Promise<boolean> {
  * see who owns a socket, but being in the socket's network rules out the processes of isolated jobs.
  */
 async function runsBesidePort(port: number, program: RegExp, suits: (command: string) => boolean): Promise<boolean> {
-  // Unlike the arguments of a process, its name never waits for its memory, so reading all names is quick.
+  // Processes are filtered by name first, because reading `comm`, unlike `cmdline`, never blocks on their memory.
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && program.test(nameOf(name)))) {
     if (!suits((await readOfProcess(pid, 'cmdline')).replaceAll('\0', ' '))) continue;
     const ours = await listenersOf('self', port);

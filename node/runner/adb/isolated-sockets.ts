@@ -54,7 +54,7 @@ export class IsolatedSockets implements JobSockets {
   /**
    * Opens an abstract socket with a random name, which leads to a port of the job. The device keeps its reverses if
    * this process is killed. A port would then lead to whichever program gets it next, whereas a random name leads
-   * nowhere. Abstract sockets belong to a network, so no isolated job can connect to one.
+   * nowhere. Abstract sockets belong to a network namespace, so no isolated job can connect to this socket.
    */
   async openTarget(port: number): Promise<ReverseTarget> {
     const signal = this.#ended;
@@ -80,7 +80,6 @@ export class IsolatedSockets implements JobSockets {
 
   /**
    * Waits until the helper is ready, and returns the path of its socket.
-   * @returns the path of its socket
    * @throws AdbFailure
    */
   async #awaitHelper(): Promise<string> {

@@ -12,7 +12,8 @@ interface Forward {
 }
 
 /**
- * The forwards of one attempt. They exist only in this process, so they cannot outlive it, and no other job sees them.
+ * The forwards of one attempt. They are tracked here and not by the shared adb server, so no other job sees them. Only
+ * a remote adb server holds the port of a forward itself; see `listenOnServer`.
  */
 export class JobForwards {
   readonly #sockets: JobSockets;
@@ -57,7 +58,6 @@ export class JobForwards {
 
   /**
    * Adds or replaces a forward. Returns a message with the port if the forward is new, and otherwise an empty string.
-   * @returns a message with the port if it is new, and otherwise nothing
    */
   async #add({ from, to: service, rebind }: AddMapping, serial: string): Promise<string> {
     const port = portOf(from);
@@ -70,10 +70,7 @@ export class JobForwards {
     return isReplaced ? '' : adbMessage(String(listener.port));
   }
 
-  /**
-   * Removes a forward, and returns whether it existed.
-   * @returns whether the forward existed
-   */
+  /** Removes a forward, and returns whether it existed. */
   async #remove(port: number): Promise<boolean> {
     await this.#byPort.get(port)?.listener.close();
     return this.#byPort.delete(port);

@@ -62,7 +62,8 @@ export class JobReverses {
     await this.#closeTargetsExcept(new Set(reverses.map((reverse) => reverse.to)));
     const target = this.#targets.get(to) ?? (await this.#sockets.openTarget(portOf(to)));
     this.#targets.set(to, target);
-    // The server loses its pins when the device reconnects.
+    // The target is pinned each time, because the server loses its pins when the device reconnects. For pins, see
+    // `device-mappings.ts`.
     await this.#device.pin(target.address);
     return await this.#device.change(`forward:${rebind === 'refuse' ? 'norebind:' : ''}${from};${target.address}`);
   }

@@ -59,7 +59,7 @@ export function createMachineSockets({ devices, user, signal }: MachineSocketsOp
     async listen(wanted) {
       if (user !== undefined && wanted.port !== 0 && wanted.port < FIRST_UNPRIVILEGED_PORT)
         throw new AdbFailure('cannot bind listener: Permission denied');
-      // The job may replace a forward that one of its devices had before.
+      // The job may take over the port of an existing forward to one of its devices, so that forward is removed first.
       for (const device of devices) await removeServerForwards(device, hasPort(wanted.port), signal);
       const device = devices.find(({ serial }) => serial === wanted.serial);
       const isRemote = device !== undefined && hasRemoteServer({ ADB_SERVER_SOCKET: device.server });
@@ -103,7 +103,7 @@ export async function listenForDevice(wanted: WantedListener, signal: AbortSigna
     await once(server.listen({ host: LOOPBACK, port, signal }), 'listening', { signal });
   } catch (error) {
     server.close();
-    // Tools recognise the words of adb.
+    // The message uses adb's wording, because tools recognise it.
     const reason = errorCode(error) === 'EADDRINUSE' ? 'Address already in use' : String(error);
     throw new AdbFailure(`cannot bind listener: ${reason}`);
   }

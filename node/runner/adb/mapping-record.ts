@@ -1,7 +1,7 @@
 /**
  * Distinguishes the forwards and reverses of a job from those that an operator has made. A file lists the mappings that
- * a device had before the job. It exists until all others are removed, so the next job finds it after a crash. The file
- * needs no flush, because no mapping survives a restart of the adb server's machine.
+ * a device had before the job. The file exists until the job's mappings are removed, so the next job finds it after a
+ * crash. It needs no sync, because no mapping survives a restart of the adb server's machine.
  */
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { FILE_MODE, OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layo
 import type { AndroidDevice } from './adb-session.ts';
 import { describeMappings, removeMappingsExcept } from './device-mappings.ts';
 
-/** A proxy or a device may accept the request for a list and never answer it. */
+/** The timeout for listing mappings. A proxy or a device may accept the request and never answer it. */
 const LIST_MS = 5000;
 
 /**

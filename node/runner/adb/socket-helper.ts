@@ -24,7 +24,7 @@ async function serve(runner: AdbConnection): Promise<void> {
 }
 
 async function listen(runner: AdbConnection, wanted: WantedListener): Promise<void> {
-  // The exit of this program closes the connections.
+  // The signal is never aborted, because the exit of this program closes the connections.
   const never = new AbortController().signal;
   setMaxListeners(0, never);
   const listener = await listenForDevice(wanted, never);
@@ -47,11 +47,11 @@ async function connect(runner: AdbConnection, port: number): Promise<void> {
   }
 }
 
-// The whole path may be too long for the address of a socket.
+// The socket gets a relative path, because the full path may be too long for a socket address.
 process.chdir(folder);
 process.umask(0o077);
 createServer({ allowHalfOpen: true }, (socket) => void serve(new AdbConnection(socket))).listen(socketName, () => {
   process.stdout.write(`${process.pid}\n`);
-  // The input ends with the attempt, or with the runner process.
+  // Standard input closes when the attempt or the runner process ends, so this program exits then.
   process.stdin.resume().once('end', () => process.exit());
 });

@@ -78,8 +78,8 @@ function inMiB(bytes: number): string {
 }
 
 /**
- * Combines the usage of the first process with that of all processes. The first process knows only the time of those
- * for which it or its children have waited, so the larger value counts.
+ * Combines the usage of the first process with that of all processes. The processor time of the first process includes
+ * only descendants that were waited for, so the larger value counts.
  */
 function combineUsage(first: Usage | null, used: CombinedUsage | null): Usage | null {
   if (used === null) return first;

@@ -87,7 +87,7 @@ export class Attempts {
     });
     if (started.kind === 'refused') return this.#recordEnd(attempt, null, started.end);
     const { pid } = started.process;
-    // Without a process, the listener receives the reason.
+    // If no process was started, the `ended` callback above reports why, so nothing is left to do.
     if (pid === null) return;
 
     const output = new OutputWatch(this.#dependencies, { layout, logBytes, idleTimeoutMs: assignment.idleTimeoutMs });
@@ -184,7 +184,7 @@ export class Attempts {
   }
 
   /**
-   * Records the end of an attempt that has left nothing, and passes its folder on to the next attempt at once.
+   * Records the end of an attempt that has left no log and no files, and frees its folder for reuse at once.
    * @returns false if the attempt has to keep its folder
    */
   #recordSilentEnd(attempt: LocalAttempt, startedAt: Timestamp, end: AttemptEnd): boolean {
@@ -244,7 +244,7 @@ export class Attempts {
   checkOutputs(): void {
     for (const { process, output } of this.running) {
       if (output.check() === 'busy') continue;
-      // After a stall of this process, what the job has written meanwhile is still in its pipes.
+      // After a stall of this process, recent output may still be in the pipes, so we copy it and check again.
       process.copyOutput();
       if (output.check() === 'busy') continue;
       const reason = `it wrote nothing for its idleTimeout of ${output.idleTimeoutMs} ms`;
@@ -311,7 +311,7 @@ export class Attempts {
    */
   findEntrance(key: AttemptKey): Entrance {
     const running = this.#findRunning(key);
-    // Processes that clients have started end with the first process, so no other may follow them.
+    // Clients' commands are killed when the job's first process exits, so no new command may start after that.
     if (running === undefined || running.process.hasExited())
       throw new Rejection('wrongState', 'the job has ended on its machine');
     if (running.entrance !== null) return running.entrance;

@@ -5,8 +5,8 @@ import type { ResourceUser } from './resource-users.ts';
 /** A measurement ends after this time, with what it has found. */
 const MEASURE_MS = 30_000;
 /**
- * The interval of regular measurements. They are needed because others may free as much of the file system as jobs
- * fill.
+ * The interval of regular measurements. Watching the free space is not enough, because other programs may free as much
+ * space as jobs fill.
  */
 const INTERVAL_MS = 5_000;
 /** The largest fraction of the time that regular measurements may take. */
@@ -29,13 +29,13 @@ export interface DiskLimitDependencies {
 export interface DiskLimitOptions {
   readonly bytes: number;
   readonly dataDir: string;
-  /** Other folders in which jobs write. What they gain counts too. */
+  /** Other folders in which jobs write. Their growth also counts towards the limit. */
   readonly scratch: readonly string[];
 }
 
 /**
- * The room below a limit that the file system does not show, such as the ephemeral storage of a Pod. Reading all
- * folders is slow, so between two measurements it assumes that all space which the file system loses was used here.
+ * Tracks the space left under a limit that the file system does not show, such as the ephemeral storage of a Pod.
+ * Reading all folders is slow, so between measurements any drop in free space is assumed to count towards the limit.
  */
 export class DiskLimit {
   readonly #dependencies: DiskLimitDependencies;
@@ -51,7 +51,7 @@ export class DiskLimit {
   constructor(dependencies: DiskLimitDependencies, options: DiskLimitOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
-    // An overlay has a device of its own, but the size of the file system below it.
+    // File systems are compared by size, because an overlay has its own device number but the size of the one below.
     const sizeOf = (folder: string) => orNull(() => dependencies.room(folder).total);
     const { dataDir, scratch } = options;
     this.#scratch = scratch.filter((one) => !`${dataDir}/`.startsWith(`${one}/`) && sizeOf(one) === sizeOf(dataDir));

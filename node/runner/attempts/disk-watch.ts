@@ -55,8 +55,9 @@ interface Space extends Record<'free' | 'low' | 'needed', number> {
 }
 
 /**
- * Decides who is at fault when space or inodes run out. If the jobs have used them, the one that exceeds its request by
- * the most fails. Otherwise the machine takes no more jobs. Any other job that fails meanwhile is lost, and runs again.
+ * Decides who is at fault when space or inodes run out. If jobs caused the shortage, the job that exceeds its request
+ * by the most fails. Otherwise the machine takes no more jobs. Any other job that fails meanwhile is lost, and runs
+ * again.
  */
 export class DiskWatch {
   readonly #dependencies: DiskWatchDependencies;
@@ -67,7 +68,7 @@ export class DiskWatch {
   #pausedUntil = 0;
   #lowAt = -Infinity;
   #lacking: Space['kind'] | null = null;
-  /** Some file systems have no fixed number of inodes, and always report that none are free. */
+  /** Whether free inodes were ever seen. File systems without a fixed number of inodes always report none. */
   #countsInodes = false;
 
   constructor(dependencies: DiskWatchDependencies, options: DiskWatchOptions) {
@@ -98,7 +99,7 @@ export class DiskWatch {
       const { limit } = this.#dependencies;
       if (limit !== null) await limit.follow(this.#marginOf(limit.room));
       const space = this.#shortage();
-      // A fault that has passed must not return when jobs use the space.
+      // `fault()` clears a past fault, which would otherwise be reported again when jobs use the space.
       if (space === undefined) this.fault();
       else if (performance.now() >= this.#pausedUntil) await this.#relieve(space);
     } finally {
@@ -111,7 +112,7 @@ export class DiskWatch {
     if (this.#dependencies.isReadOnly()) return { outcome: 'lost', reason: READ_ONLY, causedBy: 'machine' };
     const space = this.#shortage();
     const now = performance.now();
-    // Many programs remove what they could not write completely, so there may be room again.
+    // A recent shortage counts too, because many programs delete partly written files and so free the space again.
     if (this.#lowAt < Math.max(user.startedAt, now - PAUSE_MS)) return null;
     const known = () => this.#blamed.get(user) ?? AFFECTED;
     if (space === undefined || now < this.#pausedUntil) return known();
@@ -150,13 +151,13 @@ export class DiskWatch {
       Promise.all(users().map(useOf)),
       Promise.all(endedFolders().map(measure)),
     ]);
-    // A job was blamed meanwhile, and its files may have vanished while they were counted.
+    // If a job was blamed meanwhile, its files may have vanished during the count, so the result is discarded.
     if (this.#pausedUntil !== pausedUntil) return { worst: null, fault: null };
     const worst = mostAboveRequest(uses, this.#options.excessBytes);
     const withoutJobs = ended.reduce((sum, bytes) => sum + bytes, space.free + totalOf(uses));
     if (withoutJobs >= space.needed) return { worst, fault: null };
-    // The jobs may use more than was counted. Once the worst has gone, the next check shows whether the machine is at
-    // fault.
+    // After a timeout the jobs may use more than was counted, so the machine is not blamed yet. Once the worst job has
+    // gone, the next check shows whether the machine is at fault.
     if (worst !== null && performance.now() >= deadline) return { worst, fault: AFFECTED };
     this.#lacking = space.kind;
     const reason = this.fault();

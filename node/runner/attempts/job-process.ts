@@ -14,7 +14,7 @@ export interface EndCause {
   readonly causedBy?: 'stoppedRunner' | 'machine' | 'preparation';
 }
 
-/** The runner process ends as planned, which does not count against its jobs. */
+/** The cause for jobs that end because the runner process is stopped on purpose. It does not count against them. */
 export const STOPPED_RUNNER: EndCause = {
   outcome: 'lost',
   reason: 'its runner was stopped',
@@ -115,7 +115,8 @@ export function startProcess(
     failed: (code) => finish({ kind: 'failed', code }),
     exited(first) {
       exit = first;
-      // After a stall of this process, the exit can be reported before the timer fires. Its real time is unknown.
+      // After a stall of this process, the exit can be reported before the overdue timer fires. The real time of the
+      // exit is unknown, so the job counts as timed out.
       if (!isEnding && performance.now() > timeoutAt) cause = timedOut();
       isHeld = !isEnding;
       onExit();
@@ -127,7 +128,7 @@ export function startProcess(
   try {
     pid = processes.start(() => launcher.launch(request, listener));
   } catch (error) {
-    // A process that could not leave a namespace must not continue.
+    // An AssertionError means that this process is stuck in a job's namespace and must not continue, so it is rethrown.
     if (over || error instanceof AssertionError) throw error;
     finish({ kind: 'unable', code: systemCode(error) });
   }
@@ -169,7 +170,7 @@ export function startProcess(
     if (isHeld && why.causedBy === 'stoppedRunner') cause ??= why;
     if (!isEnding) {
       isEnding = true;
-      // The first process has decided how the job ended, even if others still run.
+      // Once the first process has exited, its exit decides the outcome even if others still run, so no cause is set.
       if (exit === null) cause = why;
       signal('SIGTERM');
       // A stopped process handles TERM only after it continues.

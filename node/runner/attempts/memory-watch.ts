@@ -9,7 +9,7 @@ import { inMiB, mostAboveRequest, type ResourceUser, totalOf, type MeasuredUse }
 const MIB = 1024 * 1024;
 /** A job is ended when the container has less memory left than the smaller of `bytes` and `part` of its limit. */
 const MARGIN = { bytes: 192 * MIB, part: 1 / 6 };
-/** The container is read again before jobs that allocate this fast could reach the margin. */
+/** The assumed maximum allocation rate. Memory is checked again before jobs could reach the margin at this rate. */
 const BYTES_PER_MS = 8 * MIB;
 const LOOK_MS = { least: 10, most: 250 };
 /** The largest fraction of the time that measuring all processes may take, unless a nearly full container grows. */
@@ -68,7 +68,7 @@ export class MemoryWatch {
     this.#countKills();
     const since = Math.max(startedAt, performance.now() - AFTERMATH_MS);
     if (this.#kernelKills.at < since) return null;
-    // The kernel does not say which job the killed process belonged to.
+    // The kernel does not say which job the killed process belonged to, so a job is blamed only if it ran alone.
     return this.#dependencies.users().length === 1 && this.#lastKill.at < since
       ? { outcome: 'failed', reason: 'outOfMemory: the machine had no memory left' }
       : AFFECTED;
@@ -85,7 +85,7 @@ export class MemoryWatch {
     const roomBytes = limitBytes - marginBytes - usedBytes;
     const now = performance.now();
     if (roomBytes >= 0) this.#lastKill.usedBytes = -Infinity;
-    // Growth after a kill shows that another job allocates too.
+    // A killed job gets time to release its memory, unless usage keeps growing: then another job is allocating too.
     const isReleasing =
       now < this.#lastKill.at + AFTERMATH_MS && usedBytes < this.#lastKill.usedBytes + marginBytes / 4;
     const isShort = roomBytes < 0 && !isReleasing;
@@ -102,7 +102,8 @@ export class MemoryWatch {
 
   #relieve(container: SharedMemory): void {
     const resident = this.#measure();
-    // Shared pages are counted many times. That shows in the total, unless they are less than what the worker uses.
+    // Resident sizes count shared pages many times. So the slower exact measurement is used if the total exceeds the
+    // container's usage, or if a job's excess is small enough for the worker's own usage to hide the double counting.
     const isClear = totalOf(resident) <= container.usedBytes();
     const uses = resident.map((use) => {
       const excess = use.used - use.requested;
@@ -124,7 +125,7 @@ export class MemoryWatch {
   #enforceLimits(): void {
     if (this.#dependencies.users().every(({ limits }) => limits.memoryBytes === null)) return;
     const uses = this.#measure();
-    // The machine may have no more than it offers.
+    // Limits are enforced only when the jobs approach the offered memory, which may be all that the machine has.
     if (totalOf(uses) < this.#offeredBytes - LIMITS.workerReservedMemoryBytes) return;
     for (const use of uses) {
       const limitBytes = use.user.limits.memoryBytes ?? Infinity;

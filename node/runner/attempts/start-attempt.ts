@@ -42,6 +42,7 @@ export interface AttemptResult {
   readonly command: string;
   /** Why the job's program could not be started, or null. It is an `AttemptEnd` if the job is not at fault. */
   readonly failure: string | AttemptEnd | null;
+  /** What all processes of the attempt have used together, and how their limits held. */
   readonly together: ProcessesReport;
   /** Whether the job has written anything to its pipes. */
   readonly hasWritten: boolean;

@@ -26,9 +26,9 @@ interface Waiting {
 
 /**
  * Holds the attempts that wait for the capacity of another one. They start without a message from the node, so that no
- * processor is idle between two short jobs. An attempt that has waited for long is left to the node: if the node is
- * dead or stalled, the job may have been cancelled or started elsewhere. If the node starts all successors, 26 % fewer
- * `true` jobs run per second.
+ * processor is idle between two short jobs. An attempt that has waited for long is handed back to the node: if the node
+ * is dead or stalled, the job may have been cancelled or started elsewhere. If the node started all successors, 26 %
+ * fewer `true` jobs would run per second.
  */
 export class Successors {
   readonly #dependencies: SuccessorsDependencies;

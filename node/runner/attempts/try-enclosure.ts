@@ -25,12 +25,12 @@ export interface TrialDependencies extends Omit<StartDependencies, 'enclosures'>
  * @param root the folder of the runner process
  */
 export function createTryEnclosure(dependencies: TrialDependencies, root: string): TryEnclosure {
-  // The remover starts a thread, which most runner processes do not need yet.
+  // `rm` is tried first, because the remover would start a thread that most runner processes do not need yet.
   const remove = (folder: string) =>
     rm(folder, { recursive: true, force: true }).catch(() => void dependencies.remover.remove(folder));
   let trials = 0;
   return async (name, enclose, describe) => {
-    // Trials run at the same time, and the mounts of an attempt are known by its key.
+    // Each trial gets its own attempt number, because trials run concurrently and mounts are named after the attempt.
     trials += 1;
     const key = { job: JOB, attempt: trials };
     const folder = `${root}/trial-${name}`;

@@ -55,10 +55,10 @@ const MOUNT_POINT = '/sys/fs/cgroup';
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 100;
 
-/** Each round may take several milliseconds, in which this process does nothing else. */
+/** The maximum rounds per call of `spread`. Each round may block this process for several milliseconds. */
 const SPREAD_ROUNDS_MAX = 3;
 
-/** The threads of this process count as processes of a group while they are in it. */
+/** The allowance added to `pids.max` for this process's threads, which count while it is inside the group. */
 const OWN_THREADS_MAX = 64;
 
 /**
@@ -69,7 +69,7 @@ export class ControlGroup {
   readonly #files: GroupFiles;
   readonly #place: GroupHierarchies;
   readonly #name: string;
-  /** The hierarchies that this process enters to start others in them. */
+  /** The hierarchies that this process enters temporarily, so that its children start in them. */
   readonly #entered: readonly Hierarchy[];
   /** The hierarchies into which `spread` moves the processes after their start. */
   readonly #later: readonly Hierarchy[];
@@ -159,7 +159,7 @@ export class ControlGroup {
     }
     const enter = [...this.#entered, ...this.#later, ...others].map((hierarchy) => {
       if (!this.#created.includes(hierarchy)) this.#create(hierarchy);
-      // runc would try to manage a group that has the name of a container.
+      // The inner group has the prefix `of-`, because runc would try to manage a group named after a container.
       const outer = this.#folderIn(hierarchy);
       const inner = `${this.#folderIn(hierarchy)}/of-${name}`;
       this.#files.create(inner);
@@ -175,7 +175,7 @@ export class ControlGroup {
     for (const setting of this.#place.version.limits(limits)) {
       try {
         this.#apply(setting);
-        // Programs such as the JVM look for their limits in their own group.
+        // Programs such as the JVM look for their limits in their own group, so the leaf gets them too.
         if (this.#leaf !== '') this.#apply({ ...setting, file: `${this.#leaf.slice(1)}/${setting.file}` });
       } catch (error) {
         errors.set(setting.controller, error as NodeJS.ErrnoException);
@@ -246,8 +246,8 @@ export class ControlGroup {
   }
 
   /**
-   * Whether the processes have changed the group in a way that keeps others out. Version 2 allows no processes beside
-   * inner groups.
+   * Whether the job has created inner groups or enabled controllers for them. The group cannot be reused then, because
+   * version 2 allows no processes beside inner groups.
    */
   get hasInnerGroups(): boolean {
     const folder = this.#folderIn(this.#place.main);
@@ -346,9 +346,9 @@ function unlessGone<Item>(read: () => readonly Item[]): readonly Item[] {
 export function killGroup(files: GroupFiles, folder: string): readonly number[] {
   const first = pidsIn(files, folder);
   if (first.length === 0) return [];
-  // This process is still in the group if it could not leave it.
+  // `cgroup.kill` is avoided if this process could not leave the group, because it would be killed too.
   if (!first.includes(process.pid) && tryWrite(files, `${folder}/cgroup.kill`, '1')) return first;
-  // Processes that cannot fork leave no others behind, so the search ends.
+  // Forking is forbidden first, so that new processes cannot outrun the loop below.
   tryWrite(files, `${folder}/pids.max`, '0');
   const killed = new Set<number>();
   for (let round = 0; round < ROUNDS_MAX; round += 1) {

@@ -56,7 +56,7 @@ export interface GroupVersion {
 
 /** A job that requests no processor still gets this part of one while others compete for it. */
 const CPU_SHARE_MIN_MILLI = 100;
-/** The group of the node has the weight 100, so it gets as much as a job with ten processors, and can always answer. */
+/** The millicores per unit of `cpu.weight`. The node's weight of 100 equals ten processors, so it stays responsive. */
 const MILLI_PER_WEIGHT = 100;
 const PERIOD_US = 100_000;
 /** The kernel charges memory to a group in batches of at most this size. */
@@ -64,6 +64,7 @@ const CHARGED_BYTES = 2 * 1024 * 1024;
 /** The kernel accepts no lower quota. */
 const QUOTA_MIN_US = 1_000;
 
+/** The files of cgroup v1. */
 export const VERSION_1: GroupVersion = {
   version: 1,
   enter: 'tasks',
@@ -100,12 +101,13 @@ export const VERSION_1: GroupVersion = {
       readBytes: io('Read'),
       writtenBytes: io('Write'),
       memoryKills: field(read('memory', 'memory.oom_control'), 'oom_kill') ?? 0,
-      // The kernel does not count how often the limit for memory and swap together was reached.
+      // The kernel does not count hits of the combined memory and swap limit, so a peak near the limit counts as one.
       memoryLimitHits: peak + CHARGED_BYTES > Number(read('memory', 'memory.limit_in_bytes')) ? 1 : 0,
     };
   },
 };
 
+/** The files of cgroup v2. */
 export const VERSION_2: GroupVersion = {
   version: 2,
   enter: 'cgroup.procs',

@@ -85,7 +85,7 @@ export class GroupedProcesses implements JobProcesses {
     try {
       return this.#startInGroup(launch);
     } finally {
-      // An attempt whose program cannot be started is closed during `launch`, and another one may have its group.
+      // An attempt whose program cannot be started is closed during `launch`, and its group may already be reused.
       if (!this.#isClosed) {
         if (this.#options.kind === 'own') this.#settle();
         else this.#settleLater();
@@ -126,7 +126,7 @@ export class GroupedProcesses implements JobProcesses {
   }
 
   hasSurvivors(): boolean {
-    // No process can enter an empty group.
+    // The result is cached, because no process can enter the group once it is empty.
     if (!this.#isEmpty) this.#isEmpty = this.#hasOnlyFirst() || this.#pids()?.length === 0;
     return !this.#isEmpty;
   }
@@ -142,8 +142,8 @@ export class GroupedProcesses implements JobProcesses {
   }
 
   /**
-   * Enforces the limits by measuring, if the controllers have been off. They never count what was allocated before
-   * their return.
+   * Enforces the limits by measuring the processes, if the controllers have been off. Controllers do not count memory
+   * that was allocated before they were turned on again.
    */
   check(): void {
     const { files } = this.#dependencies;
@@ -294,7 +294,7 @@ function usedBetween(before: Counters, after: Counters): CombinedUsage {
   return {
     cpuUserMs: difference(after.cpuUserMs, before.cpuUserMs),
     cpuSystemMs: difference(after.cpuSystemMs, before.cpuSystemMs),
-    // The group keeps the highest peak of all its attempts.
+    // A reused group keeps the highest peak of all its attempts, so the peak is known only if this attempt raised it.
     memoryPeakBytes: peak !== null && peak > (before.memoryPeakBytes ?? 0) ? peak : null,
     readBytes: difference(after.readBytes, before.readBytes),
     writtenBytes: difference(after.writtenBytes, before.writtenBytes),
@@ -313,7 +313,7 @@ function difference(after: number | null, before: number | null): number | null 
 function joinGroups(files: readonly string[], request: EnteringRequest): EnteringRequest {
   const { executable, argv, env } = request;
   const program = [executable, ...argv.slice(1)];
-  // Shells pass on only variables whose names are identifiers.
+  // Shells pass on only variables whose names are identifiers, so any other name needs `withVariables`.
   const isPassedOn = Object.keys(env).every((name) => /^[A-Za-z_]\w*$/.test(name));
   const started = isPassedOn ? { variables: env, argv: program } : withVariables(program, env, 'asTheyAre');
   return {

@@ -21,7 +21,7 @@ const FREE_MAX = 64;
  */
 const REUSED_PEAK_BYTES = 32 * 1024 * 1024;
 
-/** A group can only be removed once its killed processes have ended. */
+/** How long `close` waits for killed processes to end, since a group with processes cannot be removed. */
 const CLOSE_MAX_MS = 2_000;
 const CLOSE_CHECK_MS = 10;
 

@@ -21,7 +21,7 @@ export interface OpenedGroups {
 
 type GroupLauncher = Pick<ProcessLauncher, 'launch'> & JobGroupsDependencies['launcher'];
 
-/** This start always fails with `REFUSED_CODE`, but only once the process was created. */
+/** A probe that always fails at exec. Getting `REFUSED_CODE` proves that the process itself could be created. */
 const REFUSED_START = {
   executable: '/dev/null/program',
   argv: ['program'],

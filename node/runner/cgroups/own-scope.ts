@@ -32,7 +32,7 @@ export async function enterOwnScope(): Promise<void> {
   const signal = AbortSignal.timeout(SCOPE_MS);
   const env = { PATH: process.env['PATH'], XDG_RUNTIME_DIR: `/run/user/${uid}` };
   await readTool(['busctl', ...request], { env, signal });
-  // systemd answers before it has moved the process.
+  // systemd answers before it has moved the process, so we poll until the group has changed.
   while (findGroups('self').unified === group) {
     signal.throwIfAborted();
     await sleep(POLL_MS);

@@ -64,8 +64,8 @@ export function findSharedMemory(root = '/'): SharedMemory | null {
 }
 
 /**
- * Returns whether the group of this process competes for processors as a whole. Otherwise a lower priority also counts
- * against the processes of others.
+ * Returns whether the group of this process competes for processors as a whole. If it does not, lowering the priority
+ * of a process also makes it yield to processes outside the group.
  * @param root replaces `/` in tests
  */
 export function hasOwnCpuGroup(root = '/'): boolean {

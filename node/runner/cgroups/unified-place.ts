@@ -53,7 +53,7 @@ function findDelegated(
   own: string,
   parentPid: number,
 ): { readonly parent: string; readonly leaf: string } {
-  // Only the root has no type. It may contain processes and have controllers.
+  // Only the root group lacks `cgroup.type`. It may have both processes and controllers, so it is used as it is.
   if (!files.exists(join(own, 'cgroup.type'))) return { parent: own, leaf: own };
   const above = dirname(own);
   const isInside = basename(own) === NODE_GROUP || SERVICE_GROUP.test(own);
@@ -61,7 +61,8 @@ function findDelegated(
   if (isInside)
     throw unavailable(`processes of an earlier version run in ${above}; restart the node once they have exited`);
   const leaf = join(own, NODE_GROUP);
-  // A unit that has created the group also prepares the next start, which would otherwise fail.
+  // A service must create the subgroup in its unit. Such a unit also prepares the next start, which would otherwise
+  // fail.
   if (!files.exists(leaf)) {
     if (own.endsWith('.service')) {
       throw unavailable('its service needs Delegate=yes and a subgroup, as in the unit of the packages');

@@ -7,8 +7,8 @@ export interface RunnerOutbox {
   /**
    * Sends a message to the node.
    * @param reserve for an end, the number of attempts that wait in this process. The node supplies further attempts
-   * when it learns of ends, so ends are collected until there are this many. With the default of 0, the message is sent
-   * at once.
+   * when it learns of ends, so ends are batched until there are this many, or for `END_WAIT_MS`. With the default of 0,
+   * any message but a start is sent at once.
    */
   send(message: FromRunner, reserve?: number): void;
 }

@@ -139,6 +139,7 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
+/** A queue of the node's messages that yields to the event loop between starts. See `createTurns`. */
 export interface Turns {
   add(message: ToRunner): void;
   /** Discards waiting messages: their node is gone, and the next one sends its own. */

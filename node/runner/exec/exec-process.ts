@@ -133,7 +133,7 @@ export class ExecProcess {
   /** Kills the process, because the attempt has ended and its folder will soon be removed. */
   jobEnded(): void {
     if (this.#isOver) return;
-    // A command that is complete may itself have made the job end.
+    // A command that has already completed is not marked as interrupted, because it may itself have ended the job.
     if (this.#exit === null || (this.#exit.exitCode !== 0 && this.#openOutputs > 0)) this.#endCause ??= 'jobEnded';
     this.#signal('SIGKILL');
   }
@@ -202,7 +202,7 @@ export class ExecProcess {
   /** Ends what is left of the session after a while, and then the outputs, which a daemon may have kept open. */
   #endSessionLater(delayMs: number): void {
     let isKilled = false;
-    // The client may leave after the first process has ended.
+    // A timer may be running already, if the client leaves after the first process has ended.
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = setInterval(() => {
       const isBusy = this.#hasWritten || this.#isClientSlow;
@@ -239,7 +239,7 @@ export class ExecProcess {
  * @param state whether that process has ended and was reaped
  */
 export function signalSession(leader: number, signal: NodeJS.Signals, state: 'runs' | 'ended'): void {
-  // While a process of the session is left, no other process gets the pid of its leader.
+  // The leader's pid is not reused while the session has processes. So if it is in use again, the session is empty.
   if (state === 'ended' && readProcessStat(leader) !== null) return;
   signalGroup(leader, signal);
   for (const pid of allPidsIfReadable()) {

@@ -36,7 +36,7 @@ export interface Entrance {
   readonly processes: Pick<JobProcesses, 'join'>;
   /** The attempt's folder for temporary files. */
   readonly tmp: string;
-  /** The user of the job, who may open the streams again. It is undefined if that is the user of this process. */
+  /** The job's user, who must own the streams to reopen them. It is undefined if that is the user of this process. */
   readonly owner: StreamOwner | undefined;
   readonly output: Pick<AttemptOutputPipes, 'join'>;
   readonly ending: ExecProcessDependencies['jobEnding'];
@@ -59,7 +59,7 @@ export interface ExecProcessesOptions extends HoldOptions {
   readonly graceMs: number;
 }
 
-/** The processes that clients have started in running attempts, and their connections to the ports of these. */
+/** The processes that clients have started in running attempts, and the clients' connections to the jobs' ports. */
 export class ExecProcesses {
   readonly #dependencies: ExecDependencies;
   readonly #options: ExecProcessesOptions;

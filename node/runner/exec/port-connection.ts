@@ -34,8 +34,8 @@ export function connectToLoopback(port: number): Socket {
 }
 
 /**
- * A TCP connection to a port on the loopback interface of this process's network. Its client sees a command that copies
- * its input to the port, and the answer to its output.
+ * A TCP connection to a port on the loopback interface of this process's network. It speaks the exec protocol with its
+ * client, like netcat: stdin goes to the port, and replies come back as stdout.
  */
 export class PortConnection {
   readonly #client: Duplex;
@@ -80,7 +80,10 @@ export class PortConnection {
     this.#fail('the connection was closed');
   }
 
-  /** Ends the connection after some time, in which the client can read what the job has sent before its end. */
+  /**
+   * Handles the end of the job. If output may remain, the client has `portDrainMs` to read it. Otherwise the connection
+   * ends at once.
+   */
   jobEnded(): void {
     if (this.#phase === 'over' || this.#hasJobEnded) return;
     this.#hasJobEnded = true;

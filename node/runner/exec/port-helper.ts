@@ -28,7 +28,7 @@ function serve(client: Socket): void {
   });
 }
 
-// The whole path may be too long for the address of a socket.
+// The socket gets a relative path, because the full path may be too long for a socket address.
 process.chdir(folder);
 process.umask(0o077);
 server.listen(socketName, () => {

@@ -113,7 +113,7 @@ export function terminalStreams(openTerminal: OpenTerminal, size: PseudoTerminal
     input,
     resize: (changed) => isClosed || resize(changed),
     close() {
-      // The descriptor may belong to another file as soon as the stream is closed.
+      // Resizing and input are disabled first, because the descriptor may be reused as soon as the stream is closed.
       isClosed = true;
       input.close();
       stream.destroy();

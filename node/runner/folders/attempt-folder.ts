@@ -10,7 +10,7 @@ import {
 } from '../../platform/attempts/attempt-layout.ts';
 import type { Assignment } from '../protocol/ports.ts';
 
-/** `brought`: the attempt has a folder that becomes its work folder. `wanted`: it needs an empty one. */
+/** Whether prepared inputs become the work folder (`brought`), or an empty one must be created (`wanted`). */
 export type WorkFolder = 'wanted' | 'brought';
 
 /** What a newly claimed folder contains: nothing, everything except the work folder, or everything. */
@@ -41,7 +41,7 @@ export function prepareFolder(
   // The inputs replace the empty work folder, if there is one.
   if (inputs !== undefined) renameSync(inputs, layout.work);
   if (keptInputs !== undefined) {
-    // Linux needs an empty folder beside the upper layer.
+    // An overlay mount needs an empty `workdir` on the same file system as its upper layer.
     mkdirSync(`${layout.overlay}/work`, { recursive: true, mode: OWN_FOLDER_MODE });
     renameSync(keptInputs, layout.keptInputs);
   }

@@ -185,7 +185,7 @@ export class AttemptStore {
     if (existsSync(overlay)) this.#dependencies.remover.remove(overlay);
   }
 
-  /** Removes the contents of folders that the node may still read. */
+  /** Empties folders. The folders themselves stay, because the node may still read them. */
   emptyFolders(paths: readonly string[]): void {
     const { remover, logger } = this.#dependencies;
     for (const path of paths) {
@@ -220,8 +220,8 @@ export class AttemptStore {
   }
 
   /**
-   * Makes the folder of an attempt without a log a spare one, and returns whether it could. A line in the silent list
-   * replaces the folder.
+   * Keeps the folder of an attempt without a log for reuse, and returns whether that was possible. A line in the
+   * `SilentList` then records the attempt.
    */
   #reuseFolder({ key, layout, ending, bytes, allExited }: Unconfirmed): boolean {
     const { spares, silentList, logger } = this.#dependencies;

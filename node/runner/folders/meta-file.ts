@@ -4,7 +4,7 @@ import type { Incarnation } from '../../../src/base/ids.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { identifyProcess, type ProcessIdentity } from '../processes/process-identity.ts';
 
-/** The process of a job, so that a later runner process can end it if this one dies. */
+/** Identifies the first process of a job, so that it can be killed after a crash of the runner process. */
 export interface Meta extends ProcessIdentity {
   readonly incarnation: Incarnation;
 }

@@ -44,7 +44,7 @@ export function readOutcome(layout: AttemptLayout): Ending | null {
     const { version, boot = THIS_BOOT, ...ending } = stored;
     if (version !== VERSION) return null;
     if (boot === THIS_BOOT || ending.end.outcome !== 'succeeded') return ending;
-    // This file may have reached the disk before the outputs and the log did.
+    // After a reboot a success counts as lost, because this file may have reached the disk without the outputs and log.
     const reason = 'its machine was restarted before its outputs and its log were stored';
     return { ...ending, end: { ...ending.end, outcome: 'lost', reason } };
   } catch {

@@ -3,8 +3,8 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { Remover } from './remover.ts';
 
 /**
- * The factor by which the number of attempts may exceed its limit, so that they are removed in batches. Finding the
- * oldest entry of a map passes all that were deleted before it.
+ * The factor by which the number of attempts may exceed its limit, so that they are removed in batches. Removing one at
+ * a time would be slow, because iterating over a Map has to skip its deleted entries.
  */
 const EXCESS = 1.01;
 /** Attempts do not expire in the order in which they were added, so all are checked at this interval. */
@@ -65,7 +65,8 @@ export function createRetention(
     ageMs: limits.ageMs,
     keeps: (name) => kept.has(name),
     keep(attempt) {
-      // After a crash, an attempt of the silent list may also have a slot or a folder.
+      // After a crash, an attempt in the `SilentList` may also have a slot or a folder, and so be reported twice. A
+      // record without a folder never replaces an earlier one, whose folder would then not be removed.
       if (!attempt.hasFolder && kept.has(attempt.name)) return;
       bytes += attempt.bytes - (kept.get(attempt.name)?.bytes ?? 0);
       kept.set(attempt.name, attempt);

@@ -4,9 +4,8 @@ import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { attemptName, FILE_MODE, parseAttemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 
 /**
- * The attempts that ended without output and were confirmed. Each has a line with its name and end time instead of a
- * folder. When the file has the maximum number of lines it is renamed, replacing the previous old file, and a new one
- * is started.
+ * A file that lists the attempts that ended without any output. Their folders are reused, so each has a line with its
+ * name and end time instead. The file is rotated at the maximum number of lines, and one older file is kept.
  */
 export interface SilentList {
   /** @throws a system error; Fault `diskFull` */

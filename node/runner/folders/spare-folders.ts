@@ -123,7 +123,7 @@ function isUnchanged({ stdout, stderr, outputs, tmp }: AttemptLayout, names: rea
 function isUnusedFolder(path: string, mode: number): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   if (!stats?.isDirectory() || permissions(stats) !== mode) return false;
-  // A folder that was given to the user of one job may not suit the next.
+  // The owner must be unchanged, because the next job may run as a different user.
   return stats.uid === process.getuid?.() && readdirSync(path).length === 0;
 }
 

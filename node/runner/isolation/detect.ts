@@ -56,7 +56,7 @@ export function detectEnclosures(
   }
 
   const networks = openJobNetworks({ logger, launcher }).catch((error: unknown) => String(error));
-  // Without root this starts a thread, which only a machine with the programs for an isolation needs.
+  // This is lazy, because without root it starts a thread, which only a machine with an isolation's programs needs.
   let renames: Promise<FolderRenames> | undefined;
   const openRenames = () => (renames ??= chooseFolderRenames(dirname(folder)));
   const complete = Promise.all([

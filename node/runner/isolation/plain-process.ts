@@ -67,7 +67,7 @@ function userProcess(user: string): Enclose {
       owner: account,
       network: 'ofMachine',
       request: { ...entry.request, executable: argv[0] ?? '', argv, stdin },
-      // The folder opens once the inputs belong to the user.
+      // `giveInputs` opens the attempt's folder once the inputs belong to the user. Further commands wait until then.
       enter: (wanted) => (isAttemptOpen(layout) ? enter(wanted) : { kind: 'notReady' }),
       release: () => closeAttempt(layout),
     };

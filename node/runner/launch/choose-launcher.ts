@@ -35,7 +35,7 @@ export async function chooseLauncher(
  * Returns a launcher for jobs without control groups, whose processes the kernel kills first when memory runs out.
  * Their score is relative to that of this process, so that a protected Pod does not become the first victim on its
  * node.
- * @param priority with `lowest`, many busy processes cannot keep this one from ending them in time
+ * @param priority with `lowest`, many busy processes cannot keep the runner process from ending them in time
  * @throws Error if the system does not support it
  */
 export async function demoteProcesses(
@@ -45,7 +45,7 @@ export async function demoteProcesses(
   const libc = await loadLibc();
   const own = Number(readFileSync(SCORE_FILE, 'latin1'));
   const file = openSync(SCORE_FILE, 'w');
-  // A score is inherited. If it were set after the start, the first children of a job would not have it.
+  // We raise our own score during the launch so that the job inherits it. Set afterwards, it would miss early children.
   function withScore<Result>(launch: () => Result): Result {
     writeSync(file, String(Math.min(own + SCORE_MAX, SCORE_MAX)));
     try {

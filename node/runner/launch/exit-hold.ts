@@ -12,7 +12,7 @@ const LONGEST_HOLD_MS = 300;
 const SHORT_RUN_MS = 20;
 /** The fraction of its duration for which any other process is held. */
 const HOLD_SHARE = 0.02;
-/** Reading the handlers of a process takes about 2 % of this time. */
+/** Signal handlers are examined only for processes that ran this long. Reading them takes about 2 % of this time. */
 const EXAMINED_RUN_MS = 3;
 /**
  * The first and the longest pause between checks of the load; the pauses double. Compilers handle TERM, so in a build
@@ -38,7 +38,7 @@ export function holdExit(exit: ProcessExit, ranMs: number, options: HoldOptions,
   const releaseAfterSignals = (): void => void setImmediate(() => setImmediate(release));
   function check(pauseMs: number = CHECK_MS.first): void {
     const leftMs = latest - performance.now();
-    // Other processes use the processors meanwhile.
+    // The exit is held only while the machine is overloaded, so other processes use the processors meanwhile.
     if (leftMs <= 0 || !isOverloaded()) return releaseAfterSignals();
     setTimeout(() => check(Math.min(2 * pauseMs, CHECK_MS.most)), Math.min(pauseMs, Math.ceil(leftMs)));
   }

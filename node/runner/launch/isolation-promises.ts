@@ -129,7 +129,7 @@ export function brokenPromises(
   const isOwn = (kind: string): boolean =>
     facts.has(kind) && `${kind}:${facts.get(kind)}` !== readlinkSync(`/proc/thread-self/ns/${kind}`);
   const isAllowed = (set: string): boolean => facts.has(set) && (BigInt(`0x${facts.get(set)}`) & ~capabilities) === 0n;
-  // A service has filters of systemd. Linux counts them since 5.9.
+  // We may inherit seccomp filters from systemd, so the job must have more than we do. Linux counts them since 5.9.
   const inherited = /^Seccomp_filters:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1];
   const hasOwnFilter = inherited === undefined || Number(facts.get('Seccomp_filters')) > Number(inherited);
   const promises: readonly (readonly [holds: boolean, otherwise: string])[] = [

@@ -198,7 +198,7 @@ function addActions(libc: Libc, arena: Arena, actions: bigint, request: LaunchRe
   const { isTerminal = false, files = [], stdout, stderr, ownOutput, outputEnds = [] } = request;
   const input = isTerminal ? O_RDWR : O_RDONLY;
   const output = isTerminal ? O_RDWR : O_WRONLY | O_CREAT | O_APPEND;
-  // The descriptors of this process that the paths may name are higher: Node.js itself has more than these open.
+  // Numbering from 0 cannot overwrite a descriptor that a /proc/self/fd path names: Node.js occupies the low ones.
   let next = 0;
   const open = (path: string, flags: number) => libc.addOpen(actions, next++, arena.string(path), flags, 0o600);
   const pass = (path: string, end: number | undefined) =>

@@ -25,8 +25,8 @@ export interface LaunchRequest {
   /** Further files, which are opened for reading as descriptors 3 and up. */
   readonly files?: readonly string[];
   /**
-   * A file for the output of a process that only starts and awaits another. The other process finds `stdout` and
-   * `stderr` as the two descriptors after `files`, so that no third one keeps them open.
+   * A file for the output of a monitor, which only starts and awaits the real program. `stdout` and `stderr` then
+   * become the two descriptors after `files`, so that the monitor's own streams do not keep them open.
    */
   readonly ownOutput?: string;
   /** Set if only KILL and STOP may reach the process until it unblocks the other signals. */

@@ -27,9 +27,9 @@ export interface ContainerStopSignals {
 }
 
 /**
- * Returns processes for which a signal reaches each process in the job's container exactly once. The runtime gets none,
- * because it would repeat the signal for the first process. The services get none, because they have to outlast the
- * job, and are killed with the attempt. While the container starts, all signals but KILL wait.
+ * Wraps an attempt's processes so that a signal reaches each process in the job's container exactly once. The runtime
+ * is not signalled, because it would forward the signal to the first process. Nor are the services, which have to
+ * outlast the job. While the container starts, signals are delayed. KILL is the exception: it reaches all at once.
  */
 export function jobInContainer(
   all: JobProcesses,

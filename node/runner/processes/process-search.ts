@@ -56,7 +56,7 @@ class SearchedProcesses implements JobProcesses {
 
   signal(first: number, name: NodeJS.Signals): void {
     const others = this.#othersOf(first);
-    // Once the first process has ended, another one may have its pid, and lead a group with the same number.
+    // Once the first process has ended, its pid may be reused for another group, so we check before signalling.
     if (!this.#hasFirstEnded || isGroupLeft(first)) signalGroup(first, name);
     for (const pid of others) signalProcess(pid, name);
     if (name !== 'SIGKILL') return;
@@ -93,7 +93,7 @@ class SearchedProcesses implements JobProcesses {
 
   #search(first: number): { readonly found: ReadonlyMap<number, ProcessStat>; readonly isReused: boolean } {
     const childrenOf = openProcessTree();
-    // Once the first process has ended, another one may have its pid. A session keeps the number in use.
+    // Once the first process has ended, its pid may be reused, but only after its whole session has ended too.
     const isReused = this.#hasFirstEnded && readLiveProcess(first) !== null;
     const isOwn = (pid: number, { session }: ProcessStat): boolean =>
       pid === first ? !isReused : (session === first && !isReused) || belongsToFolder(pid, this.#folder);

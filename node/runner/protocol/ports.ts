@@ -46,8 +46,8 @@ export interface Assignment {
   /** A folder on the runner's disk that becomes the job's work folder; when absent, an empty one is created. */
   readonly inputs?: string;
   /**
-   * A folder on the same disk that is mounted below `inputs`, so that the job sees its files but cannot change them. It
-   * is allowed only for an isolation that `OfferedIsolations.overlays` names.
+   * A folder on the same disk that becomes the lower layer of an overlay with `inputs` on top, so that the job sees its
+   * files but cannot change them. It is allowed only for an isolation that `OfferedIsolations.overlays` names.
    */
   readonly keptInputs?: string;
   /**

@@ -77,7 +77,7 @@ export async function chooseMakeInputPipe(): Promise<MakeInputPipe> {
 /** @throws a system error */
 export function makeNamedInputPipe(path: string): InputPipe {
   makeFifo(path);
-  // Opening a pipe write-only blocks while it has no reader.
+  // The pipe is opened for reading too, because it cannot be opened write-only while it has no reader.
   return { to: openSync(path, O_RDWR | O_NONBLOCK), path, opened: () => removeName(path) };
 }
 

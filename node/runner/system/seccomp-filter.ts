@@ -1,5 +1,4 @@
-/** The instructions of seccomp filters, which are programs in classic BPF. */
-
+/** An instruction of a seccomp filter, which is a program in classic BPF. */
 export type Instruction = readonly [code: number, jumpTrue: number, jumpFalse: number, value: number];
 
 /** The decisions of a filter. An error number is added to `REFUSE`. */

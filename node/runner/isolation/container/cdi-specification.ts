@@ -4,7 +4,7 @@ import type * as Yaml from 'yaml';
 import { z } from 'zod';
 import { checkInput } from '../../../../src/base/check-input.ts';
 
-/** Files of the Container Device Interface (CDI), which describe what a container needs to use a device. */
+// Reads files of the Container Device Interface (CDI), which describe what a container needs to use a device.
 
 const path = z.string().min(1);
 const id = z.int().nonnegative();
@@ -18,7 +18,7 @@ const deviceNode = z.strictObject({
   major: id.nullish(),
   minor: id.nullish(),
   fileMode: id.nullish(),
-  // Containers have no device controller that could enforce less.
+  // Read and write are required, because narrower permissions cannot be enforced without a device controller.
   permissions: z
     .string()
     .refine((allowed) => allowed === '' || (allowed.includes('r') && allowed.includes('w')), 'must include r and w')
@@ -77,7 +77,7 @@ export type Specification = z.output<typeof specification>;
  * @throws a Rejection that names the field at fault, or the error of the system or of the YAML parser
  */
 export function readGpuSpecification(file: string): Specification | null {
-  // Most machines have no such files, and do not load the parser.
+  // The parser is loaded lazily, because most machines have no CDI files.
   const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
   // JSON is YAML, too. In version 1.1, a mode such as 0660 is octal.
   const content: unknown = yaml.parse(readFileSync(file, 'utf8'), { version: '1.1' });

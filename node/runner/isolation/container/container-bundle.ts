@@ -78,7 +78,7 @@ export interface ContainerBundleOptions {
   readonly system: SystemFiles;
   readonly seccomp: ContainerSeccomp;
   readonly deviceFiles: DeviceFiles;
-  /** The user of another container, which replaces that of this one. */
+  /** The user to run as instead of the container's own. Helpers borrow the user of the job's container. */
   readonly borrowedUser?: ContainerUser;
 }
 
@@ -160,7 +160,7 @@ function makeVolumes(
   }
   const paths = new Set(volumes.map((path) => posix.resolve('/', path)));
   const own = [...paths].filter((path) => !PROVIDED.test(path));
-  // A volume is mounted before those inside it.
+  // The paths are sorted so that a volume is mounted before the volumes inside it.
   return own.toSorted().flatMap((destination, index) => {
     const replaced = privileged ? findEmptyFolder(system, destination) : null;
     if (replaced === null && !isMissing(system, destination)) return [];
@@ -188,7 +188,7 @@ function isMissing(system: SystemFiles, path: string): boolean {
     pathInside(system, path);
     return false;
   } catch (error) {
-    // Without root, a closed folder of another user cannot be searched. An empty volume could hide its files.
+    // Without root, another user's folder may be unreadable. It counts as present, so that no empty volume hides it.
     return errorCode(error) === 'ENOENT';
   }
 }

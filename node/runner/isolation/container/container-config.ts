@@ -131,7 +131,7 @@ export function processConfig(
   const { uid, gid, additionalGids } = user;
   return {
     terminal: terminal === 'ofRuntime',
-    // With its primary group among these, a setgid program cannot take the user out of that group.
+    // The primary group is also a supplementary group, so that a setgid program cannot take the user out of it.
     user: { uid, gid, additionalGids: [...new Set([gid, ...additionalGids])] },
     args: command,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
@@ -156,7 +156,6 @@ function mount(type: string, destination: string, options: readonly string[]): M
 
 /**
  * Parses lines of the form `NAME=VALUE`. The last line for a name applies, and a name alone sets nothing.
- * @param lines `NAME=VALUE` each; the last one of a name applies, and a name alone sets nothing
  */
 export function variablesOf(lines: readonly string[]): Record<string, string> {
   return Object.fromEntries(

@@ -6,7 +6,7 @@ export interface ContainerRuntime {
   readonly kind: 'crun' | 'runc';
   readonly executable: string;
   readonly options: readonly string[];
-  /** The program `nsenter`, by which others see the mounts of a container. */
+  /** The path of `nsenter`, with which further processes enter the mount namespace of a container. */
   readonly enterMounts: string;
   /** The folders of the machine that the runtime must not see. */
   readonly hidden: readonly string[];

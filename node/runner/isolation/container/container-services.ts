@@ -70,7 +70,8 @@ function awaitedPorts({ container: { image, env }, kind }: ServiceContainer): re
   // As in gitlab-runner, the name may have any case.
   const named = Number(variables.find(([name]) => name.toUpperCase() === 'HEALTHCHECK_TCP_PORT')?.[1]);
   if (Number.isInteger(named) && named >= 1 && named <= HIGHEST_PORT) return [named];
-  // A server may open its other ports before it is ready. A Docker daemon opens only one, which depends on TLS.
+  // For an ordinary service only the lowest port counts, because it may open the others before it is ready. A Docker
+  // daemon opens one of its ports, depending on TLS, so for the other kinds any port counts.
   return image.ports.toSorted((a, b) => a - b).slice(0, kind === 'ordinary' ? 1 : PORTS_MAX);
 }
 
@@ -94,7 +95,7 @@ export function hostsFileOf(names: readonly string[]): string {
 
 /** How long a job waits for a service that does not open its port, in tenths of a second. */
 const TRIES = 300;
-/** How much of the output of each service is shown. After a job has run, its own error must stay in sight. */
+/** The number of lines shown of each service's output: fewer after a job has run, to keep its own error in sight. */
 const LOG_LINES = { beforeJob: 50, afterJob: 15 };
 const LOG_BYTES = 32 * 1024;
 const BASE64_LINE = /^\s*(?:[\w+/=-]{4})+\s*$/;

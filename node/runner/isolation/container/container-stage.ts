@@ -28,7 +28,10 @@ export interface StagedContainers {
   readonly hasOverlay: boolean;
 }
 
-/** Where the containers of an attempt start: their images are mounted there, and their bundles are in `MEMORY`. */
+/**
+ * A stage is the mount namespace in which the containers of an attempt start. Their images are mounted there, and their
+ * bundles are in `MEMORY`.
+ */
 export interface ContainerStage {
   readonly process: ContainerProcess;
   /** The user who may open the job's streams again. See `LaunchPreparation`. */

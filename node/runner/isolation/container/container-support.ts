@@ -73,7 +73,7 @@ export async function detectContainers(
     const makeStage = createRootStages({ mountPrivately, seccomp }, runtime);
     return await ifWorking({ ...common, networks, makeStage }, tryEnclosure);
   }
-  // The daemon of docker stores images in folders of root.
+  // Without root only podman works, because the Docker daemon stores images in root's folders.
   if (engine.kind !== 'podman') return 'install podman';
   const attributes = await loadExtendedAttributes();
   const isOpaque = (layer: string): boolean => attributes.get(layer, OPAQUE_ATTRIBUTE) !== null;
@@ -92,7 +92,7 @@ async function ifWorking(
   dependencies: ContainerDependencies,
   tryEnclosure: TryEnclosure,
 ): Promise<FoundIsolation | string> {
-  // The whole folder of a trial is removed afterwards.
+  // This remover does nothing, because the whole folder of a trial is removed afterwards.
   const remover = { remove: () => true };
   const programs = TRIAL_PROGRAMS.filter((path) => existsSync(path)).map(
     (path) => ({ source: path, destination: path, access: 'readOnly' }) as const,

@@ -147,13 +147,13 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
       if (!existsSync(pidFile(layout, JOB))) return { kind: 'notReady' };
       entered += 1;
       const file = `${MEMORY}/entering-${entered}.json`;
-      // The folder in memory is seen only by the processes of the job's mount namespace.
+      // `MEMORY` is private to the job's mount namespace, so the file is written through /proc/PID/root.
       writeFileSync(`/proc/${first}/root${file}`, JSON.stringify(enteringProcess(stage.process, images.job, further)), {
         mode: FILE_MODE,
       });
       const inside = [...callAt(FIRST_FILE), 'exec', '--process', file, JOB];
       const enter = [runtime.enterMounts, '--target', String(first), ...stage.namespaces, '--'];
-      // For a terminal, the runtime makes another one in the container.
+      // A terminal needs no change of owner, because the runtime creates a new one inside the container.
       const argv = [...enter, ...(hasTerminal(further) ? [] : stage.giveStreams), ...inside];
       return {
         kind: 'ready',
@@ -230,12 +230,12 @@ function makeStage(
     mkdirSync(path, OWN_FOLDER_MODE);
   }
   if (assignment.spec.buildsFolder === true) mkdirSync(buildsMountPoint(layout), OWN_FOLDER_MODE);
-  // Images are not removed while an attempt names them.
+  // This file protects the images from eviction while the attempt uses them.
   writeFileSync(`${folder}/images`, containers.map(({ image }) => image.id).join('\n'));
   const hostNames = services.flatMap((service) => service.hostNames);
   const ofAll = [...networkFiles(folder, [job.hostname, ...hostNames]), ...sharedBuildsFolder(all)];
   const certificates = isPrivileged(assignment.spec) ? [makeCertificateFolder(folder)] : [];
-  // The daemon resolves the paths of `docker run --volume`.
+  // Privileged services see the work folder, because a Docker daemon resolves the paths of `docker run --volume`.
   const ofDaemon = [{ source: layout.work, destination: ISOLATED_PATHS.work }, ...ofAll, ...certificates];
   return dependencies.makeStage({
     job: { ...job, gpus, shared: [...job.shared, ...ofAll, ...certificates] },

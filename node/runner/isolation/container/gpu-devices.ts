@@ -39,7 +39,7 @@ export function findGpus({ logger }: Dependencies, folders: readonly string[] = 
       try {
         return gpusIn(path);
       } catch (err) {
-        // The YAML parser quotes the file in further lines.
+        // Only the first line is kept, because the YAML parser quotes the file in the following lines.
         problems.push(`${path} is not used: ${errorMessage(err).replace(/:?\n.*/s, '')}`);
         return [];
       }

@@ -78,7 +78,7 @@ function mountOf({ hostPath, containerPath, type, options }: DeviceMount): Mount
 }
 
 function mountOfDevice({ path, hostPath }: DeviceNode): MountConfig {
-  // A missing device is the fault of the machine; an error of the runtime would fail the job.
+  // A missing device must throw here, where it counts as the machine's fault. In the runtime it would fail the job.
   statSync(hostPath || path);
   return { type: 'bind', source: hostPath || path, destination: path, options: ['bind', 'nosuid', 'noexec'] };
 }

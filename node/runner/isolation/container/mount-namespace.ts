@@ -77,7 +77,7 @@ export type MountPrivately = (mounts: PrivateMounts) => MountNamespace;
 export async function createMountPrivately(): Promise<MountPrivately | string> {
   const calls = await loadCalls();
   const original = openSync(OWN_NAMESPACE, 'r');
-  // Entering a namespace changes the working directory.
+  // Entering a namespace changes the working directory, so it is kept open to return to it.
   const folder = openSync('.', constants.O_RDONLY | constants.O_DIRECTORY);
 
   const restore = (): boolean =>
@@ -95,7 +95,7 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
     let namespace: number;
     let isOpen = true;
     try {
-      // A disk that is unmounted outside disappears here, too; otherwise it would stay in use.
+      // Slave propagation lets unmounts on the host reach this namespace, which would otherwise keep the disk in use.
       calls.expect('mount', calls.mount({ source: 'none', at: '/', type: '', flags: MS_REC | MS_SLAVE, data: '' }));
       calls.expect('mount', calls.mount({ source: 'none', at: MEMORY, type: 'tmpfs', flags: 0, data: MEMORY_OPTIONS }));
       for (const file of bound) {
@@ -114,7 +114,7 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
     }
     return {
       inside(action) {
-        // Threads that were started since the last time share the working directory, which makes the next call fail.
+        // `setns` fails while other threads share the working directory, as newly started ones do, so we unshare again.
         calls.expect('unshare', calls.unshare(CLONE_FS));
         calls.expect('setns', calls.setNamespace(namespace, CLONE_NEWNS));
         try {
@@ -151,7 +151,7 @@ function mountOverlay(calls: Calls, { layers, folder, name }: Overlay): void {
   calls.expect('chdir', calls.changeFolder(`${folder}/layers`));
   const data = `lowerdir=${layers.map((_, index) => index).join(':')},upperdir=../upper,workdir=../work`;
   const mount = { source: name, at: mountPoint(folder), type: 'overlay', flags: MS_NODEV };
-  // Nothing of the job needs to survive a crash of the machine. Linux before 5.10 does not know `volatile`.
+  // `volatile` skips syncs, because nothing of the job needs to survive a crash. Linux before 5.10 lacks the option.
   if (calls.mount({ ...mount, data: `volatile,${data}` }) === 0) return;
   calls.expect('mount', calls.mount({ ...mount, data }));
 }

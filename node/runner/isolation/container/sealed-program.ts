@@ -42,7 +42,7 @@ export async function sealProgram(path: string): Promise<SealedProgram> {
       // With vm.memfd_noexec=2, such files cannot be executed.
       if ((fstatSync(file).mode & 0o111) === 0) return null;
       if (control(file, F_ADD_SEALS, ALL_SEALS) !== 0) return null;
-      // No program can be started while it is open for writing.
+      // The copy is reopened read-only, because a file that is open for writing cannot be executed.
       return openSync(`/proc/self/fd/${file}`, 'r');
     } finally {
       closeSync(file);

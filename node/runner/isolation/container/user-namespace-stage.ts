@@ -177,7 +177,7 @@ function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): 
   throw new Rejection('invalidRequest', `its user or group ${unknown} needs more subordinate ids on this machine`);
 }
 
-/** Returns the files of subordinate ids to the user of the node, who could not even read them otherwise. */
+/** Changes the owner of files with subordinate ids to the user of the node, who could not even read them otherwise. */
 function reclaimFiles(
   { logger, runHelper }: Pick<UserNamespaceStageDependencies, 'logger' | 'runHelper'>,
   { within, layout }: { readonly within: readonly string[]; readonly layout: AttemptLayout },

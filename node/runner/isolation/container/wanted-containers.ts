@@ -8,7 +8,7 @@ import type { WantedContainer } from './container-bundle.ts';
 import type { SharedPath } from './container-config.ts';
 import { buildsMountPoint, CONTAINERS, variablesFile } from './container-start.ts';
 
-/** What the spec of a job asks of the job's own container and of those of its helper. */
+// Derives the settings of the job's container and of its helper's containers from the spec.
 
 const { work: WORK, outputs: OUTPUTS } = ISOLATED_PATHS;
 const COMMAND_LINE = '/quorate/command-line';
@@ -79,7 +79,7 @@ function commonSettings({ assignment, layout, wanted }: JobInImage): CommonSetti
       { source: layout.outputs, destination: OUTPUTS },
     ],
   };
-  // The runtime would not start a container with a folder that is gone.
+  // The command line is left out if its folder is gone, because the runtime would refuse to start the container.
   if (commandLine === undefined || !existsSync(commandLine)) return settings;
   const folder: SharedPath = { source: commandLine, destination: COMMAND_LINE, access: 'readOnly' };
   return { ...settings, shared: [...settings.shared, folder], commandLine: COMMAND_LINE };

@@ -8,8 +8,8 @@ import { loadLibc } from '../../system/libc.ts';
 const CLONE_NEWNET = 0x40000000;
 
 /**
- * An option that shows that pasta filters packets for loopback addresses, because it was added a few months after the
- * filter. Debian's pasta does not know its version.
+ * A pasta with this option also filters packets for loopback addresses, since the option was added a few months after
+ * the filter. We test for the option because Debian's pasta does not report its version.
  */
 const LATER_OPTION = '--map-host-loopback';
 
@@ -56,7 +56,7 @@ export async function createInNetworkOf(): Promise<InNetworkOf> {
   return (pid, launch) => {
     const network = openSync(`/proc/${pid}/ns/net`, 'r');
     try {
-      // The process may have ended, and another one may have its pid.
+      // The process may have ended and its pid been reused, so we check that this is not the machine's own network.
       if (fstatSync(network).ino === ownInode)
         throw new Fault('runnerUnavailable', `process ${pid} is in the network of this machine`);
       if (setNamespace(network, CLONE_NEWNET) !== 0)

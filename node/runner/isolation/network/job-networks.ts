@@ -14,7 +14,7 @@ import { type HolderDependencies, type HolderListener, startHolder } from './nam
 import { forwardingOptions, readResolver } from './resolver.ts';
 
 const SHELL = '/bin/sh';
-/** What the command of `JobNetwork.enter` prints if it cannot start the other one. */
+/** The message that the wrapper from `JobNetwork.enter` prints if the network could not be created. */
 export const NO_NETWORK = 'its network could not be made';
 /**
  * The maximum number of unused networks. They are kept for the next jobs, since making one takes longer than starting a
@@ -303,7 +303,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       end() {
         if (!namespace.isOver) end();
         namespace.isOver = true;
-        // The socket would keep the namespace open.
+        // The relay is closed too, because its socket would keep the namespace alive.
         relay?.close();
       },
     };
@@ -311,8 +311,8 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
   }
 
   /**
-   * Serves the job API to nested networks, which pasta does not: it serves the API only on the loopback interface. This
-   * socket is in the job's network too, and pasta lets no connection into that.
+   * Serves the job API to nested networks, because pasta serves it only on the loopback interface. Listening on all
+   * addresses is safe: the socket is in the job's network, and pasta forwards no connections into that network.
    * @returns null on a failure, which matters only to a job whose nested containers use the API
    */
   #serveNested(pid: number, { host, port }: ApiTarget): Server | null {
@@ -370,7 +370,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
 const HOLD = 'read -r pid rest <self/stat && echo "$pid" && exec cat';
 
 /**
- * Returns null if the process is in another network than this one, and otherwise the problem. Jobs may join only a
+ * Returns null if the process is in a network other than the machine's, and otherwise the problem. Jobs may join only a
  * separate network.
  */
 function whyNotSeparate(pid: number): string | null {

@@ -55,7 +55,7 @@ export function startHolder(
     const pid = launcher.launch(request, {
       failed: end,
       exited() {
-        // The child of a pasta that has failed waits for its signal for ever, and does not read the input.
+        // If pasta fails, its child waits for ever for a signal from it and ignores the input, so the child is killed.
         if (!isReady && pid !== null && isGroupLeft(pid)) signalGroup(pid, 'SIGKILL');
         end(errors.read().trim());
       },

@@ -49,7 +49,7 @@ async function moveEntries(source: FileHandle, target: FileHandle): Promise<void
     try {
       await rename(from, to);
     } catch (error) {
-      // A read-only folder cannot get another parent either.
+      // A lower-layer folder (EXDEV) or a read-only folder (EACCES) cannot be renamed, so it is moved entry by entry.
       if (errorCode(error) !== 'EXDEV' && errorCode(error) !== 'EACCES') throw error;
       await moveByEntries(from, to);
     }

@@ -10,8 +10,8 @@ import { loadTrapCalls, type SeccompNotification, type TrapCalls } from './trap-
 
 /**
  * The thread of `RenameTrap`. It lets the rename of a file continue at once, and passes that of a folder to the main
- * thread. It has the filter itself, so that the processes which it starts inherit it, and must therefore rename
- * nothing.
+ * thread. The thread installs the seccomp filter on itself, so that the processes it starts inherit the filter. It must
+ * therefore never rename anything: it would wait for its own answer.
  */
 
 export interface RenameThreadData {
@@ -121,12 +121,12 @@ function orNull<Result>(action: () => Result): Result | null {
   try {
     return retryOnEmfile(action);
   } catch {
-    // A process can end or pass invalid arguments at any time. That concerns only its own call, which Linux then
-    // judges.
+    // A process can end or pass invalid arguments at any time. That affects only its own rename, which we
+    // then leave to the kernel.
     return null;
   }
 }
 
 assert(parentPort !== null, 'this module is the entry file of a thread');
-// A bundle cannot await here. A failure ends the thread with an error.
+// The bundled program cannot use top-level await. A failure ends the thread with an error.
 void run(parentPort, workerData as RenameThreadData);

@@ -55,12 +55,12 @@ export async function openRenameTrap(folder: string): Promise<RenameTrap | strin
     server: calls.listen(folder, SOCKET_NAME),
   };
   const wake = (): void => void writeSync(data.wake, WAKE);
-  // The thread blocks in a system call, for which the exit would wait.
+  // The thread blocks in a system call and would keep the process from exiting, so it is woken and told to end.
   process.once('exit', () => {
     slot.close();
     wake();
   });
-  // With a cache of compiled code in its environment, the thread would rename a file.
+  // The environment is empty, because a compile cache would make the thread rename a file and block on its own filter.
   const options = { name: 'renames', workerData: data, env: {}, trackUnmanagedFds: false };
   const thread = new Worker(new URL('./rename-thread.ts', import.meta.url), options);
   try {

@@ -191,7 +191,7 @@ export async function loadTrapCalls(): Promise<TrapCalls> {
         for (let tries = 1; ; tries += 1) {
           const result = syscall(SYS_OPENAT2, BigInt(opened), text.address, how, BigInt(how.length));
           if (result >= 0 || lastError() === 'EMFILE') return expect('openat2', result);
-          // Linux does not follow `..` in a root while anything on the machine is being renamed or mounted.
+          // Resolving `..` fails with EAGAIN while anything on the machine is being renamed or mounted, so we retry.
           if (lastError() !== 'EAGAIN' || tries === LOOKUP_TRIES) return null;
         }
       } finally {

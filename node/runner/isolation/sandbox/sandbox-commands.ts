@@ -88,7 +88,7 @@ export function startCommand(
 
 export function capabilityOptions(account: SandboxAccount): readonly string[] {
   if (account !== null) return ['--cap-drop', 'ALL', ...CAPABILITIES_TO_SWITCH];
-  // In the network of a job the user of this process is called root.
+  // The network's user namespace maps this process's user to root, so the sandbox maps it back to its real ids.
   return ['--unshare-user', '--uid', String(process.getuid?.()), '--gid', String(process.getgid?.())];
 }
 

@@ -69,7 +69,7 @@ function mountOptions({ path, as }: ShownFolder, all: readonly ShownFolder[], co
       return source === null ? emptyAt(path) : ['--ro-bind', source, path];
     }
     case 'empty': {
-      // A copy lacks private folders, and bwrap cannot add one to it.
+      // A copy lacks private folders and is mounted read-only, so the mount point is created in the copy first.
       for (const parent of all.filter((folder) => isWithin(path, folder.path))) {
         const source = copy.pathOf(parent.path);
         if (source !== null) mkdirSync(source + path.slice(parent.path.length), { recursive: true });

@@ -61,7 +61,7 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
     const path = wanted.env['PATH'] ?? '';
     const [name = ''] = command;
     const found = findProgram(name, wanted, layout);
-    // A symbolic link among the inputs may lead to a path that exists only in the sandbox.
+    // A job with inputs is tried anyway, because a symlink among them may lead to a path that only the sandbox has.
     if (found.kind === 'notFound' && assignment.inputs === undefined) return refused(commandNotFound(name));
     let network: JobNetwork | null = null;
     try {

@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs
 import { errorCode, Rejection } from '../../../../src/base/errors.ts';
 import { pathInside, type SystemFiles } from './path-inside.ts';
 
-/** Who a program in a container is, as its system defines it. */
+/** The user as which a container's program runs, as /etc/passwd and /etc/group of its image define it. */
 export interface ContainerUser {
   /** The user's name, or null for a number without an entry. */
   readonly name: string | null;
@@ -21,7 +21,7 @@ const ID_MAX = 2 ** 32 - 2;
 const TABLE_BYTES_MAX = 4 * 1024 * 1024;
 /** The error codes for opening a socket or a device, and for following links that lead nowhere. */
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(['ENXIO', 'EACCES', 'ELOOP', 'ENAMETOOLONG']);
-/** Opening a pipe must not wait for a process that writes to it. */
+/** `O_NONBLOCK` is set because an image may have a FIFO in place of the file, and opening that would block. */
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
 /**

@@ -83,7 +83,7 @@ export function withVariables(
   const names = Object.keys(env);
   const variables = Object.fromEntries(names.map((name, index) => [neutral(index), env[name] ?? '']));
   const assignments = names.map((name, index) => `${quote(name)}=\${${neutral(index)}}`).join(' ');
-  // `env` would take a program with this character in its name for an assignment.
+  // `env` would mistake a program with `=` in its name for an assignment, so a shell starts such a program.
   const program = command[0]?.includes('=') === true ? [SHELL, '-c', 'exec "$@"', SHELL, ...command] : command;
   const reset = signals === 'reset' ? ['--default-signal'] : [];
   const folder = cwd === undefined ? [] : [`--chdir=${cwd}`];

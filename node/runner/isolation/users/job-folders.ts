@@ -70,7 +70,7 @@ export function closeAttempt({ root }: Pick<AttemptLayout, 'root'>): void {
 }
 
 /**
- * Gives the temporary folder and the standard input to the user of the job.
+ * Makes the job's user the owner of the temporary folder and of the file for standard input.
  * @throws a system error
  */
 export function giveStreams(
@@ -83,7 +83,8 @@ export function giveStreams(
 }
 
 /**
- * Gives the folders of a job to its user, except for what `giveInputs` does.
+ * Makes the job's user the owner of the work and output folders, and of the folders down to `cwd`. `giveInputs` handles
+ * their contents.
  * @param cwd inside the work folder
  * @throws a system error
  */

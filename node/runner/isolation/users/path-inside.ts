@@ -2,7 +2,7 @@ import { lstatSync, readlinkSync, type Stats } from 'node:fs';
 
 const LINKS_MAX = 40;
 
-/** The files of a system. */
+/** A root file system, such as an image, given as one folder or as the layers of an overlay. */
 export interface SystemFiles {
   /** The root of the system, or the folders that an overlay would merge, the topmost first. */
   readonly layers: readonly string[];
@@ -15,7 +15,7 @@ type Entry =
   | { readonly kind: 'link' | 'other'; readonly path: string };
 
 /**
- * Returns the path on this machine of a file in the system. It follows symbolic links as a process inside would.
+ * Resolves a path inside a root file system to a path on the host. It follows symbolic links as a process inside would.
  * @throws a system error
  */
 export function pathInside({ layers, isOpaque = () => false }: SystemFiles, path: string): string {
