@@ -18,7 +18,7 @@ function show(page: VNode): void {
 
 async function start(): Promise<void> {
   const notice = document.querySelector('#not-loaded');
-  // The API at the root of this host may be that of another cluster.
+  // Under a path prefix the console does not start, because the API at the root of this host may be another cluster's.
   if (hasPathPrefix()) return notice?.removeAttribute('id');
   notice?.remove();
   if (isBackFromProvider()) return finishSingleSignOn().catch((error: unknown) => show(<LoginPage error={error} />));

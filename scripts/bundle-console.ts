@@ -78,7 +78,7 @@ function bundleWorkers(): Plugin {
 /** Returns the files that a chunk imports directly or indirectly, so that the browser can request them all at once. */
 function importsOf(main: OutputChunk, chunks: readonly OutputChunk[]): ReadonlySet<string> {
   const names = new Set(main.imports);
-  // The loop also visits the names that it adds.
+  // Iterating a Set also visits the names that the loop adds, so this finds the indirect imports too.
   for (const name of names) {
     const chunk = chunks.find(({ fileName }) => fileName === name);
     for (const imported of chunk?.imports ?? []) names.add(imported);

@@ -6,9 +6,9 @@ import { CONSOLE_BUNDLE } from '../node/server/http/routes/console-files.ts';
 import { bundleConsole } from './bundle-console.ts';
 
 /**
- * Bundles the program and its packages into a few files, which `scripts/quorate` starts as it starts the sources. A
- * bundle starts with a third of the processor time, because Node neither removes types nor opens hundreds of files.
- * The files are CommonJS: an `import` of one of Node's modules would also load all that it provides on demand.
+ * Bundles the program and its packages into a few files, which `scripts/quorate` starts in the same way as the sources.
+ * A bundle starts with a third of the processor time, because Node neither strips types nor opens hundreds of files.
+ * The files are CommonJS, because an `import` of a built-in module would also load all its lazily loaded parts.
  */
 
 const ROOT = join(import.meta.dirname, '..');
@@ -50,8 +50,8 @@ export async function bundleProgram(folder: string): Promise<void> {
 
 /**
  * Writes the program without its console, in rounds: the threads and processes that one bundle starts are the entry
- * points of the next. They share no files with the command line, because they keep all source text that they have
- * loaded in memory.
+ * points of the next bundle. They share no files with the command line, because each thread or process keeps all source
+ * text that it has loaded in memory.
  */
 async function bundleModules(folder: string): Promise<void> {
   const modules = join(folder, MODULES);
@@ -158,6 +158,6 @@ if (import.meta.main) {
   }
   if (flag === undefined) await bundleProgram(resolve(folder));
   else await bundleModules(resolve(folder));
-  // The program is started with the Node of this checkout.
+  // The symlink makes the program start with the Node of this checkout.
   await symlink(await realpath(join(ROOT, 'node_modules')), join(folder, 'node_modules'));
 }

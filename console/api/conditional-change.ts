@@ -1,11 +1,12 @@
 import { ApiError } from '../../src/client/http/client-error.ts';
 
-/** The query of a request that changes settings. */
+/** The query parameter that makes a change conditional: `ifIndex` is the log index that the settings must have. */
 export type ChangeCondition = { readonly ifIndex?: number };
 
 /**
- * Makes a change only if the object still has this index. A cluster whose level is too low cannot check that, so the
- * caller must have compared the settings just before.
+ * Makes a change only if the object's settings still have the given index. A cluster whose level is too low cannot
+ * check the index. The change is then repeated unconditionally, so the caller must have compared the settings just
+ * before.
  * @param index The index of the settings that the caller has seen, or null if the object had none.
  */
 export async function changeIfCurrent<Result>(

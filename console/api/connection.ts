@@ -7,7 +7,7 @@ const CHECK_MS = 2000;
 const CHECK_TIMEOUT_MS = 8000;
 
 const RELOADED_AT = 'quorate.reloadedAt';
-/** A file that is still missing after a reload must not cause an endless loop. */
+/** The shortest time between two reloads, so that a file that stays missing does not cause a tight reload loop. */
 const RELOAD_PAUSE_MS = 30_000;
 const RELOAD_RETRY_MS = 2000;
 
@@ -25,8 +25,8 @@ export async function checkSession(): Promise<SessionCheck> {
 }
 
 /**
- * Follows the events while the tab is visible, and checks the session at intervals. A stream starts at an index from
- * before the reads of the pages, so they miss no change.
+ * Follows the events while the tab is visible, and checks the session at intervals. Each event stream starts at a log
+ * index from before the pages read their data, so the pages miss no change.
  * @param first The session as it was read before the first page was shown.
  */
 export async function stayConnected(first: SessionView, report: (check: SessionCheck) => void): Promise<never> {
@@ -68,14 +68,14 @@ function untilNextCheck(): Promise<void> {
   });
 }
 
-/** Returns whether an error is that of a failed `import()`, in the words of Chromium, Firefox or Safari. */
+/** Returns whether an error comes from a failed `import()`, judging by the messages of Chromium, Firefox and Safari. */
 export function isMissingCode(error: unknown): boolean {
   return error instanceof TypeError && /dynamically imported module|Importing a module script/.test(error.message);
 }
 
 /**
- * Reloads the page as soon as the node answers. After an upgrade, a node no longer has the files of the version that
- * this page runs.
+ * Reloads the page as soon as the node answers, because an upgraded node no longer has the files of the version that
+ * this page runs. Does nothing within `RELOAD_PAUSE_MS` of the last reload.
  */
 export async function reloadForNewCode(): Promise<void> {
   if (Date.now() - Number(sessionStorage.getItem(RELOADED_AT)) < RELOAD_PAUSE_MS) return;

@@ -5,11 +5,11 @@ import { storedKey } from './session-key.ts';
 /** How long the URL of a downloaded file stays valid. The browser has begun to save the file by then. */
 const KEEP_MS = 60_000;
 
-/** Saves what a link to the API leads to. The browser would follow the link without the key of the login. */
+/** Downloads the target of a link to the API. If the browser followed the link itself, it would omit the login key. */
 export async function downloadWithLogin(link: HTMLAnchorElement): Promise<void> {
   const response = await fetch(link.href, { headers: { authorization: `Bearer ${storedKey() ?? ''}` } });
   if (!response.ok) throw new ApiError((await response.json()) as Problem, location.origin);
-  // With another type, the file could run as a page of this origin.
+  // The media type is forced, because a type such as HTML would let the file run as a page of this origin.
   const href = URL.createObjectURL(new Blob([await response.blob()], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), { href, download: fileNameOf(link) }).click();
   setTimeout(() => URL.revokeObjectURL(href), KEEP_MS);

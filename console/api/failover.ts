@@ -14,7 +14,10 @@ export function addressAt(member: string): string {
   return new URL(location.pathname + location.search, member).href;
 }
 
-/** Opens this page at a member on the same host that answers and has a quorum, if there is one. */
+/**
+ * Opens this page at another member on the same host that answers and has a quorum, if there is one. The probe fails at
+ * a member without a quorum, because that member omits the header that allows cross-origin requests.
+ */
 export async function moveToOther(others: SessionView['others']): Promise<void> {
   const probes = others
     .filter(({ url, isAlive }) => isAlive && isOnThisHost(url))

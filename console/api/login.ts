@@ -10,7 +10,7 @@ interface PendingLogin {
   readonly href: string;
 }
 
-/** Logs in with a token and loads the page again, so that nothing of another user remains. */
+/** Logs in with a token and reloads the page, so that no data of the previous user remains. */
 export async function logIn(token: string): Promise<void> {
   const key = createKey();
   await client.call('POST /v1/session', { body: { key, token } });

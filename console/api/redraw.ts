@@ -3,7 +3,10 @@ const REDRAW_MS = 250;
 const waiting = new Map<unknown, () => void>();
 let timer: ReturnType<typeof setTimeout> | null = null;
 
-/** Applies live updates together, at most four times per second. Only the last update of each owner is applied. */
+/**
+ * Batches live updates, and applies them at most four times per second.
+ * @param owner Identifies the source of the update. A newer update replaces a pending one with the same owner.
+ */
 export function redraw(owner: unknown, update: () => void): void {
   waiting.set(owner, update);
   timer ??= setTimeout(flush);

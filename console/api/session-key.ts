@@ -1,6 +1,9 @@
 const NAME = 'quorate.key';
 
-/** Returns the key of the login's cookie. The key is of no use without that cookie, which scripts cannot read. */
+/**
+ * Returns the login key, or null if there is none. The login key is a random secret that the console creates at login
+ * and sends with each request. It is valid only together with the login's cookie, which scripts cannot read.
+ */
 export function storedKey(): string | null {
   return localStorage.getItem(NAME);
 }

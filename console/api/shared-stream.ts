@@ -8,7 +8,10 @@ type Message<Item> = { readonly rank: number } & (
 );
 
 export interface SharedStream<Item> {
-  /** Tabs with the same name must be able to use each other's items. */
+  /**
+   * The name of the broadcast channel. Tabs that use the same name share one stream, so they must expect the same
+   * items.
+   */
   readonly name: string;
   readonly open: (signal: AbortSignal) => AsyncIterable<Item>;
   readonly onItem: (item: Item) => void;
@@ -17,10 +20,10 @@ export interface SharedStream<Item> {
 }
 
 /**
- * Follows a stream until the signal aborts, the stream fails, or the tab that has it stops sending.
- *
+ * Follows a stream that all tabs share, until the signal aborts, the stream ends or fails, or the tab that owns the
+ * stream falls silent.
  * With HTTP/1.1, all tabs of a browser share six connections to a host. So only the tab that began last keeps its
- * stream, and passes the items on. Web Locks could choose that tab, but pages without HTTPS do not have them.
+ * stream open, and broadcasts the items to the other tabs. Web Locks could elect that tab, but they need HTTPS.
  */
 export async function followShared<Item>(
   { name, open, onItem, onHandover }: SharedStream<Item>,

@@ -14,7 +14,7 @@ export interface Query<Value> {
   readonly error: unknown;
 }
 
-/** The occasions on which a query is read again. */
+/** When a query is read again, in addition to each `refreshAll`. */
 export interface Refresh {
   /** Selects the events after which the query is read again. */
   readonly on?: (event: EventView) => boolean;
@@ -23,7 +23,7 @@ export interface Refresh {
 }
 
 /**
- * Reads from the API and keeps the result current. A hidden page reads nothing.
+ * Reads from the API and keeps the result current. After the first read, a hidden tab does not read again.
  * @param key All values that `read` depends on.
  */
 export function useQuery<Value>(

@@ -30,13 +30,14 @@ export async function knownProjects(signal?: AbortSignal): Promise<readonly stri
 }
 
 /**
- * Returns whether the user has a scope in a project or, if none is given, in the whole cluster. Pages request only what
- * this allows.
+ * Returns whether the user has a scope in a project or, if no project is given, in the whole cluster. Pages check this
+ * first, so that they send no request that would be refused.
  */
 export function can(scope: Scope, project?: string): boolean {
   return project === undefined ? allows(user.scopes, scope) : allowsIn(user, scope, project);
 }
 
+/** Returns whether the user has a scope in the whole cluster or in at least one project. */
 export function canSomewhere(scope: Scope): boolean {
   return allowsSomewhere(user, scope);
 }

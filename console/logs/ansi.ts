@@ -1,6 +1,6 @@
 import { applyStyleCode, STYLE_CODE, type TextStyle } from '../../src/base/text-style.ts';
 
-/** Further changes of style in a line are ignored, so that a screen of lines has a bounded number of elements. */
+/** The number of spans after which the rest of a line is unstyled, to bound the number of elements on the screen. */
 const SPANS_MAX = 64;
 
 /**

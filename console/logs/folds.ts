@@ -1,6 +1,6 @@
 import type { LogSection } from '../../src/api/views/log-view.ts';
 
-/** Converts between the lines of a log, from 1, and the rows that remain when some sections are folded, from 0. */
+/** Converts between line numbers, which start at 1, and the rows that are visible after folding, which start at 0. */
 export class Folds {
   readonly rowCount: number;
   /** The first and last line of each hidden range, in order. */

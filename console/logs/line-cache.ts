@@ -6,7 +6,7 @@ const CHUNKS_MAX = 40;
 /** The number of concurrent reads. A browser has only six connections to a host for all its tabs. */
 const READS_MAX = 2;
 const RETRY_MS = 2000;
-/** The last line of each stream may be unfinished. */
+/** The number of lines at the end of a log that may still grow: the last of stdout and the last of stderr. */
 const UNSETTLED_LINES = 2;
 
 type LogState = Pick<LogOutlineView, 'numbering' | 'bytes'>;
@@ -41,7 +41,7 @@ export class LineCache {
     return this.#chunks.get(chunkOf(line))?.items[(line - 1) % CHUNK_LINES];
   }
 
-  /** Replaces the lines that are wanted, so that those which were scrolled past are never read. */
+  /** Sets the lines to load. They replace those of the previous call, so lines that were scrolled past are skipped. */
   want(lines: readonly number[], { numbering, bytes }: LogState = this.#state): void {
     this.#wanted = [...new Set(lines.map(chunkOf))];
     this.#state = { numbering, bytes };

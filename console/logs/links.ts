@@ -1,7 +1,7 @@
 import type { LogLine } from '../../src/api/views/log-view.ts';
 import type { StyledSpan } from './ansi.ts';
 
-/** Further URLs in a line stay text. */
+/** The maximum number of links in a line. Further URLs stay plain text. */
 const LINKS_MAX = 16;
 const CANDIDATE = /\bhttps?:\/\/[\p{L}\p{M}\p{N}!#$%&()*+,./:;=?@[\]_~-]+/giu;
 
@@ -17,10 +17,10 @@ export function splitAtLinks(spans: readonly StyledSpan[], { isCut }: Pick<LogLi
   const parts: LinePart[] = [];
   let from = 0;
   for (const { 0: candidate, index } of [...line.matchAll(CANDIDATE)].slice(0, LINKS_MAX)) {
-    // A URL that was cut off with its line could lead to something else.
+    // A URL at the end of a truncated line may be incomplete and lead elsewhere, so it is not linked.
     if (isCut && index + candidate.length === line.length) break;
     const href = withoutPunctuation(candidate);
-    // A user name can make one host look like another.
+    // A URL with a user name is not linked, because the name can disguise the real host.
     if (!URL.canParse(href) || /^\w+:\/+[^/?#]*@/.test(href)) continue;
     parts.push({ spans: sliceSpans(spans, from, index) });
     from = index + href.length;

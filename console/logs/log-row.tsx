@@ -30,7 +30,7 @@ export function LogRow(props: LogRowProps): VNode {
   const isTitle = section !== undefined;
   const text = useMemo(() => {
     const draw = (span: StyledSpan): VNode => <span class={span.classes}>{withMarks(span.text, searched)}</span>;
-    // A title is a button, which cannot contain links.
+    // URLs in a title are not linked, because a title is a button, which cannot contain links.
     if (isTitle) return spansOf(source).map(draw);
     return splitAtLinks(spansOf(source, content?.style), content).map(({ href, spans }) =>
       href === undefined ? (

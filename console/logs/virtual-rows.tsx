@@ -2,9 +2,11 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ROW_PX, RowHeights } from './row-heights.ts';
 
-/** Browsers cut elements off at 17 million pixels or more, and place them inexactly above this height. */
+/**
+ * The maximum height of the list. Browsers position taller elements inexactly, and clip them from 17 million pixels.
+ */
 const HEIGHT_MAX_PX = 8_000_000;
-/** The number of rows that are drawn above and below the screen, because the browser scrolls before it reports that. */
+/** The number of extra rows above and below the screen, because the browser scrolls before it fires `scroll`. */
 const SPARE_ROWS = 20;
 /** The longest move of the wheel or a key. A longer move is taken to come from the scroll bar. */
 const STEP_MAX_PX = 3000;
@@ -40,7 +42,7 @@ export function VirtualRows({
   const [heights] = useState(() => new RowHeights());
   /** The row that stays in view while the rows around it are read and wrapped, until the user scrolls. */
   const pinned = useRef<number | 'end' | null>(null);
-  /** `top` is the distance from the first row, and `scrollTop` that of the element. */
+  /** `top` is the scroll offset within all rows, and `scrollTop` is the element's. They differ in a scaled list. */
   const [position, setPosition] = useState({ top: 0, scrollTop: 0 });
   const latest = useRef(position);
   const height = (): number => Math.min(heights.topOf(count), HEIGHT_MAX_PX);
@@ -71,7 +73,7 @@ export function VirtualRows({
     pinned.current = isAtEnd ? 'end' : null;
     if (isAtEnd || step < 0) onScroll(isAtEnd ? 'end' : 'up');
   };
-  /** Moves the scroll bar back to the rows. In a scaled list, the wheel and the keys move it further than the rows. */
+  /** Realigns the scroll bar with the rows, because in a scaled list the wheel and the keys move the bar too far. */
   const realign = (): void => {
     const { top, scrollTop } = latest.current;
     if (Math.abs(top / scale() - scrollTop) > 1) moveTo(top);
@@ -90,7 +92,7 @@ export function VirtualRows({
       isWrapped ? Math.max(ROW_PX, row.clientHeight) : ROW_PX,
     );
     if (heights.has(first, drawn)) return;
-    // The browser may have scrolled without reporting it yet.
+    // The browser may have scrolled without firing `scroll` yet, so the position is updated first.
     scrolled();
     const { top } = latest.current;
     const row = heights.rowAt(top);
@@ -101,7 +103,7 @@ export function VirtualRows({
     const rowTop = heights.topOf(row);
     const wanted = rowTop + hiddenPx < heights.topOf(row + 1) ? rowTop + hiddenPx : rowTop;
     if (pinned.current !== null) pin(pinned.current);
-    // A move would end the browser's animation of a scroll.
+    // The offset is unchanged, so we only redraw: `moveTo` would interrupt the browser's scroll animation.
     else if (wanted === top) setPosition({ ...latest.current });
     else moveTo(wanted);
   };

@@ -43,7 +43,10 @@ export function barEnd({ spans }: Bar): number {
   return last === undefined ? -Infinity : (last.to ?? Infinity);
 }
 
-/** Returns the bar that ends last, preceded by the one of its needs that ended last, and so on. */
+/**
+ * Returns the critical path, first bar first. It is traced back from the bar that ends last, always to the need that
+ * ended last.
+ */
 export function criticalPath(bars: readonly Bar[]): readonly Bar[] {
   const path = new Set<Bar>();
   let byId: ReadonlyMap<string, Bar> | undefined;
@@ -80,7 +83,10 @@ function barTimes({ spans }: Bar, until: number): Times {
   return times;
 }
 
-/** Sums up where the time of a path went. A bar counts until the next one begins, so that no time counts twice. */
+/**
+ * Sums the waiting, running and idle times of a path. A bar counts only until the next bar begins, so that no time
+ * counts twice.
+ */
 export function sumUp(path: readonly Bar[], now: number): PathTimes {
   const sum = { waiting: 0, running: 0, between: 0, longest: path[0] };
   let most = 0;

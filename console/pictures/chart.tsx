@@ -109,7 +109,8 @@ function roundUp(value: number): number {
 type Run = (readonly [x: number, y: number])[];
 
 /**
- * Returns the stretches of points between gaps. Each reaches half a step further, so that a single value is visible.
+ * Splits the values at their gaps into runs of points. Each run extends half a step into the adjacent gaps, so that a
+ * single value is visible.
  */
 function runsOf(values: Series['values'], top: number): readonly Run[] {
   const runs: Run[] = [];

@@ -1,5 +1,6 @@
 import type { Bar } from './bar.ts';
 
+/** The maximum number of nodes in a dependency graph. */
 export const MOST_NODES = 300;
 
 /** A node of the dependency graph, which stands for one bar or for several of one layer. */
@@ -12,8 +13,9 @@ export interface GraphNode {
 }
 
 /**
- * Returns at most `most` nodes for any number of bars. Beyond that number, bars of one layer whose names differ only in
- * numbers become one node. If these are still too many, whole layers do.
+ * Merges any number of bars into at most `most` graph nodes. If there are too many bars, the bars of a layer whose
+ * labels differ only in numbers or matrix values become one node. If there are still too many nodes, one or more whole
+ * layers become one node.
  */
 export function collapse(bars: readonly Bar[], most: number = MOST_NODES): readonly GraphNode[] {
   const depths = depthsOf(bars);

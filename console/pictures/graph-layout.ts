@@ -72,7 +72,10 @@ export function layOut(nodes: readonly GraphNode[]): GraphLayout {
   return { width: Math.max(0, nextX - LAYER_GAP), height, nodes: placed };
 }
 
-/** Moves the positions apart, and keeps their middle where possible. Returns the lower end of the last. */
+/**
+ * Moves the positions of a layer apart so that they do not overlap, and keeps their average `y` where possible. Returns
+ * the bottom edge of the last position.
+ */
 function spread(positions: readonly Position[]): number {
   let bottom = -Infinity;
   let moved = 0;

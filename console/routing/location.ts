@@ -41,7 +41,7 @@ export function useLocation(): URL {
   return new URL(location.href);
 }
 
-/** Returns whether a proxy serves this page at another path than the node does. */
+/** Returns whether a proxy serves this page under a path prefix, so that its path does not start with `/ui/`. */
 export function hasPathPrefix(): boolean {
   return !location.pathname.startsWith(ROOT);
 }

@@ -1,9 +1,12 @@
 import type { Page } from '../../src/api/views/views.ts';
 
-/** After so many requests, the user decides whether the search continues. */
+/** The maximum number of requests for one page. After that, the user can continue with the next page. */
 const REQUESTS_MAX = 32;
 
-/** Reads from a list whose pages may be short or empty although more follow, until it has `limit` items. */
+/**
+ * Repeats a list request until it has `limit` items, the list ends, or `REQUESTS_MAX` is reached. Filtered lists need
+ * this, because their pages may be short or empty although more items follow.
+ */
 export async function fillPage<Item>(
   after: string | undefined,
   limit: number,

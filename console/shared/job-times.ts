@@ -46,7 +46,7 @@ export function jobSpans(
     const to = endedAt === null ? null : Date.parse(endedAt);
     if (from < start) spans.push({ kind: 'waiting', from, to: start });
     spans.push({ kind: 'running', from: start, to, state });
-    // After the attempt that ends the job, its files are stored. That time is not spent waiting.
+    // The time after the final attempt is spent storing the job's files, so it gets no `waiting` span.
     if (at === attempts.length - 1 && state === job.state) return spans;
     from = to ?? Infinity;
   }

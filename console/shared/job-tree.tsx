@@ -29,7 +29,8 @@ const AREAS: Partial<Record<TreeNode['kind'], string>> = {
 };
 
 /**
- * Reads the root of a tree by its kind. `jobTree.find` would try each kind, and the browser logs each 404 as an error.
+ * The functions that read the root of a tree, by its kind. `jobTree.find` is avoided, because it tries each kind and
+ * the browser logs each 404 as an error.
  */
 const ROOTS = {
   job: async (id: string, signal: AbortSignal) => jobNode(await client.jobs.get(id, { signal })),

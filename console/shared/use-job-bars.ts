@@ -12,11 +12,14 @@ import { afterEvent, jobSpans, readyTime } from './job-times.ts';
 /** The first page is shown while the others are read, so it is short. */
 const FIRST_PAGE_JOBS = 200;
 const PAGE_JOBS = 1000;
+/** The maximum number of jobs in a timeline or graph. */
 export const MOST_JOBS = 50_000;
 /** After more events than this between two reads, as in a hidden page, all jobs are read again instead. */
 const MOST_EVENTS = 20_000;
 
-/** The query of `GET /v1/jobs`. Labels are given as `label`, like there, or as `labels`. */
+/**
+ * The filter of `GET /v1/jobs`. Labels are given either as `name=value` texts in `label`, or as the object `labels`.
+ */
 export type BarFilter = Omit<JobQuery, 'limit' | 'cursor'> & { readonly label?: string | readonly string[] };
 
 type JobEvent = Extract<EventView, { kind: 'job' }>;
@@ -70,7 +73,7 @@ class FollowedJobs {
     const events = this.#events;
     this.#events = [];
     try {
-      // Events give only approximate times, so jobs that fit into one page are read again.
+      // Events give only approximate times, so a list that fits into one page is read again instead of being updated.
       if (events === null || this.#jobs.size < FIRST_PAGE_JOBS) this.#jobs = await this.#list('', signal);
       else await this.#apply(events, signal);
     } catch (error) {
@@ -91,7 +94,7 @@ class FollowedJobs {
   }
 
   async #apply(events: readonly JobEvent[], signal: AbortSignal): Promise<void> {
-    // Events lack the dependencies of a new job.
+    // Events lack the dependencies of a job, so new jobs are read from the API.
     const [oldestNew] = events.flatMap(({ subject }) => (this.#jobs.has(subject) ? [] : subject)).toSorted();
     if (oldestNew !== undefined) for (const [id, job] of await this.#list(oldestNew, signal)) this.#jobs.set(id, job);
     for (const { id, at, subject, job } of events) {
@@ -122,7 +125,7 @@ class FollowedJobs {
   }
 
   #showPreview(newest: readonly JobTimesView[]): void {
-    // How long a job waited is unknown until its dependencies have been read.
+    // How long a job waited is unknown until its dependencies have been read, so the preview omits that wait.
     this.preview = newest.toReversed().map((job) => toBar(job, job.dependsOn.length === 0 ? 0 : Infinity));
     this.#onPreview();
   }

@@ -23,8 +23,8 @@ interface Known {
 }
 
 /**
- * Reads one page of jobs, and keeps it current. A page of rare jobs needs several requests, of which only the first is
- * repeated for new jobs.
+ * Reads one page of jobs, and keeps it current. If few jobs match the filter, a page takes several requests. A refresh
+ * then repeats only the first request, unless an event has concerned the older jobs.
  */
 export function useJobs(filter: ConsoleJobFilter): Query<Page<JobView>> {
   const limit = Number(filter.limit ?? PAGE_SIZE);
@@ -53,7 +53,7 @@ export function useJobs(filter: ConsoleJobFilter): Query<Page<JobView>> {
     if (matters && subject < known.border) known.isCurrentBelowBorder = false;
     return matters;
   };
-  // After a gap in the events, any job may have changed.
+  // After a gap in the events any job may have changed, so the older jobs must be read again too.
   useEffect(() => onChange((event) => void (known.isCurrentBelowBorder &&= event !== null)), [known]);
   return useQuery(['jobs', filter], read, { on });
 }

@@ -33,7 +33,7 @@ export function App({ session }: { readonly session: SessionView }): VNode {
   const [dialog, setDialog] = useState<'jump' | 'keys' | null>(null);
   useLayoutEffect(() => followKeys(areas, setDialog), []);
 
-  // After a change of the page, the keyboard and screen readers continue at its start.
+  // After navigation, the focus moves to the new page, so that keyboards and screen readers continue at its start.
   const main = useRef<HTMLElement>(null);
   const focused = useRef(url.pathname);
   useLayoutEffect(() => {

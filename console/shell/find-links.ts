@@ -38,7 +38,7 @@ const SEARCHED_KINDS: readonly SearchedKind[] = [
 export async function findLinks(text: string, signal: AbortSignal): Promise<readonly Link[]> {
   await sleep(TYPING_PAUSE_MS, { signal });
   const kinds = SEARCHED_KINDS.filter(({ scope }) => (scope === undefined ? canSomewhere('jobs:read') : can(scope)))
-    // Many jobs share a name, so names are left to their list, which shows a page at a time.
+    // Jobs are looked up only by id, because many jobs share a name. The paged job list searches by name.
     .filter(({ kind }) => kind !== 'job' || isUuidEnd(text));
   const found = kinds.map(async ({ kind, noun, hrefOf }) =>
     (await findObjects(client, kind, text, { signal }))

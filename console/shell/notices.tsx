@@ -16,7 +16,9 @@ type Connection =
   | { readonly state: 'noLeader' }
   | { readonly state: keyof typeof OUTAGES; readonly others: SessionView['others'] };
 
-/** Keeps the tab connected, and says what happens to its node and to the leader. */
+/**
+ * Keeps the tab connected, and shows a notice when the node is unreachable, the quorum is lost or the leader changes.
+ */
 export function ConnectionNotice({ session }: { readonly session: SessionView }): VNode {
   const [connection, setConnection] = useState<Connection>({ state: 'connected', news: null });
   useEffect(() => {
@@ -45,7 +47,7 @@ function watcherFor(first: SessionView, show: (next: Connection) => void): (chec
     if (check === 'loggedOut') return location.reload();
     if (check === 'unreachable') return leave('unreachable', last.others);
     if (check.quorumLost) {
-      // The browser may reach the members that this one does not.
+      // All other members count as alive, because the browser may reach members that this node cannot.
       const others = check.others.map(({ url }) => ({ url, isAlive: true }));
       return leave('quorumLost', others);
     }

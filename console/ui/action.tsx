@@ -21,9 +21,10 @@ export interface ActionProps {
   readonly children?: ComponentChildren;
 }
 
-/** Shows a button that asks before it changes something, together with the equivalent command. */
+/** Shows a button that opens a confirmation dialog for a change. The dialog also shows the equivalent command. */
 export function Action(props: ActionProps): VNode {
-  // The page keeps reading while the dialog is open. That must change neither its fields nor what it does.
+  // The props are frozen when the dialog opens, so that live updates of the page change neither its fields nor its
+  // effect.
   const [opened, setOpened] = useState<ActionProps | null>(null);
   return (
     <>

@@ -20,7 +20,7 @@ export function Command({ text }: { readonly text: string }): VNode {
       await navigator.clipboard.writeText(text);
       setCopied(text);
     } catch {
-      // Pages without HTTPS have no clipboard.
+      // Pages without HTTPS have no clipboard API, so the text is selected for the user to copy.
       if (code.current !== null) getSelection()?.selectAllChildren(code.current);
     }
   };

@@ -99,7 +99,7 @@ export function Tabs({ tabs }: { readonly tabs: readonly (Tab | false)[] }): VNo
   );
 }
 
-/** Stands in for a list without items, and says what would be there and how to get it. */
+/** Shows the placeholder for an empty list, which says what would be there and how to get it. */
 export function Empty({ title, children }: { readonly title: string; readonly children?: ComponentChildren }): VNode {
   return (
     <div class="empty">

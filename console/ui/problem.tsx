@@ -49,7 +49,7 @@ interface LoadedProps<Value> {
 
 /** Shows the value of a query once it is there. */
 export function Loaded<Value>({ query: { value, error }, children }: LoadedProps<Value>): VNode {
-  // The shell reports once for the whole page that its values are old.
+  // `ConnectionNotice` already says that the page is out of date, so an old value is shown without the error.
   const isReported = value !== undefined && error instanceof UnreachableError;
   return (
     <>

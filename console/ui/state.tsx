@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { inWords } from '../../src/api/wording/format.ts';
 
+/** The category of a state, which selects its colour and icon. It is also the name of a CSS class. */
 export type Tone = 'good' | 'bad' | 'warn' | 'active' | 'waiting' | 'off';
 
 /** The names of the states that have each tone, separated by spaces. */

@@ -7,8 +7,7 @@ const SOURCES = join(import.meta.dirname, '../../src');
 const PLAIN = 'api/plain-types';
 
 /**
- * Replaces the types that derive from schemas with plain ones, so that the package of the client depends on no other.
- *
+ * Replaces the types that derive from zod schemas with plain types, so that the client package has no dependencies.
  * @param folder the folder with the declarations that the compiler has written, laid out like the sources
  */
 export async function expandTypes(folder: string): Promise<void> {

@@ -20,7 +20,7 @@ export async function buildExecutable(parts: PackageContents, work: string, dest
   const program = join(work, 'program');
   await copyProgram(parts, program);
   await writeManual(join(program, 'docs'));
-  // The script that is embedded in the executable may not import modules, but this file on the disk may.
+  // The script that is embedded in the executable cannot import modules, so it imports through this file on the disk.
   await writeFile(join(program, 'lib/import.cjs'), 'import(process.argv[1]);\n');
   const main = join(work, 'main.cjs');
   await using bundle = await rolldown({ input: join(ROOT, 'node/executable.ts'), platform: 'node' });

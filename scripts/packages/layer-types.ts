@@ -15,7 +15,7 @@ export async function layerTypes(layers: readonly ApiLayer[]): Promise<string> {
   const ofLayers = await namedSchemas(readModules('layers/*/api/*.ts'));
   const { declarations, endpoints } = plainTypes(
     new Map([...ofCore, ...ofLayers]),
-    // Node and the test runner list the exports of a module in different orders.
+    // The endpoints are sorted, because Node and the test runner list the exports of a module in different orders.
     layers.flatMap((layer) => layer.endpoints.toSorted((a, b) => (a.name < b.name ? -1 : 1))),
   );
   const text = [

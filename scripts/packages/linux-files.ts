@@ -32,7 +32,7 @@ export interface PackageMetadata {
 export async function readPackageMetadata(): Promise<PackageMetadata> {
   const manifest = JSON.parse(await readFile(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   return {
-    // Package managers sort a version with a tilde before the release, as a pre-release must be.
+    // A pre-release gets a tilde, because package managers sort such a version before the release.
     version: manifest.version.replace('-', '~'),
     summary: manifest.description.split(':')[0] ?? '',
     license: manifest.license,

@@ -32,7 +32,7 @@ function useResults(build: InvocationView, filter: ResultFilter, limit = PAGE_SI
   const { after } = useParameters();
   const isRunning = state === 'running';
   return useQuery(
-    // A few events follow the one that ends the build.
+    // A few events follow the one that ends the build, so an ended build is read again when its event count changes.
     [id, project, filter, after, isRunning || events.count],
     (signal) =>
       fillPage(after, limit, (part) =>

@@ -3,7 +3,7 @@ import type { JobOrigin } from './job-origin.ts';
 
 /** Files that a job has kept for one purpose, such as its `artifacts:paths` or one kind of report. */
 export interface ArtifactSet {
-  /** The folder in the job's outputs that stands for the folder of its project. It is empty for the root. */
+  /** The folder in the job's outputs that contains the set's files, or '' for the root of the outputs. */
   readonly folder: string;
   readonly title: string;
   readonly items: readonly OutputItem[];
@@ -39,7 +39,7 @@ function titleOf(folder: string): string {
   return top === 'reports' ? `Report: ${name}` : `Upload ${Number(name) + 1}`;
 }
 
-/** Returns the path of an item as the author of the job knows it. */
+/** Returns the path of an item relative to the folder of its set, which is the path that the job's author knows. */
 export function pathInSet({ folder }: ArtifactSet, { path }: OutputItem): string {
   return folder === '' ? path : path.slice(folder.length + 1);
 }

@@ -40,7 +40,7 @@ export function JobFacts({ job, definition }: JobFactsProps): VNode {
   const commit = origin.kind === 'server' ? origin.commit : definition?.commit;
   const needs = useNeeds(job, definition?.needs ?? []);
   const dependencies = useDependencies(job);
-  // A pipeline submits a job only after its dependencies have ended.
+  // A pipeline submits a job only after its dependencies have ended, so omitted dependencies do not affect its wait.
   const knowsReadyTime = dependencies.isLoaded && (dependencies.omitted === 0 || isInPipeline);
   const readyAt = knowsReadyTime ? readyTime(dependencies.shown.map((one) => one.job)) : Infinity;
   const last = attempts.at(-1);
@@ -95,7 +95,7 @@ export function JobFacts({ job, definition }: JobFactsProps): VNode {
   );
 }
 
-/** Shows the same time as the job's row in a timeline. */
+/** Shows how long a job waited for its first attempt, computed in the same way as in a timeline. */
 function Waited({ job, readyAt }: { readonly job: JobView; readonly readyAt: number }): VNode {
   const spans = jobSpans(job, readyAt);
   const isWaiting = spans[0]?.kind === 'waiting' && spans[0].to === null;
@@ -143,7 +143,7 @@ function describeRequests({ spec: { resources = {} } }: JobView): string {
 
 export function Attempts({ job }: { readonly job: JobView }): VNode {
   const { id, attempts } = job;
-  // The outputs of a GitLab job also have entries that are not listed.
+  // The outputs of a GitLab job include internal entries that the page hides, so their count would mislead.
   const isCounted = originOf(job).kind === 'submitted';
   // A column appears only if it has a value, because not every machine can measure memory and I/O.
   const bytesColumn = (title: string, of: (usage: Usage) => number | null | undefined): Column<AttemptView> | false => {

@@ -10,7 +10,7 @@ import { State } from '../../ui/state.tsx';
 
 const TEST_RUNS_SHOWN = 8;
 
-/** Returns the test runs that a job has started or reported, and the one whose worker it is. */
+/** Returns the test runs that a job has started or reported and, if the job is a test worker, the run it works for. */
 export function useTestRunsOf({ id, group, project }: JobView): readonly TestRunView[] {
   const filters = group === null ? [{ job: id }] : [{ group, project }, { job: id }];
   const concerns = (run: TestRunView | null): boolean => run?.job === id || (group !== null && run?.group === group);

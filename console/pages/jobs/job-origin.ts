@@ -13,7 +13,7 @@ export type JobOrigin =
 export const SERVER_LABELS: ReadonlySet<string> = new Set(['gitlab.project', 'gitlab.commit', 'gitlab.author']);
 
 export function originOf({ group, parent, spec: { labels = {} } }: JobView): JobOrigin {
-  // Jobs can add their own children to their group, with any labels.
+  // A pipeline's job has no parent. The label alone is not enough, because a job can add children with any labels.
   if (group !== null && parent === null && 'pipeline.job' in labels) return { kind: 'pipeline', pipeline: group };
   const { 'gitlab.job': id, 'gitlab.project': project, 'gitlab.commit': sha, 'gitlab.author': author = null } = labels;
   if (id === undefined) return { kind: 'submitted' };

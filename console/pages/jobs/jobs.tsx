@@ -54,7 +54,10 @@ export function JobsPage(): VNode {
   );
 }
 
-/** Replaces the names and short ids in a filter with full ids. A text without a match is left for the node to judge. */
+/**
+ * Replaces the names and short ids in a filter with full ids. A text without a match is passed on unchanged.
+ * @throws Error if a text matches several objects.
+ */
 async function withIds(filter: ConsoleJobFilter, signal: AbortSignal): Promise<ConsoleJobFilter> {
   const exact = { ...filter };
   for (const [name, kind] of OBJECT_FILTERS) {

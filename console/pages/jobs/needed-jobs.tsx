@@ -31,7 +31,10 @@ export function useDependencies({ spec: { dependsOn = [] } }: JobView): NeededJo
   return useNeededJobs(dependsOn.map(({ job }) => ({ name: shortId(job), filter: { shortId: job } })));
 }
 
-/** Reads the jobs that a pipeline's job `needs`. If one of them was retried, the last job before this one counts. */
+/**
+ * Reads the jobs that a pipeline's job `needs`. For a retried need, it reads the last job submitted before the given
+ * job.
+ */
 export function useNeeds({ id, group }: JobView, names: readonly string[]): NeededJobs {
   const before = { group: group ?? undefined, cursor: id };
   return useNeededJobs(names.map((name) => ({ name, filter: { ...before, name: shorten(name) } })));

@@ -157,7 +157,8 @@ function resourceMeters({ total, free }: RunnerView): Readonly<Record<string, VN
 
 /**
  * Lists the jobs that run on a machine.
- * @param ids The jobs that the machine had when it was last read. Their later events may no longer name the runner.
+ * @param ids The jobs that the machine had when it was last read. They are needed to recognize later events of these
+ * jobs, which may no longer name the runner.
  */
 function MachineJobs({ runner, ids }: { readonly runner: string; readonly ids: readonly string[] }): VNode {
   const after = useLocation().searchParams.get('after') ?? '';

@@ -79,7 +79,10 @@ function* concernsOfMachines({ load: { runners }, pools }: Situation): Generator
   }
 }
 
-/** Yields the limits that are nearly reached. The status names no projects, so their limits come from `fullLimits`. */
+/**
+ * Yields the limits that are nearly reached. The limits of projects come from `fullLimits`, because the warnings in the
+ * cluster's status do not name the project.
+ */
 function* concernsOfStorage({ cluster, fullLimits }: Situation): Generator<Concern> {
   const warnings = (cluster?.nodeWarnings ?? []).filter(
     ({ code }) => LIMIT_CODES.has(code) && code !== 'projectNearlyFull',
@@ -112,7 +115,7 @@ function* concernsOfWork(
     const text = `is queued, ${formatShortDuration(waitMs)} after it was submitted`;
     yield { tone: 'warn', subject: `Job ${name ?? shortId(id)}`, text, href: pathTo(['jobs', id]) };
   }
-  // A newer pipeline of the same ref replaces a failure.
+  // Only the newest pipeline of each project, name and ref is checked, because it supersedes earlier failures.
   for (const [newest] of Map.groupBy(pipelines, ({ project, name, ref }) =>
     JSON.stringify([project, name, ref]),
   ).values()) {

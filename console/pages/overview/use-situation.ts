@@ -11,7 +11,7 @@ const PIPELINES = 8;
 /** The largest number of pools that a cluster can have. */
 const POOLS = 256;
 const REFRESH_MS = 10_000;
-/** The reads are stale, because the page must also load while the cluster has no quorum. */
+/** The page accepts stale reads, because it must also load while the cluster has no quorum. */
 const consistency = 'stale';
 
 /** All that the overview page shows about the cluster. */
@@ -69,7 +69,10 @@ async function readJobs(signal: AbortSignal): Promise<Pick<Situation, 'load' | '
   return { load, lastHour, hasJobs: items.length > 0 || nextCursor !== null };
 }
 
-/** Reads the cluster's status. Only a current read has the warnings of other members, but it needs a quorum. */
+/**
+ * Reads the cluster's status. Only a consistent read has the warnings of other members, but it needs a quorum. So the
+ * result of a stale read is returned if there is no quorum.
+ */
 async function readCluster(signal: AbortSignal): Promise<ClusterView | null> {
   if (!can('cluster:read')) return null;
   const local = await client.call('GET /v1/cluster', { query: { consistency }, signal });

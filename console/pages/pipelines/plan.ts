@@ -53,9 +53,9 @@ export function stagesOf(
 }
 
 /**
- * Returns the full names of the jobs that each job waits for. A job without `needs` waits for the earlier stages. To
- * keep the graph readable, it lists only those of their jobs that no other one of them waits for. The first jobs of a
- * child pipeline wait for their trigger job.
+ * Returns the full names of the jobs that each job waits for. A job without `needs` waits for the jobs of all earlier
+ * stages; to keep the graph readable, those that it already waits for indirectly are omitted. The first jobs of a child
+ * pipeline wait for their trigger job.
  */
 export function needsOf(plan: ShownPlan): ReadonlyMap<string, readonly string[]> {
   const needs = new Map<string, readonly string[]>();

@@ -73,7 +73,7 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
   if (isAllowed) note = 'allowed to fail';
   else if (attempts > 1) note = `attempt ${attempts}`;
   const name = { class: 'card-name', title: job.name, children: path.at(-1) };
-  // A trigger job only records its child, so its own duration says nothing.
+  // A trigger job is only a placeholder for its child pipeline, so its duration is not shown.
   const hasTime = kind === 'script' && lastAttempt !== undefined;
   return (
     <div class={`card ${tone}`}>

@@ -98,7 +98,7 @@ function StoredSettings({ name }: { readonly name: string }): VNode {
   );
 }
 
-/** Shows the settings as JSON. The text and the index stay those of the moment when the dialog opened. */
+/** Shows the settings as JSON. The text and the index keep their initial values while the dialog is open. */
 function SettingsField(props: { readonly settings: unknown; readonly index: number }): VNode {
   const [{ settings, index }] = useState(props);
   const text = JSON.stringify(settings, null, 2);

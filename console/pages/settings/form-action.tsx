@@ -6,7 +6,8 @@ import { commandLine } from '../../ui/command.tsx';
 import { flagsOf, type GivenSettings, type FormSetting } from './setting.ts';
 
 /**
- * How often a save is tried. A change of another field, or a schedule's firing, can come between reading and saving.
+ * The number of tries of a save. A conditional save fails if someone changes another field, or if a schedule fires,
+ * between the read and the save.
  */
 const SAVE_TRIES = 5;
 
@@ -16,9 +17,9 @@ interface FormActionProps extends Pick<ActionProps, 'label' | 'title' | 'kind' |
   readonly words: (flags: readonly string[], given: GivenSettings) => readonly string[];
   /** The flag of the setting that the command reads from its standard input. */
   readonly input?: string;
-  /** Reads the settings of the edited object again. With this, only the fields that the user changed are given. */
+  /** Reads the edited object's settings again. If this is set, `run` gets only the fields that the user changed. */
   readonly current?: () => Promise<{ readonly settings: readonly FormSetting[]; readonly index: number | null }>;
-  /** Makes the change. The condition is that the object is as `current` has read it, or else that it is new. */
+  /** Makes the change. `condition` requires the object to be unchanged since `current`, or new without `current`. */
   readonly run: (given: GivenSettings, condition: ChangeCondition) => Promise<VNode | void>;
 }
 

@@ -10,6 +10,7 @@ import { defined, type GivenSettings, parseNumberField, type FormSetting } from 
 
 export const NO_LIMITS: QueueLimitsView = { running: null, cpu: null, memory: null };
 
+/** Returns the form fields for the limits on running jobs, CPUs and memory. `prefix` precedes each flag's name. */
 export function limitSettings(prefix: string, { running, cpu, memory }: QueueLimitsView): FormSetting[] {
   return [
     limitSetting(`${prefix}max-running`, 'Maximum running jobs', running),
@@ -18,6 +19,7 @@ export function limitSettings(prefix: string, { running, cpu, memory }: QueueLim
   ];
 }
 
+/** Reads the fields of `limitSettings` from a submitted form, as the limits of a request. */
 export function limitsIn(prefix: string, given: GivenSettings): QueueLimitsRequest {
   return defined({
     running: readNumberLimit(given[`${prefix}max-running`]),

@@ -2,10 +2,10 @@ import type { Page } from '../../../src/api/fields/fields.ts';
 import { useLocation } from '../../routing/location.ts';
 
 export const PAGE_ROWS = 50;
-/** The refresh of data that changes without an event. */
+/** The `Refresh` option of `useQuery` that polls, for data that changes without an event. */
 export const POLL = { everyMs: 5000 };
 
-/** Returns the query for the page of a list that the address names. */
+/** Returns the `limit` and `cursor` of a list request. The cursor is the parameter `after` of the address. */
 export function usePageQuery(): { readonly limit: number; readonly cursor?: string } {
   const cursor = useLocation().searchParams.get('after');
   return { limit: PAGE_ROWS, ...(cursor !== null && { cursor }) };

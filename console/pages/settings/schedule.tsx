@@ -125,7 +125,7 @@ export function Outcome({ firing: { outcome } }: { readonly firing: FiringView }
 function jobOf({ outcome, job, count, error }: FiringView): VNode | string {
   if (error !== null) return <span title={error.message}>{error.message}</span>;
   if (outcome === 'missed') return formatQuantity(count, 'firing');
-  // The job of a buffered firing has an id before it exists.
+  // A buffered firing has a job id before the job exists, so only a fired job is linked.
   if (job === null || outcome !== 'fired') return 'the previous job had not ended';
   return (
     <a class="mono" href={pathTo(['jobs', job])}>
@@ -139,7 +139,7 @@ function localTime(time: string, timeZone: string): string {
   try {
     return new Date(time).toLocaleString('en', { ...style, timeZone });
   } catch {
-    // The node may know a time zone that the browser does not.
+    // The node may know a time zone that the browser does not, so the unformatted time is the fallback.
     return time;
   }
 }

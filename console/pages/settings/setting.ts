@@ -13,7 +13,7 @@ export interface FormSetting {
   readonly kind?: 'list' | 'long';
   /** Whether the command takes the value as an operand or on its standard input, instead of as a flag. */
   readonly isOperand?: true;
-  /** The value of the flag that removes the setting. */
+  /** The value that is sent when the user clears the field, such as `none`. It removes the setting. */
   readonly whenEmpty?: string;
   /** Settings with the same heading are folded below it. */
   readonly heading?: string;

@@ -27,7 +27,7 @@ export function TokensPage(): VNode {
   const { cursor } = usePageQuery();
   const query = useQuery([], (signal) => client.tokens.list({ signal }), POLL);
   const own = currentUser().id;
-  // The row of a rotated token disappears, and its dialog with it.
+  // New tokens are shown by the page itself, because the row of a rotated token disappears together with its dialog.
   const [rotated, setRotated] = useState<readonly CreatedToken[]>([]);
   const matches = (token: TokenView): boolean =>
     `${sortKey(token)} ${describeRights(token)}`.toLowerCase().includes(search);
@@ -103,7 +103,7 @@ interface RotateProps {
 }
 
 function RotateToken({ token: { id, name }, isOwn, onRotated }: RotateProps): VNode {
-  // Without a grace period the login would end before the user has seen the new token.
+  // The user's own token needs a grace period, or the login would end before the user has seen the new token.
   const grace = isOwn
     ? { value: '1h', isRequired: true, hint: 'Your login ends after this time.' }
     : { placeholder: 'revoked at once' };

@@ -13,7 +13,7 @@ import { useCases, useSlowestCases } from './use-cases.ts';
 import { PROBLEMS, type RunProps, toneIn, VERDICTS } from './verdicts.tsx';
 
 const PAGE_SIZE = 50;
-/** A page has fewer cases with problems, because they are shown with their output. */
+/** The page size for cases with problems. It is smaller, because these cases are shown with their output. */
 const PROBLEMS_PER_PAGE = 20;
 
 export function ProblemCases({ run }: RunProps): VNode {

@@ -69,8 +69,8 @@ function scrollToEnd(element: HTMLElement | null): void {
 }
 
 /**
- * Links to a file of a run. Tests write these files, so they never open as pages, and a path cannot lead to another
- * part of the API.
+ * Links to a file of a run. Tests write these files, so they are not trusted: the link always downloads, and a path
+ * with `..` gets no link, because it could lead to another part of the API.
  */
 function FileLink({ run, path, name }: FileProps): VNode {
   const parts = path.toWellFormed().split('/');

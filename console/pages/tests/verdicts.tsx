@@ -19,6 +19,7 @@ export function isCutShort({ state }: TestRunView): boolean {
   return state !== 'running' && state !== 'passed' && state !== 'failed';
 }
 
+/** Returns the tone of a verdict. Passed cases look neutral if the run ended without a verdict. */
 export function toneIn(run: TestRunView, verdict: Verdict): Tone {
   return verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict);
 }
