@@ -50,7 +50,7 @@ export interface ResultQuery {
   readonly cursor?: string | undefined;
 }
 
-/** A page begins no further blob after this many bytes were examined for it. */
+/** Once this many bytes of events were examined for a page of results, the page ends before the next blob. */
 const BYTES_PER_PAGE = 4 * 1024 * 1024;
 
 /** The number of bytes that are examined before yielding to the event loop, which also runs consensus. */
@@ -166,7 +166,7 @@ export async function resultsPage(
     for await (const [offset, event] of eventsWithOffsets(await concat(stream), from - start)) {
       const result = toBuildResult(event && harmless(event));
       if (result === null || !matches(result, query)) continue;
-      // Bazel reports a target that fails by itself twice: as the failure and as its cause.
+      // Bazel reports a target that fails by itself twice, as the failure and as its cause, so the repeat is skipped.
       if (result.state === 'failed' && isDeepStrictEqual(result, items.at(-1))) continue;
       const isFull = items.length === query.limit || characters >= LIMITS.listCharacters;
       if (isFull) return { items, nextCursor: String(start + offset) };

@@ -1,5 +1,7 @@
-/** This file decides what is harmless in the texts of Bazel's events. Everything else is replaced with `HIDDEN`. */
+// This file decides which texts in Bazel's events are harmless, which means known to contain no credentials. Everything
+// else is left out or replaced with `HIDDEN`.
 
+/** The placeholder for a text that may contain credentials. */
 export const HIDDEN = '***';
 
 /**
@@ -27,7 +29,7 @@ const NAMING_OPTIONS = wordsOf(`action_env bes_header build_metadata client_env 
   remote_cache_header remote_default_exec_properties remote_downloader_header remote_exec_header remote_header repo_env
   run_env test_env`);
 
-/** Entries of the workspace status, of the metadata of a build and of the variables of a configuration. */
+/** The entries of the workspace status, the build's metadata and a configuration's variables that are always kept. */
 const PLAIN_ENTRIES = wordsOf(`BINDIR BRANCH_NAME BUILD_HOST BUILD_SCM_BRANCH BUILD_SCM_REVISION BUILD_SCM_STATUS
   BUILD_TIMESTAMP BUILD_USER COMMIT_SHA COMPILATION_MODE FORMATTED_DATE GENDIR GIT_BRANCH GIT_TREE_STATUS ROLE
   STABLE_GIT_COMMIT TARGET_CPU`);

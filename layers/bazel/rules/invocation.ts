@@ -56,6 +56,7 @@ export const NO_EVENTS: StoredBuildEvents = { last: 0, packs: [] };
 
 export const INVOCATION_STATES = ['running', 'succeeded', 'failed', 'ended'] as const;
 
+/** Returns the state of a build. `ended` means that the build has finished without reporting an exit code. */
 export function invocationState({ finishedAt, exitCode }: Invocation): (typeof INVOCATION_STATES)[number] {
   if (exitCode !== undefined) return exitCode === 0 ? 'succeeded' : 'failed';
   return finishedAt === undefined ? 'running' : 'ended';
@@ -73,7 +74,7 @@ export function compareStarts(a: Invocation, b: Invocation): number {
 }
 
 /**
- * Returns the text that orders builds with the same start, and with which a cursor ends. The project is hashed because
+ * Returns the sort key for builds with the same start. A list cursor ends with this key. The project is hashed because
  * its name could make the cursor too long.
  */
 export function tieBreakerOf({ id, project }: Invocation): string {

@@ -32,7 +32,7 @@ export class BazelTables {
   }).withIndexes(INVOCATION_INDEXES);
 }
 
-/** Returns the term of an id in the index `idStart`: the shortest beginning by which `beginsId` finds it. */
+/** Returns the key of an id in the index `idStart`: the shortest prefix that `beginsId` accepts. */
 export function startOfId(id: string): string {
   return id.slice(0, 4);
 }

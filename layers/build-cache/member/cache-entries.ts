@@ -18,7 +18,7 @@ export interface CacheEntriesDependencies {
 }
 
 export interface EntryName extends CachePath {
-  /** The section of the caller. */
+  /** The section of the cache to which the caller writes. */
   readonly section: CacheSection;
 }
 
@@ -49,7 +49,7 @@ export class CacheEntries {
     this.#dependencies = dependencies;
   }
 
-  /** Returns the entry if a reachable member has its content. This counts as a use of both. */
+  /** Returns the entry if a reachable member has its content. This counts as a use of the entry and its blob. */
   async find(name: EntryName): Promise<BuildCacheEntry | null> {
     for (const section of READ_SECTIONS[name.section]) {
       const entry = await this.#orMiss(this.#findIn({ ...name, section }));
@@ -119,8 +119,8 @@ export class CacheEntries {
 }
 
 /**
- * Returns the key of an entry in the table of results. Neither a project nor a key contains white space, so no two
- * entries hash the same text, and no Bazel action does.
+ * Returns the key of an entry in the table of results. Neither a project nor a key contains white space, so the
+ * hashed text differs from that of any other entry, and from that of any Bazel action in the same table.
  */
 function resultKey({ project, section, key }: EntryName): string {
   return hash('sha256', `${project}\nhttp ${section} ${key}`);

@@ -32,7 +32,7 @@ export interface CacheContext {
 type Request = RouteInput<CachePath, unknown, undefined>;
 type Handler = (context: CacheContext, name: EntryName, request: Request) => Promise<RouteAnswer>;
 
-// A user may continue the address of the project with a folder, so these keys can have a prefix.
+// A user may append a folder to the cache URL of the project, so these patterns allow a prefix.
 const TURBOREPO = {
   status: /(^|\/)v8\/artifacts\/status$/,
   events: /(^|\/)v8\/artifacts\/events$/,
@@ -69,7 +69,7 @@ function route(
     own: 'project',
     summary: 'Serve the remote caches of build tools',
     params: cachePath,
-    // Turborepo names its team here, but the project decides whose entries it gets.
+    // The query is accepted and ignored: Turborepo names its team in it, but only the project selects the entries.
     query: z.looseObject({}),
     body: { kind: 'stream', types: null, content: null },
     responses: {},
@@ -118,7 +118,7 @@ async function putEntry({ entries }: CacheContext, name: EntryName, request: Req
   const refusal = permitNames(request.identity, [{ space: CACHE_SPACE, project: name.project }]);
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   const isNx = NX_KEY.test(name.key);
-  // Other clients replace their entries, as ccache does with its manifests.
+  // Only Nx gets a conflict, because other clients replace their entries, as ccache does with its manifests.
   if (isNx && (await entries.find(name)) !== null) {
     throw new Rejection('conflict', 'the build cache already has this entry');
   }
@@ -131,7 +131,7 @@ async function putEntry({ entries }: CacheContext, name: EntryName, request: Req
       request.signal(),
     );
   } catch (error) {
-    // Nx fails the build after status 413 or 503, and continues after 403.
+    // Nx fails the build after status 413 or 503 but continues after 403, so Nx gets 403 for an entry without room.
     throw isNx && lacksRoom(error) ? new Rejection('forbidden', error.message) : error;
   }
   return DONE;

@@ -23,7 +23,8 @@ export async function getBlob(
     const answer = await contentAnswer(context, digest, {}, request);
     if (answer !== null) return answer;
   } catch (error) {
-    // Clients ask with HEAD before they push. If all members that have the blob are unreachable, it is uploaded again.
+    // Clients ask with HEAD before they push. If all members that have the blob are unreachable, HEAD reports it as
+    // unknown, so that the client uploads it again.
     const isUnavailable = error instanceof Fault && error.code === 'blobUnavailable';
     if (!isUnavailable || request.raw.method !== 'HEAD') throw error;
   }

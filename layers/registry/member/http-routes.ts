@@ -142,7 +142,7 @@ function wrongMethod(allow: string): RegistryError {
   return new RegistryError('UNSUPPORTED', `this path supports only ${allow}`, { status: 405, headers: { allow } });
 }
 
-/** The errors of the OCI distribution specification, and the user names and passwords of its clients. */
+/** Accepts a token as the password of basic authentication, and formats errors as the OCI specification requires. */
 const registryProtocol: RouteProtocol = {
   tokenOf: readTokenOrPassword,
   errorAnswer(error, problem) {

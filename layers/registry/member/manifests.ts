@@ -32,7 +32,7 @@ export async function getManifest(
 ): Promise<RouteAnswer> {
   const find = (state: ClusterState): ContentName | null => {
     const image = findManifest(state, repository, reference);
-    // HEAD counts too: a client that has the image already only asks for the digest of its tag.
+    // HEAD also counts as a use, because a client that already has the image asks only for the digest of its tag.
     if (image !== null) context.uses.recordImage(state, image);
     return image;
   };
@@ -46,7 +46,7 @@ export async function getManifest(
   return answer;
 }
 
-/** Stores the manifest as a blob, and names it together with its tags. */
+/** Stores the manifest as a blob, and records it in the repository under its digest and under each of its tags. */
 export async function putManifest(
   context: RegistryContext,
   repository: ImageRepository,
@@ -88,7 +88,7 @@ export async function putManifest(
     ...nameOfImage(repository, tagOrDigest),
     ...named,
   }));
-  // The manifest keeps its blobs from now on.
+  // The manifest keeps its blobs from now on, so their temporary upload names are deleted.
   const deleted = content.uploads;
   const needed = manifest.manifests.map((child) => nameOfImage(repository, child));
   await core.state.propose(request.identity, { kind: 'changeNames', set, deleted, needed, owner: null }, () => null);

@@ -7,7 +7,7 @@ import {
 } from '../../../src/content/images/repository.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 
-/** What the names of a manifest and of its tags record about it, besides its digest and its parts. */
+/** The attributes that are stored in the `ContentName` of a manifest and in that of each of its tags. */
 export interface ManifestAttributes {
   readonly mediaType: string;
   /** Set only for an index. */

@@ -117,7 +117,7 @@ export class StoredCases {
 
   async #read({ name, digest }: { readonly name: string; readonly digest: Digest }, most: number): Promise<Uint8Array> {
     if (digest.size > most) throw damaged(`${name} has more than ${most} bytes`);
-    // The size in the tree was compared with that of the blob when the results were recorded.
+    // The size in the tree was compared with that of the blob when the results were recorded, so it can be trusted.
     return digest.size === 0 ? new Uint8Array() : await concat((await this.open(digest)).stream);
   }
 }

@@ -21,7 +21,7 @@ export interface TestRunRecord extends TestRunOrigin, TestRunProgress {
   /** The principal that created the run. No other principal may add results. */
   readonly owner: string;
   readonly state: TestRunState;
-  /** Whether updates are accepted. A run that was cancelled or fell silent still waits for its last one. */
+  /** Whether updates are accepted. A run that was cancelled or fell silent stays open for its final update. */
   readonly isOpen: boolean;
   /** The sequence number of the last update, or 0 before the first. */
   readonly sequence: number;
@@ -55,7 +55,7 @@ export interface TestRunOrigin {
 
 /** The fields of a test run that each update replaces. */
 export interface TestRunProgress {
-  /** The group of the run's workers. */
+  /** The job group of the run's test workers. */
   readonly group: GroupId | null;
   readonly counts: Readonly<Record<Verdict, number>>;
   /** The number of tests that have no verdict yet; null until they are listed. */

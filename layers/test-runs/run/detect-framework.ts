@@ -61,7 +61,8 @@ export async function detectFramework(request: FrameworkRequest): Promise<Framew
     return null;
   };
   if (name === null && findPlaceholders(command).size > 0) throw new UsageError('placeholders need --list', next);
-  // make does not pass on the flags that these frameworks need, and c8 and nyc would check each batch by itself.
+  // The name of a JavaScript framework is ignored if the command uses make, c8 or nyc: make does not pass on the flags
+  // that the framework needs, and c8 and nyc would check the coverage of each batch by itself.
   const isHidden = JAVASCRIPT_FRAMEWORK.test(name ?? '') && findProgram(command, /^(g?make|c8|nyc)$/) !== null;
   return await detectCommand({ ...request, command, name: isHidden ? null : name }, detect);
 }

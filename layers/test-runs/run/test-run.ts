@@ -221,7 +221,7 @@ interface Records {
 
 interface Executed {
   readonly results: RunReport;
-  /** Whether the next run is compared with this one, to find the tests that it has lost. */
+  /** Whether the next run is compared with this one, to find tests that are then skipped or gone. */
   readonly isBaseline: boolean;
   /** Whether the run passes without tests. */
   readonly allowsEmpty: boolean;
@@ -267,7 +267,7 @@ async function execute(
     onEvent: dependencies.onEvent,
     onScheduled: () => recorder?.noteResults(),
     onAllFiltered() {
-      // A mistake in `--filter` must not pass.
+      // Only the Marathonfile's filters may leave a run empty, because a mistake in `--filter` must not pass.
       isEmptyAsConfigured = settings.marathonFilters !== undefined && settings.patterns === undefined;
       if (isEmptyAsConfigured) notify(['no test has run, because the filters of the Marathonfile leave none']);
     },
@@ -330,16 +330,16 @@ function quarantineNotices(results: RunResults): readonly string[] {
  */
 function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory | null): boolean {
   const report = results.report();
-  // The cases of a test that has not run are unknown.
+  // The cases of a test that has not run are unknown, so the run cannot be compared.
   if (report.cases.some(({ verdict }) => verdict === 'notRun')) return false;
-  // A script may have ended at its failure, before some of its tests.
+  // A failed script may have ended before it reached some of its tests, so it cannot be compared either.
   if (run.framework.script !== undefined && results.conclusion() === 'failed') return false;
-  // The history has the names with their secrets masked.
+  // The history has the names with their secrets masked, so the current names are masked for the comparison.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
   const last = history?.lastRun(selectionOf(run)) ?? { cases: [], branch: 'own' };
   const lost = findLostTests(last.cases, { ...report, cases });
   for (const text of describeLostTests(lost, last.branch)) run.dependencies.onEvent({ kind: 'notice', text });
-  // Another branch may have gained its tests after this one was created.
+  // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
   const counted = last.branch === 'own' ? lost : { ...lost, gone: [] };
   const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
   if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);

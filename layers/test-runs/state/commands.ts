@@ -282,8 +282,8 @@ function cancelTestWorkers(changes: ChangeSet, id: GroupId | null, by: string): 
 }
 
 /**
- * Removes one run if the table is full. It belongs to the project with the most runs, and is the least recently changed
- * of those that have ended, or else of all.
+ * Removes one run if the table is full: the least recently changed run of the project that has the most. A running run
+ * is chosen only if that project has no other.
  */
 function makeRoom(changes: ChangeSet): void {
   const { holdings } = changes.state;

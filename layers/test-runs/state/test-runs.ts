@@ -18,7 +18,7 @@ export function removeTestRun(changes: ChangeSet, run: TestRunRecord): void {
   noteAtJob(changes, { ...run, isOpen: false });
 }
 
-/** Handles a run whose time has come: a running one is marked as lost, and any other is removed. */
+/** Handles a run that has reached its `dueTimeOf`: a running one is marked as lost, and any other is removed. */
 export function expireTestRun(changes: ChangeSet, id: string): void {
   const run = changes.state.of(TestRunTables).testRuns.get(id);
   if (run?.state === 'running') putTestRun(changes, asLost(run, 'its program stopped reporting', changes.now.at));

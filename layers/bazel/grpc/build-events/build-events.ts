@@ -50,7 +50,7 @@ interface ReportedBuild {
 }
 
 /**
- * How often an update is tried in all. It fails if another node has stored events of the same build in the meantime.
+ * The maximum number of tries for an update. A try fails if another node has stored events of the same build meanwhile.
  */
 const TRIES = 10;
 const namedProject = z.object({ project_id: shortText });
@@ -247,7 +247,7 @@ function delimited(payloads: readonly Uint8Array[]): Uint8Array {
   return writer.finish();
 }
 
-/** Overwrites the token of the call with `*` characters in place, in case it was given where a name belongs. */
+/** Overwrites the token of the call with `*` characters in place, in case it is in a field that the filter keeps. */
 function withoutToken(bytes: Uint8Array, metadata: Metadata): Uint8Array {
   const [header = ''] = metadata.get('authorization');
   const token = /^bearer +(.+)$/i.exec(String(header))?.[1];

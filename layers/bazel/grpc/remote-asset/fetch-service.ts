@@ -98,8 +98,8 @@ function timeoutMs(timeout: Duration | undefined): number {
 }
 
 /**
- * Stores downloaded files as blobs, and finds them by their checksums. If a checksum is not the name of the blob, the
- * action cache has the digest for it (docs/internals/formats.md#the-action-cache).
+ * Stores downloaded files as blobs, and finds them by their checksums. If a checksum uses another hash function than
+ * the blob's digest, the action cache maps the checksum to the digest (docs/internals/formats.md#the-action-cache).
  */
 class FetchedFiles {
   readonly #host: Host;
@@ -146,7 +146,7 @@ class FetchedFiles {
       }
       return digest;
     } catch (error) {
-      // Some failures have already ended the upload.
+      // Some failures have already ended the upload, so an error of `drop` is ignored.
       await uploads.drop(id).catch(() => {});
       throw error;
     }

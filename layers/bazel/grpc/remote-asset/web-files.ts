@@ -52,7 +52,8 @@ export class WebFiles {
       if (!isEncoded(answer, url)) return await store(bytes);
       return await store(gunzip(bytes)).catch(async (error: unknown) => {
         if (!(error instanceof Rejection) || error.code !== 'hashMismatch') throw error;
-        // Bazel also keeps the compression if the `type` of a rule is `tar.gz`, which requests do not contain.
+        // Bazel also keeps the compression if the `type` of a rule is `tar.gz`, which requests do not reveal. So the
+        // file is downloaded again, and stored without decompression.
         return await store((await this.#get(url, { ...request, signal })).body(GRPC_LIMITS.blobBytes));
       });
     } finally {

@@ -30,8 +30,8 @@ export interface ActionRequest {
 }
 
 /**
- * The maximum size in bytes of an action's job spec in JSON. Linux usually starts no process with more than half of
- * this in arguments and variables, and a runner accepts messages of twice this.
+ * The maximum size in bytes of an action's job spec in JSON. It is twice what Linux usually allows for the arguments
+ * and variables of a process, and half of the largest message that a runner accepts.
  */
 const ACTION_BYTES = 4 * 1024 * 1024;
 
@@ -55,7 +55,7 @@ export function specOfAction(request: ActionRequest, { cacheProperties }: Action
     name: nameOf(request),
     ...(instance === '' ? {} : { project: instance }),
     labels: labelsOf(request),
-    // Any other variables might influence outputs that are cached and returned to other clients.
+    // The job gets only the action's variables, because others might influence outputs that are cached and shared.
     baseEnv: 'none',
     env: Object.fromEntries(command.environmentVariables.map(({ name, value }) => [name, value])),
     ...(workdir === '.' ? {} : { workdir }),
@@ -129,7 +129,7 @@ function foldersOf(command: Command): readonly string[] {
   return [...new Set([...parents, ...declared])].filter((folder) => folder !== '.');
 }
 
-/** Returns the parent of a path in the form that `join` returns. */
+/** Returns the parent of a path in the form that `joinInInputRoot` returns. */
 function parentOf(path: string): string {
   const end = path.lastIndexOf('/');
   return end <= 0 ? '.' : path.slice(0, end);
@@ -154,7 +154,7 @@ function labelsOf({ actionDigest, metadata }: ActionRequest): Readonly<Record<st
 }
 
 /**
- * Returns the timeout of an action in milliseconds, or null if it has none. Clients express that with zero, or with a
+ * Returns the timeout of an action in milliseconds, or null if it has none. Clients express "none" with zero, or with a
  * duration that no action reaches.
  */
 function timeoutOf({ timeout }: Action): number | null {

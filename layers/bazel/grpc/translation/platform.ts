@@ -57,9 +57,9 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
   if (constraints.size > LIMITS.labels) throw noLabels(`more than ${LIMITS.labels} platform properties`);
   const { network, ...ofImage } = details;
   return {
-    // The command of an action is complete without the entrypoint.
+    // The command of an action is complete, so the image's entrypoint is cleared.
     ...(image === null ? {} : { image: { name: image, entrypoint: [], ...ofImage } }),
-    // An image separates an action at least as well as a sandbox, which may be the default of its build.
+    // A build may ask for a sandbox by default. An image isolates at least as well, so it replaces the sandbox.
     ...(isolation === null || (isolation === 'sandbox' && image !== null) ? {} : { isolation }),
     ...(network === undefined ? {} : { network }),
     ...(Object.keys(resources).length === 0 ? {} : { resources }),
@@ -95,8 +95,8 @@ const NETWORKS: Readonly<Record<string, 'none' | 'outgoing'>> = {
 
 /**
  * Returns what a property says about the sandbox or the container of an action, or null if it says nothing about them.
- * The property then counts as a label that no runner has. This refuses an action that would otherwise run with less
- * isolation than it asks for.
+ * After null, an option such as `network` counts as a label that no runner has. This refuses an action that would
+ * otherwise run with less isolation than it asks for.
  */
 function detailOf(name: string, value: string, enclosed: 'image' | 'sandbox' | null): Details | null {
   if (enclosed !== null && (name === 'network' || name === 'dockerNetwork')) {

@@ -17,7 +17,7 @@ export interface UploadResource extends BlobResource {
   readonly upload: string;
 }
 
-/** Identifies one output of one attempt of an action. */
+/** Identifies the stdout or stderr of one attempt of an action. */
 export interface LogStreamName {
   readonly job: JobId;
   readonly attempt: number;

@@ -19,7 +19,7 @@ export class GoProfile {
       else if (/^mode: (?:set|count|atomic)$/.test(line)) mode = line.slice('mode: '.length);
       else if (line !== '') throw new Error('a line is incomplete');
     }
-    // Sums mean nothing once a profile has recorded only whether a block ran.
+    // The mode stays `set` once a profile has it, because that mode records only whether a block ran, not how often.
     if (this.#mode !== 'set') this.#mode = mode;
     for (const [block, hits] of blocks) addHits(this.#blocks, block, hits);
   }

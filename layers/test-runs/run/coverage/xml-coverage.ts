@@ -51,7 +51,7 @@ function coberturaReader(coverage: LineCoverage): XmlReader {
       open.push(name);
       if (name === 'source') sources.push('');
       if (name === 'class') file = fileIn(coverage, pathIn(sources, filename));
-      // Methods repeat the lines of their class.
+      // Lines inside a method are skipped, because its class lists them too.
       if (name !== 'line' || file === undefined || open.includes('method')) return;
       const [, covered = 0, total = 0] = /\((\d+)\/(\d+)\)/.exec(conditions)?.map(Number) ?? [];
       addHits(file.lines, parseCount(number), parseCount(hits));

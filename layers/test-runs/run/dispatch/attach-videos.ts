@@ -9,8 +9,8 @@ export function needsVideo({ results, end, unfinished }: BatchOutcome, { keeps }
 }
 
 /**
- * Attaches the videos to the cases that keep them. They are also added to the diagnostics of the batch, for a test that
- * has not ended and so has no case yet.
+ * Attaches the videos to the failed cases, and also to the passed ones if `keeps` is `all`. The videos are also added
+ * to the diagnostics of the batch, for a test that has not ended and so has no case yet.
  */
 export function attachVideos(outcome: BatchOutcome, videos: readonly Attachment[], { keeps }: Recording): BatchOutcome {
   if (videos.length === 0) return outcome;

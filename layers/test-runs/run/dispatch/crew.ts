@@ -4,12 +4,13 @@ import type { Worker } from '../../../../src/testing/scheduler.ts';
 import type { Slot } from '../workers/workspace.ts';
 
 /**
- * What happens in a slot. A worker passes through the first five phases in this order.
+ * What happens in a `Slot`, the place for one worker at a time. A worker passes through the first five phases in this
+ * order.
  *
  * - `empty`: the slot waits for a machine.
  * - `starting`: the worker has a machine, and copies the project or runs `--setup`.
- * - `listing`: the worker lists the tests, or waits for the list of another one.
- * - `firstBatch`: the worker has joined the scheduler, and the process that has listed is still running.
+ * - `listing`: the worker lists the tests, or waits for the list of another worker.
+ * - `firstBatch`: the worker has joined the scheduler, and its listing process may still wait to run a batch.
  * - `working`: the worker runs batches, or waits for one.
  * - `checking`: the worker runs the final check.
  * - `abandoned`: the slot gets no further worker.
@@ -70,7 +71,7 @@ export class Crew {
     return this.#slotsIn('starting', 'listing').filter(({ pool }) => pool === slot.pool).length;
   }
 
-  /** Notes that a worker has nothing to do. If that is true of all, nothing can change any more, and the run ends. */
+  /** Notes that a worker has nothing to do. The run ends once all workers are idle, as nothing can change then. */
   noteIdle(worker: Worker): void {
     this.#idle.add(worker);
     if (this.#idle.size === this.#activeSlots()) this.end();

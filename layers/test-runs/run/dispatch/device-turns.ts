@@ -9,7 +9,7 @@ import type { SlotPolicy, SlotTurn } from './slot-policy.ts';
 import type { Steps } from './steps.ts';
 import type { TestList } from './test-list.ts';
 
-/** Each turn on a device begins with an installation, so it lasts at least this many times as long as that. */
+/** A turn on a device lasts at least this many times as long as its setup, since each turn installs the app again. */
 const SETUPS_PER_TURN = 5;
 
 interface Dependencies {
@@ -26,7 +26,7 @@ interface Dependencies {
 /** Adds a slot for each device that appears, and lets workers release their devices when other runs wait for them. */
 export class DeviceTurns implements SlotPolicy {
   readonly #dependencies: Dependencies;
-  /** A device that appears later may add a pool. */
+  /** The test pools of the run. A device that appears later may add one. */
   readonly #pools: Set<string>;
   /** The workers that currently hold a device. */
   readonly #held = new Set<Workspace>();
@@ -38,8 +38,8 @@ export class DeviceTurns implements SlotPolicy {
   }
 
   /**
-   * Passes on a slot for each device that appears. It also ends the run, which must not wait for workers in the queue
-   * if there is nothing left that they could do.
+   * Calls `onSlot` with a slot for each device that appears. Ends the run once no work is left, so that the run does
+   * not wait for workers that are still queued.
    */
   async findSlots(onSlot: (slot: Slot) => void): Promise<void> {
     const { devices, crew, batches } = this.#dependencies;
@@ -122,7 +122,8 @@ export class DeviceTurns implements SlotPolicy {
       return now() - began;
     } catch (error) {
       if (!(error instanceof WorkerLost && error.next === 'giveUp' && workspace.serial)) throw error;
-      // If this slot gave up, the next one would get the same device, until none is left for the devices that work.
+      // The device is rejected and the slot is kept. Otherwise one slot after another would get this broken device and
+      // give up, until no slot is left for the devices that work.
       devices.reject(workspace);
       onLoss(error, worker);
       return await this.#setUp(workspace, worker);
@@ -136,7 +137,7 @@ export class DeviceTurns implements SlotPolicy {
 
   #reportMissingDevices(): void {
     const { devices, onEvent } = this.#dependencies;
-    // Without any device, the cluster explains why the workers wait.
+    // Without any device, no notice is needed, because the cluster already explains why the workers wait.
     if (devices.pools.length === 0) return;
     for (const pool of this.#pools.difference(new Set(devices.pools)))
       if (this.#needsWorker(pool)) onEvent({ kind: 'notice', text: `waiting for a device of the pool ${pool}` });

@@ -64,7 +64,7 @@ export async function dispatchTests(
 }
 
 /**
- * Tells the user that filters and the quarantine do not apply to the single cases of a command that runs whole.
+ * Tells the user that filters and the quarantine do not apply to the single cases of a command that is not split.
  * @param what names the command in the notices
  */
 export function noticeWhole({ settings, onEvent }: DispatchContext, what: string): void {
@@ -94,7 +94,7 @@ function createScheduler(context: DispatchContext, framework: Framework, given: 
   // A single worker runs all tests in one process, as the framework does.
   const isOneBatch = sharesProcess && settings.workers.count === 1 && settings.split === undefined;
   for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
-  // A command that runs whole may contain the selected tests, so the filters do not remove it.
+  // A command that runs as a single test may contain the selected tests, so the filters do not remove it.
   const isWhole = (framework.isOneTest ?? configured.isOneTest) === true;
   if (isWhole && framework.script === undefined) noticeWhole(context, 'it');
   const tests = isWhole ? listed : applyFilters(settings, listed, configured);

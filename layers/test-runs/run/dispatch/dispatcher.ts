@@ -38,7 +38,7 @@ interface OpenWorker {
   readonly workspace: Workspace;
   readonly worker: Worker;
   readonly turn: SlotTurn;
-  /** Called after each batch, which shows that the slot is of use. */
+  /** Called after each batch, to reset the slot's count of workers that finished no batch. */
   readonly onBatch: () => void;
 }
 
@@ -193,7 +193,7 @@ export class Dispatcher {
         if (slot !== site.mainSlot && turn.isSpare(scheduler)) return;
         crew.noteIdle(worker);
         if (crew.signal.aborted || (await this.#batches.takeOver(scheduler, worker))) continue;
-        // A batch becomes late without any event, so an idle worker also looks at the others from time to time.
+        // A batch becomes late without any event, so an idle worker also polls for tests to take over.
         await withTimeout(changed, TAKE_OVER_CHECK_MS);
       } else if (crew.isChecking() || (crew.isListing() && scheduler.conclusion() !== 'failed')) {
         await changed;

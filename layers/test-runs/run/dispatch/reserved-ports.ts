@@ -26,7 +26,7 @@ export class ReservedPorts {
     }));
     const taken = ports.find(({ key }) => this.#reserved.has(key));
     if (taken !== undefined) return { kind: 'refused', port: taken.port };
-    // A server that no worker has reserved is the user's, which all of them may share.
+    // Only free ports are reserved. A server on an unreserved port is the user's own, and all workers may share it.
     const own = ports.filter(({ state }) => state === 'free').map(({ key }) => key);
     for (const key of own) this.#reserved.add(key);
     return { kind: 'granted', [Symbol.dispose]: () => own.forEach((key) => this.#reserved.delete(key)) };

@@ -23,7 +23,7 @@ interface Dependencies {
 /** A batch whose command has not ended, so that other workers may take its last units. */
 interface RunningBatch {
   readonly workspace: Workspace;
-  /** The remaining tests, once the last claim is answered. */
+  /** The tests that stay in the batch. Resolves once the latest takeover by another worker is settled. */
   kept: Promise<readonly Test[]>;
 }
 
@@ -86,7 +86,7 @@ export class RunningBatches {
     if (wanted === null) return false;
     const running = this.#running.get(wanted.batch);
     if (running === undefined) {
-      // The command has not begun yet, or has just ended.
+      // The command has not begun yet or has just ended, so no units can be taken over.
       scheduler.release(wanted.batch, 0, now());
       return false;
     }

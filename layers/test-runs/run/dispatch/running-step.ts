@@ -97,14 +97,15 @@ export class RunningStep implements AsyncDisposable {
       const began = performance.now();
       try {
         const mirrored = this.workspace.mirror(join(this.#folder, 'mirror'));
-        // A lost worker may never answer.
+        // A lost worker may never answer, so this also waits for `ended`, which then rejects.
         const soFar = await Promise.race([mirrored, this.ended.then(() => mirrored)]);
         if (soFar?.hasGrown) {
           this.#timers.get('silence')?.refresh();
           await onGrowth(soFar);
         }
       } catch {
-        // Files may be half written. Only those at the end count, and the step itself reports a lost worker.
+        // Errors are ignored: files may be half written, only their final state counts, and `ended` reports a lost
+        // worker.
       }
       pauseMs = Math.max(PAUSE.ms, PAUSE.readings * (performance.now() - began));
     }

@@ -6,7 +6,7 @@ import type { Steps } from './steps.ts';
 
 /** Decides which slots a run has, and how long a worker holds the resources of its slot. */
 export interface SlotPolicy {
-  /** Passes on further slots, and returns when there will be no more. */
+  /** Calls `onSlot` for each slot that is added during the run, and resolves when there will be no more. */
   findSlots(onSlot: (slot: Slot) => void): Promise<void>;
   /** Called after each change of the run. */
   update(): void;
@@ -52,7 +52,8 @@ export function fixedSlots({ site, crew, steps }: Dependencies): SlotPolicy {
         return true;
       },
       isOver: () => false,
-      // The other idle workers of its machine must be enough for all tests that may have to run again.
+      // A worker may end only if the other idle workers of its machine suffice for all tests that may have to run
+      // again.
       isSpare(scheduler) {
         const { machine, pool } = worker;
         const others = crew.idleWorkers.filter((one) => one !== worker && one.machine === machine && one.pool === pool);

@@ -41,7 +41,7 @@ export interface StepsOptions extends StepLimits {
 export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
   /** Called when the command has ended. Returns the tests that no other worker has taken over. */
   readonly kept: () => Promise<readonly Test[]>;
-  /** The process that has listed, and waits for this batch. */
+  /** The process that has listed the tests, if it waits to run this batch. */
   readonly waiting: RunningStep | undefined;
   /** Called with all results so far, while the command runs. */
   readonly onResults: (results: BatchResults['results']) => void;
@@ -51,7 +51,7 @@ export interface BatchRequest extends Pick<Batch, 'tests' | 'isRetry'> {
 
 /** The loss of a worker's device. The batch runs again on another device, without using up a retry. */
 export class DeviceLost extends WorkerLost {
-  /** The tests that had failed before, which the loss does not excuse. */
+  /** The results of the tests that failed before the device was lost. These failures still count. */
   readonly failures: BatchResults['results'];
 
   constructor(reason: string, results: BatchResults['results']) {
@@ -60,14 +60,14 @@ export class DeviceLost extends WorkerLost {
   }
 }
 
-/** Runs the steps of a framework on workers, and reads what they report. All methods throw WorkerLost. */
+/** Runs the steps of a framework on workers, and reads what they report. Running a step may throw WorkerLost. */
 export class Steps {
   readonly #framework: Framework;
   readonly #options: StepsOptions;
   readonly #finalParts = new FinalParts();
   readonly #ports = new ReservedPorts();
   #hasConcluded = false;
-  /** The listing that the run follows. */
+  /** The first listing, which defines the tests of the run. The listings of other workers are compared with it. */
   #listed: { readonly exitCode: number | null; readonly units: ReadonlySet<string> } | null = null;
   #maxFailures = Infinity;
 
@@ -127,7 +127,7 @@ export class Steps {
     return [...new Map(listed.map((test) => [test.id, test])).values()];
   }
 
-  /** Makes a worker that has listed ready for batches. Returns why its listing fails the run, or null. */
+  /** Prepares a worker for batches after it has listed the tests. Returns why its listing fails the run, or null. */
   async checkListing(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
     const ran = await untilListed(listing, signal);
     const extra = new Set((await listedUnits(ran)).flat()).difference(this.#listed?.units ?? new Set());
@@ -164,8 +164,8 @@ export class Steps {
   }
 
   /**
-   * Runs a batch and returns its outcome. All tests fail once a device is gone, so if the last test on a device has not
-   * passed, the setup runs again to show whether the device still works.
+   * Runs a batch and returns its outcome. All tests fail once a device is gone. So if the worker has a device that the
+   * framework does not manage, and the last test has not passed, the setup runs again to show whether the device works.
    */
   async batch(workspace: Workspace, request: BatchRequest, signal: AbortSignal): Promise<BatchOutcome> {
     const outcome = await this.#runTests(workspace, request, signal);
@@ -196,7 +196,7 @@ export class Steps {
       if (!isNeeded || signal.aborted) return outcome;
       if (ran.exitCode !== 0)
         files.noteVideoProblem(ran.timeout === null ? lastLine(ran.output) : `pulling ${ran.timeout}`);
-      // A step that was stopped may have left half a file.
+      // A step that was stopped may have left a partial video, so nothing is attached.
       if (ran.exitCode === null) return outcome;
       return attachVideos(outcome, await files.collectAll(ran, workspace.mask), recording);
     } catch (error) {
@@ -247,7 +247,7 @@ export class Steps {
     return parts.exceedLimit('check') || (this.#framework[kind]?.(parts.complete()) ?? null) !== null;
   }
 
-  /** Returns whether `report` has yet to run, in case tests have failed. */
+  /** Returns whether the framework has a `report` step, and neither that step nor `conclude` has run yet. */
   awaitsReport(): boolean {
     return !this.#hasConcluded && this.#framework.report !== undefined;
   }

@@ -100,7 +100,7 @@ export class PulledFiles {
       }
       if (entry.kind !== 'file') {
         this.#note('left out, because they are links or special files', shown);
-        // The tar reader cannot go on after a special file.
+        // The tar reader cannot go on after a special file, so the rest of the archive is missing.
         if (entry.kind === 'other') this.noteIncomplete([archive]);
       } else if (this.#isUsable(path) && (await makeRoomFor(join(folder, path)))) {
         const content = await store(entry, join(folder, path), origin.mask);

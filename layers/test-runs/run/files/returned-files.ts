@@ -79,7 +79,7 @@ export class ReturnedFiles {
     if (files === undefined) return { results };
     const cases = [...results.values()].flatMap((result) => result.cases);
     const locate = ({ path }: Attachment): string => posix.resolve(ran.root, path);
-    // When the limits are near, the files of failures matter most.
+    // Failed cases come first, so that their files are kept if the limits are reached.
     const ordered = cases.toSorted((a, b) => Number(b.status === 'failed') - Number(a.status === 'failed'));
     const named = new Set(ordered.flatMap(({ attachments = [] }) => attachments.map(locate)));
     const changed = files.written.filter((path) => !isCache(path));
@@ -219,6 +219,7 @@ export class ReturnedFiles {
   }
 }
 
+/** Returns whether a path is a tool's cache, bytecode or raw coverage data. */
 export function isCache(path: string): boolean {
   return CACHE.test(path);
 }

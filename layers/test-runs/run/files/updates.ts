@@ -25,7 +25,7 @@ interface Versions {
   readonly after: Set<string | null>;
 }
 
-/** Collects what batches have changed, and writes it to the working copy where that loses nothing. */
+/** Collects the files that batches have changed, and writes those without a conflict to the working copy. */
 export class Updates {
   readonly #root: string;
   readonly #files = new Map<string, Versions>();
@@ -77,7 +77,7 @@ export class Updates {
     ];
   }
 
-  /** Writes one file unless that would lose something. Returns why it was not written, or null. */
+  /** Writes one file unless it has a conflict or an unsafe path. Returns why it was not written, or null. */
   async #writeOne({ update: { path, source, mode }, before, after }: Versions): Promise<string | null> {
     if (after.size > 1) return 'batches wrote different contents';
     if (path.toLowerCase().split('/').includes('.git')) return 'they belong to git';

@@ -51,7 +51,7 @@ export class BranchHistory {
     return mergeSamples(this.#holders.get(key)?.map((segment) => samplesIn(segment, key)) ?? []);
   }
 
-  /** Returns the samples of a test. Where the test was not recorded as a whole, its cases stand for it. */
+  /** Returns the samples of a test. If it was not recorded as a whole, they are derived from its cases. */
   samplesOf(test: Test): readonly RunSample[] {
     const { suite, name } = test;
     const whole = this.samples(testKey(test));
@@ -64,7 +64,8 @@ export class BranchHistory {
     const comparable = this.#segments.flatMap(({ runs }) => runs.filter((run) => run.selection === selection));
     if (comparable.length === 0) return null;
     const latest = comparable.reduce((last, { at }) => Math.max(last, at), -Infinity);
-    // Each pool is stored as a run of its own with the same time, and several segments may contain the same run.
+    // Each pool is stored as a run of its own with the same time, and several segments may contain the same run. So all
+    // runs with the latest time are used, each once.
     const runs = new Map(comparable.filter(({ at }) => at === latest).map((run) => [run.id, run]));
     return [...runs.values()].flatMap(({ id, pool, outside }) => {
       const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));

@@ -17,11 +17,11 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** Returns the samples of a test. If this branch has none, they come from the default or the most recent branch. */
   readonly samplesOf: History;
-  /** Returns the last run with this selection: on this branch, or else on the one that `samplesOf` falls back to. */
+  /** Returns the last run with this `HistoryRun.selection`, on this branch or else on the fallback branch. */
   lastRun(selection: string): LastRun;
   /**
    * Adds the results of a run.
-   * @param selection absent if later runs must not be compared with this one
+   * @param selection a hash of the command and filters; absent if later runs must not be compared with this run
    */
   record(report: Results, selection?: string): Promise<void>;
 }

@@ -53,7 +53,7 @@ const storedSegment = z.object({
     }),
   ),
   keys: z.array(z.string()),
-  // A schema for each of millions of numbers would take longer than all the rest.
+  // The samples are checked by hand, because a schema for millions of numbers would take longer than all the rest.
   samples: z.array(z.custom<readonly number[]>((value) => Array.isArray(value) && value.every(Number.isInteger))),
 });
 

@@ -38,7 +38,10 @@ export class StoredHistory {
     return this.#read(() => this.#branch);
   }
 
-  /** Reads the history of the default branch, or else of the most recent one. It is empty if that is this branch. */
+  /**
+   * Reads the history of the fallback branch: the default branch, or else the most recently written one. The result is
+   * empty if the fallback is the current branch.
+   */
   readFallback(): Promise<BranchHistory> {
     return this.#read((branches) => {
       const [first] = this.#byImportance(branches);

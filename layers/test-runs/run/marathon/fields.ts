@@ -11,6 +11,7 @@ export const flag = z.stringbool({
   error: 'must be true or false',
 });
 
+/** Returns the schema of an integer from `min` to `max`. */
 export function whole(min: number, max = Infinity): z.ZodType<number> {
   return numberLike(/^\d[\d_]*$/, 'a whole number', min, max);
 }

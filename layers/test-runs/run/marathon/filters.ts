@@ -74,7 +74,7 @@ export function filteringSchema(folder: string): z.ZodType<Pick<BaseTestSettings
     .transform(({ allowlist, blocklist }) => {
       const all = compose('SUBTRACT', [compose('INTERSECTION', allowlist), ...blocklist]);
       if (all === null) return {};
-      // A file that cannot be loaded may contain any of the wanted tests.
+      // A file that cannot be loaded may contain wanted tests, so it is kept unless its class or package is blocked.
       const isKept = (test: Test): boolean =>
         test.isBroken ? !blocklist.some((one) => one?.namesSuite && one.matches(test)) : all.matches(test);
       return {
@@ -119,8 +119,8 @@ function compose(op: z.output<typeof operation>, filters: readonly (Filter | nul
 }
 
 /**
- * Returns the filter for one of `count` fragments. The fragments are the same as in Marathon, which divides the MD5
- * hash of the name as a signed number.
+ * Returns the filter for one of `count` fragments. The fragments are the same as in Marathon, which takes the MD5
+ * hash of the name as a signed number, modulo `count`.
  */
 function fragment(index: number, count: number): Filter {
   const numberOf = ({ suite, name, method }: Test): bigint =>

@@ -71,7 +71,7 @@ export async function parseMarathonfile<Value>(
       .map(({ offset, message }) => `  line ${lineCounter.linePos(offset).line}: ${message}`);
     return new UsageError([`${file} cannot be used:`, ...lines].join('\n'));
   };
-  // Further errors of syntax are mostly consequences of the first.
+  // Only the first syntax error is reported, because the others are mostly its consequences.
   const [error] = document.errors;
   if (error !== undefined) throw errorOf([{ offset: error.pos[0], message: `invalid YAML: ${error.message}` }]);
   const value = toPlainValue(document, file);

@@ -86,7 +86,7 @@ function serialFilterOf({
   if (include.length + exclude.length === 0) return undefined;
   return (serial) => {
     if (serial === undefined) return false;
-    // Marathon may put the address of the adb server before a serial.
+    // Marathon may put the address of the adb server before a serial, so both forms are matched.
     const matches = (pattern: (name: string) => boolean): boolean =>
       pattern(serial) || pattern(`127.0.0.1:5037:${serial}`);
     return (include.length === 0 || include.some(matches)) && !exclude.some(matches);

@@ -7,7 +7,10 @@ import { filesWithPaths, isEnvironment } from './python-environments.ts';
 /** The size of the largest script. Larger files in a folder `bin` are taken to be compiled programs. */
 const SCRIPT_BYTES = 64 * 1024;
 
-/** What must change in a copy of the dependencies, by paths in the work folder. */
+/**
+ * What must be corrected in a copy of the dependencies, because it contains absolute paths of the user's machine. Files
+ * are named by their paths in the work folder.
+ */
 export interface Corrections {
   /** The copied folders, under all paths by which this machine knows them. */
   readonly places: readonly CopiedFolder[];
@@ -17,7 +20,7 @@ export interface Corrections {
   readonly environments: readonly CopiedFolder[];
 }
 
-/** Returns what names a folder of this machine in the dependencies, and so must be corrected in each copy. */
+/** Finds the files and virtual environments among the dependencies that refer to folders of this machine. */
 export function findCorrections(places: readonly CopiedFolder[], dependencies: readonly CopiedFolder[]): Corrections {
   const environments = dependencies.filter(({ source }) => isEnvironment(source));
   const files = dependencies.flatMap(({ source, path }) =>

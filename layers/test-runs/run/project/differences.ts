@@ -15,7 +15,7 @@ const REPORT_FLAG = /^--(?:junit-?xml|html|report-log|json-report|outputFile|cov
 const GENERATED =
   /(?:^|\/)(?:dist|build|lib|out|coverage|vendor|\.husky|[^/]*\.egg-info)\/|lock(?:\.json|\.yaml)?$|\.(?:s?o|a|d|map)$/;
 
-/** Returns notices on the differences that can change a result without any sign. They are shown before the run. */
+/** Returns notices on the differences that can silently change a result. They are shown before the run. */
 export function noticesBeforeRun(request: ProjectFilesRequest, files: ProjectFiles): readonly string[] {
   const above = about(
     settingsAbove(request),

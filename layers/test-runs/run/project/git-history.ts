@@ -96,10 +96,11 @@ async function packObjects(
   const stored = Packed.safeParse(parseJsonOrNull(stateText)).data;
   const isUsable = stored?.packs.every((name) => existsSync(join(cache, name)));
   let packed = stored && isUsable ? stored : NOTHING_PACKED;
-  // A partial clone must not fetch what it lacks, and git may have removed an earlier tip.
+  // Missing objects are tolerated, because a partial clone must not fetch them, and git may have removed an earlier
+  // tip.
   const list = ['rev-list', '--objects', '--missing=allow-any', '--ignore-missing', '--indexed-objects', ...filter];
   const listSince = async (known: readonly string[]): Promise<string> => {
-    // With a filter, the packs have only the files of the first tip, which was HEAD.
+    // Only the tree of the first known tip, which was HEAD, is excluded, because filtered packs have only its files.
     const range = [...tips, ...known.map((tip) => `^${tip}`), ...known.slice(0, 1).map((tip) => `^${tip}^{tree}`)];
     return (await git(folder, [...list, '--stdin'], { signal, input: `${range.join('\n')}\n` })).toString();
   };
@@ -111,7 +112,8 @@ async function packObjects(
     input = await listSince([]);
   }
   if (idsIn(input).size > packed.staged.length) {
-    // Git writes a pack among its objects and then renames it, which fails across file systems.
+    // Git writes a pack among its objects and then renames it, which fails across file systems. So the cache is made
+    // its object folder, with the repository as an alternate.
     const env = { GIT_OBJECT_DIRECTORY: cache, GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(`${common}/objects`) };
     const made = await git(folder, ['pack-objects', '--quiet', join(cache, 'pack')], { signal, input, env });
     const names = (made.toString().match(/\w+/g) ?? []).flatMap((id) => [`pack-${id}.pack`, `pack-${id}.idx`]);

@@ -5,7 +5,7 @@ import { describeAt, type ScannedEntry } from '../../../../node/blobs/trees/inde
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { isWithin, realPathOf } from './copied-folders.ts';
 
-/** What git ignores in a project. Paths are relative to its root. */
+// This file finds and classifies what git ignores in a project. Paths are relative to the project's root.
 
 /**
  * A path that workers do not get. `rebuilt` means that they build or install it, or that the command does not use it.
@@ -66,7 +66,7 @@ export function* walkReadable(root: string, path: string, source = `${root}/${pa
     if (entry.kind !== 'other') yield entry;
     if (entry.kind !== 'directory') return;
   } catch {
-    // The user's command could not read this entry without Quorate either.
+    // The entry is skipped, because the user's command could not read it without Quorate either.
     return;
   }
   for (const { name } of entriesOrNone(source))

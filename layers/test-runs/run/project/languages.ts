@@ -10,7 +10,7 @@ const FRAMEWORKS: Readonly<Record<Language, RegExp>> = {
   native: /^gtest$/,
 };
 
-/** Returns whether a framework belongs to this language. The name of a command with several joins theirs with `+`. */
+/** Returns whether a framework belongs to this language. `name` may join several frameworks with `+`; any may match. */
 export function frameworkUses({ name }: Named, language: Language): boolean {
   return name.split('+').some((one) => FRAMEWORKS[language].test(one));
 }

@@ -6,7 +6,7 @@ import { UsageError } from '../../../../node/client/usage-error.ts';
 import { foldersFrom, isWithin, realPathOf } from './copied-folders.ts';
 import { environmentOfProgram } from './python-environments.ts';
 
-/** A command that works in any copy of its project. */
+/** The root of a project, with the user's command rewritten to work in any copy of the project. */
 export interface ProjectLocation {
   /** The real path of the folder that is copied. */
   readonly root: string;
@@ -25,7 +25,7 @@ const MANIFESTS =
   'package.json pyproject.toml pytest.ini tox.ini setup.cfg setup.py go.mod Cargo.toml pom.xml build.gradle build.gradle.kts'.split(
     ' ',
   );
-/** What a file contains if it joins the projects below it. */
+/** The files that define a workspace of several projects, each with the text that it must contain to do so. */
 const WORKSPACES: Readonly<Record<string, string>> = {
   'package.json': '"workspaces"',
   'pnpm-workspace.yaml': '',

@@ -3,7 +3,7 @@ import { basename, dirname, join, normalize } from 'node:path';
 import { split } from 'shlex';
 import type { ProjectFiles } from './project-files.ts';
 
-/** Decides what the result of `--prepare` depends on. Whatever is not known here may read any source file. */
+// This file decides what the result of `--prepare` depends on. An unknown command is assumed to read any source file.
 
 type Project = Pick<ProjectFiles, 'root' | 'cwd' | 'sources'>;
 /** The further files that a command reads, or null if it may read any. */
@@ -39,7 +39,8 @@ const BUILDS =
  */
 export function inputsOfPreparation(script: string, project: Project): Inputs {
   const inputs = script.split(/&&|\n/).map((command) => inputsOfCommand(command.trim(), project));
-  // Another checkout may have taken the place of this one in an environment that both use.
+  // An editable installation without its own virtual environment is not reused, because another checkout may since have
+  // replaced it in the shared environment.
   if (/ (?:-e|--editable) /.test(script) && !/venv|virtualenv/.test(script)) return null;
   return together([named(project, LOCK_FILE), ...inputs]);
 }

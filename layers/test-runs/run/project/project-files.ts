@@ -57,7 +57,7 @@ export interface ProjectFiles {
   readonly env: Readonly<Record<string, string>>;
   /** Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder. */
   readonly exports: string;
-  /** Shell commands that follow `--prepare` on a cluster, and leave what `exports` needs. */
+  /** Shell commands that follow `--prepare` on a cluster, and write the files that `exports` reads. */
   readonly afterPreparing: string;
   /** Further variables for the steps of workers on a cluster. They are kept out of job specs, which others can read. */
   readonly unlisted: { readonly names: readonly string[]; readonly exports: string };
@@ -186,7 +186,7 @@ function chooseIgnored(
     return isPreparedThere || frameworkMayUse(framework, builder);
   };
   const { rebuilt = [], other = [] } = Object.groupBy(paths, (path) => (isRebuilt(path) ? 'rebuilt' : 'other'));
-  // The framework may also name the state of a tool, or a part of a large folder.
+  // Paths that the framework names are copied whole, even if they are the state of a tool or part of a large folder.
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
   const whole = asked.filter((path) => !isInstalled(root, path));
   const fitting = withinLimits(root, other);
@@ -283,7 +283,8 @@ async function exportsFor(
   else if (launched.kind === 'here')
     lines.push(launched.use(copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)));
   if (frameworkMayUse(framework, 'python') && !isActivated && (site === 'local' || workers.prepare === undefined)) {
-    // A Python that is not copied would import an editable installation from the original folder.
+    // A Python that is not copied would import an editable installation from the original folder, so the copies
+    // of its import paths are added to PYTHONPATH.
     const editable = (await importPathsOf(command, folder, env)).filter(
       (path) => !/\/lib\/python[\d.]*(?:\/|\.zip$|$)/.test(path),
     );
@@ -302,7 +303,8 @@ function withOtherNames(
   places: readonly CopiedFolder[],
   environments: readonly string[],
 ): readonly CopiedFolder[] {
-  // A link to another folder of the project does not move that folder.
+  // A dependency that is a link to another folder of the project is left out, so that paths in that folder still map to
+  // the folder's own copy.
   const own = places.filter(({ source, path }) => path === PROJECT || !isWithin(source, request.root));
   const others = [...rootNames(request), ...environments].flatMap((source) => {
     const path = source === real(source) ? null : pathInWorkFolder(own, real(source));

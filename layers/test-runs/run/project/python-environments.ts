@@ -3,6 +3,7 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { runTool } from '../../../../node/platform/run-tool.ts';
 import { foldersFrom, isWithin } from './copied-folders.ts';
 
+/** Matches the file name of a Python interpreter. */
 export const PYTHON = /^(?:python|pypy)[\d.]*$/;
 /** How long a program on this machine may take to answer a question about its version or its paths. */
 export const ASK_TIMEOUT_MS = 10_000;
@@ -13,6 +14,7 @@ mapped = [os.path.dirname(path) for one in finders for name, path in getattr(one
           if os.path.splitext(os.path.basename(path))[0] == name]
 print('\\n'.join(filter(None, sys.path + mapped)))`;
 
+/** Returns whether a folder is a Python virtual environment. */
 export function isEnvironment(folder: string): boolean {
   return existsSync(join(folder, 'pyvenv.cfg'));
 }
@@ -24,8 +26,8 @@ export function environmentOfProgram(program: string): string | null {
 }
 
 /**
- * Returns the virtual environments that are activated or that the command names, by the paths under which it knows
- * them.
+ * Returns the virtual environments that are activated or that the command names, by their paths with symlinks
+ * unresolved.
  */
 export function environmentsInUse(
   { root, folder }: { readonly root: string; readonly folder: string },

@@ -20,9 +20,9 @@ const PATHS_PER_COMMAND = 500;
 const INSTALLED = `\\( -path '*/bin/*' -o -path '*/.bin/*' -o -name '*.pth' -o -name '*.egg-link' -o -name '__editable__*.py' -o -name direct_url.json -o -name pyvenv.cfg \\)`;
 
 /**
- * The shell functions of the relocation script. `_rule` replaces a path by a mark first, since one path may begin with
- * another. `_interpreter` repairs a virtual environment whose interpreter is missing, because the next Python on PATH
- * would silently be used instead.
+ * The shell functions of the relocation script. `_rule` replaces a path by a placeholder first, since one path may
+ * begin with another. `_interpreter` repairs a virtual environment whose interpreter is missing, because the next
+ * Python on PATH would silently be used instead.
  */
 const FUNCTIONS = `_mark=$(printf '\\001')
 _literal() { printf '%s\\n' "$1" | sed 's/[][\\\\.*^$|&]/\\\\&/g'; }
@@ -52,9 +52,9 @@ const FROM_ORIGIN = `if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old"
 fi`;
 
 /**
- * Returns a shell script that corrects whatever still names another folder in a worker's copy. The script runs in the
- * work folder after each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes into
- * them. If it fails, it prints the reason and exits.
+ * Returns a shell script that rewrites absolute paths in a worker's copy to point into that copy. The script runs in
+ * the work folder after each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes
+ * into them. If it fails, it prints the reason and exits.
  */
 export function relocationScript({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
   const { places, files, environments } = corrections;
@@ -83,8 +83,9 @@ else
 fi`;
 
 /**
- * Returns a script that restores the exact order of the times of the sources. With equal times, make would test a
- * program that was built before the last edit. `--prepare` may change any source, so ignored files are then the oldest.
+ * Returns a script that gives the sources modification times in the same order as on the user's machine. With equal
+ * times, make would not rebuild a program that was built before the last edit. `--prepare` may change any source, so
+ * with it the ignored files get the oldest times.
  */
 export function timesScript(
   { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,

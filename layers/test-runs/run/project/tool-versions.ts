@@ -7,7 +7,7 @@ import { ASK_TIMEOUT_MS, pythonOf } from './python-environments.ts';
 
 type VersionRequest = Pick<ProjectFilesRequest, 'folder' | 'command' | 'framework' | 'env'> & { files: ProjectFiles };
 
-/** The program behind each framework, its arguments, and the part of its version that decides what code means. */
+/** The program behind each framework, its arguments, and the pattern for the significant part of its version. */
 const TOOLS = [
   { language: 'python', program: 'python', args: '--version', version: /Python (\d+\.\d+)/ },
   { language: 'node', program: 'node', args: '--version', version: /^v(\d+)\./m },

@@ -44,7 +44,8 @@ export function chooseVariables(shell: NodeJS.ProcessEnv, findCopy: FindCopy): V
     SETTINGS.test(name) &&
     !CREDENTIAL.test(value.replaceAll(ABSOLUTE_PATH, '')) &&
     !/:\/\/[^/\s]*@/.test(value) &&
-    // Editors load their debuggers through NODE_OPTIONS, and Node.js does not start without the file.
+    // Editors load their debuggers through NODE_OPTIONS, and Node.js does not start without the file. So the variable
+    // is sent only if workers have copies of all files that it names.
     (name !== 'NODE_OPTIONS' || (value.match(ABSOLUTE_PATH) ?? []).every((path) => findCopy(path) !== null));
   return Object.fromEntries(entriesOf(shell).filter(isSafe));
 }
@@ -76,7 +77,7 @@ export function allExportsOf(variables: Variables, findCopy: FindCopy): readonly
 }
 
 /**
- * Returns the variables that the shell has and workers lack, by name, without those that every session or CI job has.
+ * Returns the names of the shell's variables that are not in `present`, except those that every session or CI job has.
  */
 export function missingNames(shell: NodeJS.ProcessEnv, present: readonly string[]): readonly string[] {
   const names = entriesOf(shell).map(([name]) => name);

@@ -51,8 +51,9 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
     };
   const listShared = async (folder: CopiedFolder): Promise<readonly ScannedEntry[]> => {
     const omitted = new Set(files.omitted.map(({ path }) => relative(folder.source, join(root, path))));
-    // TypeScript rewrites its state, which would be read-only.
-    // Python trusts bytecode by the time of its source, which a cluster does not keep.
+    // `.tsbuildinfo` is skipped, because TypeScript rewrites it and the copy would be read-only. `__pycache__` is not
+    // uploaded, because Python validates bytecode by the modification time of its source, which a cluster does not
+    // keep.
     const skips = (path: string, name: string): boolean =>
       name.endsWith('.tsbuildinfo') ||
       omitted.has(path) ||
@@ -66,7 +67,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
     Array.fromAsync(folders, listShared),
   ]);
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history].concat(...shared);
-  // On this machine, a link keeps its target.
+  // Links that lead out of the project still work on this machine, so they are reported only for a cluster.
   const withheld = describeWithheld(request, site === 'cluster' ? leadingOut : []);
   if (withheld !== null) request.onEvent({ kind: 'notice', text: withheld, mayExplainFailure: true });
   if (site === 'cluster') {

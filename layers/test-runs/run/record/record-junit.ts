@@ -48,8 +48,8 @@ const CASES_PER_TURN = 1000;
 const BYTES_PER_TURN = 64 * 1024;
 
 /**
- * Records the JUnit reports of an attempt as one test run, once however often it is called. A damaged or lost file makes
- * the run `incomplete`. It parses the files in the calling thread.
+ * Records the JUnit reports of an attempt as one test run. This is idempotent. A damaged or lost file makes the run
+ * `incomplete`, unless a case has failed. The files are parsed in the calling thread.
  * @returns null if there are no files, or if the job has recorded these cases itself with `quorate test`
  * @throws the errors of the client
  */

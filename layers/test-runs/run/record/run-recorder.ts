@@ -43,7 +43,7 @@ export interface RunEnd {
 }
 
 const TIMES: RecorderTimes = { pollMs: 2000, updateMs: LIMITS.testRunSilenceMs / 6, giveUpMs: 30_000 };
-/** New results wait for at most this part of the age of the run, so that a long run writes few entries. */
+/** The delay between updates with new results, as a fraction of the run's age, so that a long run sends few updates. */
 const WAIT_OF_AGE = 0.1;
 const RETRY_MS = 500;
 /**
@@ -162,7 +162,7 @@ export class RunRecorder {
       });
       onEvent({ kind: 'recording', run: this.#run.id });
     } catch (error) {
-      // Earlier versions record no test runs.
+      // A cluster of an earlier version cannot record test runs, so recording is switched off without a notice.
       if (!(error instanceof ApiError) || (error.code !== 'notFound' && error.code !== 'needsUpgrade')) throw error;
       this.#run = 'off';
     }

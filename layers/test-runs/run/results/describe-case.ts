@@ -24,7 +24,7 @@ export function caseTitle(one: Pick<CaseReport, 'suite' | 'name' | 'pool'>): str
 }
 
 /**
- * Returns the attempt that stands for a case where a format has room for one: the first that agrees with the verdict.
+ * Returns the attempt to show in a report format that has only one per case: the first that agrees with the verdict.
  */
 export function decidingAttempt({ verdict, attempts }: CaseReport): Attempt | undefined {
   const wanted = verdict === 'failed' || verdict === 'quarantined' ? 'failed' : 'passed';
@@ -40,8 +40,8 @@ export function failedAttempts({ attempts }: CaseReport): readonly Attempt[] {
 }
 
 /**
- * Returns the attempts that decide the verdict of a case. A case also runs again when another one of its file is
- * retried, and these executions are not its retries.
+ * Returns the attempts that decide the verdict of a case. A case also runs again when another case of its file is
+ * retried. Those extra executions are left out.
  */
 export function ownAttempts({ verdict, attempts }: CaseReport): readonly Attempt[] {
   if (verdict === 'failed' || verdict === 'quarantined') return attempts;

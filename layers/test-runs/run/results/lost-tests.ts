@@ -18,7 +18,8 @@ export interface LostTests {
  * @param ranBefore the cases that the previous run has not skipped
  */
 export function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: Report): LostTests {
-  // A failed import or hook is reported as a case, which disappears when it is repaired. Its suite or file remains then.
+  // A failed import or hook is reported as a case, which disappears when it is repaired. So such a case does not
+  // count as gone while its suite or file remains.
   const remaining = new Set([
     ...tests.flatMap(({ test }) => [test.id, test.suite, test.group]),
     ...cases.map(({ suite }) => suite),

@@ -26,7 +26,7 @@ export interface JunitFile {
   readonly at?: number;
 }
 
-/** How much may still be kept of a set of files. Reading them reduces these numbers. */
+/** The remaining budget for reading a set of JUnit files. Each file that is read reduces these numbers. */
 export interface JunitRoom {
   cases: number;
   /** The characters of the output of suites, which is copied to each of their failed cases. */
@@ -166,8 +166,8 @@ function joinOutput(texts: readonly string[]): string {
 }
 
 /**
- * Parses a timestamp. Returns NaN for the zero of a clock, which stands for an unknown time, and for `01/02/2026`,
- * which is ambiguous.
+ * Parses a timestamp. Returns NaN for a time before 1971, which is a placeholder for an unknown time, and for
+ * `01/02/2026`, which is ambiguous.
  */
 function instantOf(timestamp = ''): number {
   const at = /^\d{4}-|[a-z]{3}/i.test(timestamp) ? Date.parse(timestamp) : NaN;

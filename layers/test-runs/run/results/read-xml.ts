@@ -54,7 +54,7 @@ function decoderFor(beginning: Buffer): TextDecoder {
   const text = beginning.toString('latin1');
   if (text.startsWith('\xff\xfe') || text.startsWith('<\0')) return new TextDecoder('utf-16le');
   if (text.startsWith('\xfe\xff') || text.startsWith('\0<')) return new TextDecoder('utf-16be');
-  // A declaration of UTF-16 that is readable byte by byte is wrong. Programs for .NET often write one.
+  // A declaration of UTF-16 that is readable byte by byte is wrong, so it is ignored. .NET programs often write one.
   const declared = /^\s*<\?xml[^>]*\sencoding\s*=\s*["'](?!utf-16)([\w-]+)/i.exec(text)?.[1];
   try {
     return new TextDecoder(declared);

@@ -16,7 +16,7 @@ export interface RunReport extends Report {
   readonly totalMs: number;
   /** The shortest possible time for the measured durations, given the most workers that ran at once. */
   readonly lowerBoundMs: number;
-  /** What the user should know about the run, such as differences from the command alone. */
+  /** What the user should know about the run, such as how it differs from running the command without Quorate. */
   readonly notices?: readonly string[];
   readonly remarks?: readonly Remark[];
   /** How the run has ended. `incomplete` means that tests could not run because of the cluster. */
@@ -56,7 +56,7 @@ export type TestRunEvent =
     }
   /** Masked results by the ids of their tests, as they arrive. They may repeat, and all come before `batchEnded`. */
   | { readonly kind: 'testsEnded'; readonly batch: Batch; readonly results: ReadonlyMap<string, TestResult> }
-  /** The next piece of the masked output of a command that runs whole. It may end within a line. */
+  /** The next piece of the masked output of a command that is not split. It may end within a line. */
   | { readonly kind: 'output'; readonly batch: Batch; readonly text: string }
   /** `open` is the number of tests that have no verdict yet. */
   | {
@@ -70,8 +70,8 @@ export type TestRunEvent =
   /** `machine` is null if the worker never started. */
   | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
   /**
-   * Something that the user should know, such as a difference from the command alone. With `mayExplainFailure`, it is
-   * worth showing again if the run fails.
+   * Something that the user should know, such as a difference from running the command without Quorate. With
+   * `mayExplainFailure`, it is worth showing again if the run fails.
    */
   | { readonly kind: 'notice'; readonly text: string; readonly mayExplainFailure?: true }
   /** The run continues without the history. */

@@ -49,7 +49,7 @@ export interface AndroidSettings {
   readonly screenRecording?: ScreenRecording | undefined;
   /** Whether passed tests get their video too. */
   readonly keepsAllVideos?: boolean | undefined;
-  /** Whether the file asks to let the tests reach adb or the emulator, as Marathon would. Many do without using it. */
+  /** Whether the Marathonfile asks to let the tests reach adb or the emulator. Many ask although no test needs it. */
   readonly wantsHostAccess?: boolean | undefined;
   readonly installOptions?: readonly string[] | undefined;
   readonly autoGrantPermission?: boolean | undefined;

@@ -17,7 +17,8 @@ const GO_SUBTEST = /^([^#]{0,1024}#)((?:Test|Fuzz)[\p{L}\d_]{0,1024}\/\S{0,2048}
 export async function readQuarantine(file: string): Promise<VerdictRules['isQuarantined']> {
   const entries = await readNames(file, COMMENT);
   const isListed = matcherOf(entries);
-  // In Go, a subtest fails its parents. Their other subtests are cases of their own, and still count.
+  // In Go, a failed subtest fails its parents too, so the parents of a listed subtest are also quarantined. Their other
+  // subtests are cases of their own, and still count.
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
   return (test, one) => {
     const name = qualifiedName(one);
@@ -32,7 +33,8 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
       ...parentsOf(name),
       ...(one.execution === undefined ? [] : [one.execution, `${test.id} (${one.execution})`]),
     ];
-    // A parent that fails although no subtest does has a pattern that matches it.
+    // A parent with a failure of its own, although no subtest has failed, has a `pattern` that selects it. It is not
+    // quarantined as a parent.
     return names.some(isListed) || (isParentOfListed(name) && (one.pattern ?? '^$') === '^$');
   };
 }

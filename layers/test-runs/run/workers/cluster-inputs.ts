@@ -48,7 +48,8 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
   const { client, sources, template, files, signal } = request;
   const prepare = (script: string, from: string): Promise<string> =>
     runJob(request, preparingStep(script, files), from);
-  // Installing into an uploaded environment also changes and removes files.
+  // Installing into an uploaded environment also changes and removes files. The cache holds only added files, so
+  // it is not used.
   if (files.corrections.environments.length > 0) return prepare(preparation.script, sources);
   const parts = dividePreparation(preparation.script, files);
   if (parts !== null)
@@ -101,7 +102,7 @@ async function runJob(request: InputsRequest, step: TestStep, rootDigest: string
 
 /**
  * Combines trees of the cluster, given by their root digests. Only folders that both have are read.
- * @param rule whether the result has the entries of `upper`, which hide those of `lower` in both cases
+ * @param rule `keep` lays `upper` over `lower`; `leaveOut` returns only the entries of `lower` that `upper` lacks
  */
 async function combineTrees(
   client: QuorateClient,

@@ -76,7 +76,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
   );
   onEvent({ kind: 'groupCreated', group });
-  // A machine that was added for this run is not in the list.
+  // A machine that was added for this run is not in the list, so it is looked up by its id.
   const runnerOf = async (id: string): Promise<RunnerView | undefined> =>
     runners?.find((one) => one.id === id) ?? (await client.runners.page({ id }, { signal })).items[0];
   const openSet = async (
@@ -95,10 +95,10 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       ...services,
       name: `testing ${suite}`,
       resources,
-      // A device that is unplugged may come back.
+      // A worker that needs a device waits instead of being refused, because an unplugged device may come back.
       ...(workers.device !== undefined && { infeasible: 'wait' as const }),
       ...((framework.usesCache ?? framework.isOneTest) && { caches: [toolCache(request, template)] }),
-      // `--setup` may install packages, which writes into their files. An image gets copies in any case.
+      // `--setup` may install packages, so it needs writable inputs. A job in an image gets copies in any case.
       inputs: { rootDigest, writable: (workers.setup ?? common.image) !== undefined },
     };
     const inspect: Inspect = async (runner, device, shell) => {
@@ -145,7 +145,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     return { slots, devices: new SharedDevices({ measure, growTo }, options) };
   };
   const parts = await Promise.all(sets.map(openSet));
-  // Workers with devices are always one set.
+  // Workers with devices are always one set, so only the first part can have `devices`.
   return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
 }
 
@@ -241,7 +241,7 @@ function workersIn(sets: readonly WorkerSet[]): number {
  */
 function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate {
   const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
-  // Nodes of earlier releases refuse the short units.
+  // Short units of size are expanded, because nodes of earlier releases refuse them.
   const memory = workers.memory && expandSizeUnit(workers.memory);
   const { command: _, ...checked } = checkJobSpec({
     command: ['sh'],
@@ -270,8 +270,8 @@ async function startWorker(
   try {
     return await untilRunning(client, id, signal, onPlaced);
   } catch (error) {
-    // The run goes on without this worker, whose job would take the place of another. If cancelling fails, the job ends
-    // with the group.
+    // The run goes on without this worker, so its job is cancelled to free its resources. If cancelling fails, the job
+    // ends with the group.
     if (signal.reason instanceof WorkerLost) await client.jobs.cancel(id).catch(() => undefined);
     throw error;
   }

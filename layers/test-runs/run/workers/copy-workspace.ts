@@ -64,7 +64,7 @@ export interface WorkerHost extends Pick<
 type Ended = Awaited<ReturnType<typeof supervise>>;
 type Unpacking = NonNullable<Parameters<typeof unpackTar>[1]>;
 
-/** What a workspace and its branches have in common. */
+/** What a workspace and its branches (see `CopyWorkspace.branch`) have in common. */
 interface Copy {
   readonly host: WorkerHost;
   readonly files: ProjectFiles;
@@ -145,8 +145,8 @@ export class CopyWorkspace implements Workspace {
   }
 
   /**
-   * Returns a workspace with the same files, for steps that run while a step of this one waits. Its `reset` restores
-   * the files as they are now.
+   * Returns a branch: a second workspace on the same files, for steps that run while a step of this workspace waits.
+   * The branch's `reset` restores the files as they are now.
    * @throws WorkerLost
    */
   async branch(place: BranchFolders, signal: AbortSignal): Promise<CopyWorkspace> {
@@ -196,7 +196,7 @@ ${finish(`if cmp -s ${own}/${LISTING} ${last}; then echo ${UNCHANGED} >${own}/${
 exit "$_code"`;
     this.#mirrored = new Map();
     const ended = await this.#unpack(script, folder, resultFiles(), control).finally(() => (this.#mirrored = null));
-    // A step that was stopped or killed has not sent its files.
+    // A step that was stopped or killed has not sent its files, so a second script fetches them.
     if (!(await this.#readListing(folder))) {
       await this.#unpack(`${CHANNELS}\n${finish(`rm -f ${last}`)}`, folder, resultFiles());
       if (!(await this.#readListing(folder))) throw new WorkerLost('tar could not return the results');
@@ -257,7 +257,7 @@ exit "$_code"`;
         : [RESTORE_TIMES]),
     ];
     const after = await this.#change('restoring the project', commands, signal);
-    // Beside a branch, a server of the waiting step may go on writing.
+    // A branch does not verify the result, because a server that the waiting step has started may go on writing.
     const mismatch = this.#isBranch() ? undefined : firstMismatch(start, after);
     if (mismatch !== undefined) throw new WorkerLost(`${this.mask(mismatch)} could not be restored for a retry`);
     this.#start = after;
@@ -267,13 +267,13 @@ exit "$_code"`;
     if (this.#mirrored === null) return 0;
     const folder = `${this.#step}/in`;
     const script = `_n=${to}; while [ $_n -ge ${from} ] && mkdir ${folder}/claim-$_n; do printf .; _n=$((_n - 1)); done`;
-    // The step reports the loss of the worker.
+    // An error is ignored, because the running step reports the loss of the worker.
     return (await this.#control.run(script).catch(() => '')).length;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#isBranch()) return this.#control.close();
-    // The step that waits reports the loss of the worker.
+    // An error is ignored, because the waiting step reports the loss of the worker.
     this.#control.run(`rm -rf ${this.#own} ${this.#step ?? ''}`).catch(() => undefined);
   }
 
@@ -315,7 +315,7 @@ exit "$_code"`;
   }
 
   async #fetch(from: string, paths: readonly string[], folder: string): Promise<void> {
-    // Equal files may be links to each other.
+    // Hard links are unpacked too, because equal files may be links to each other.
     const filter: Unpacking['filter'] = ({ type }) => type === 'file' || type === 'link';
     for (const some of inGroups(paths)) {
       const script = `${CHANNELS}\ncd ${from} && ${commandsForPaths(TAR, '.', some, '>&3').join('')}`;

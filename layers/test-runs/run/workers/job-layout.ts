@@ -8,14 +8,14 @@ import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { stepScript } from './run-step.ts';
 import { useCaches } from './tool-caches.ts';
 
-/** The layout of the work folder of a worker, and of the job that prepares. */
+// This file defines the layout of the work folder of a test worker, and of the job that runs `--prepare`.
 
 /** The folder with the project as the worker got it, without its dependencies. No step runs there. */
 export const BASE = 'base';
 /** The folder with what `--setup` or a script has changed in the project. */
 export const SAVED = 'saved';
 const OUTSIDE_PROJECT = ['home', 'build'];
-/** The paths that one job passes on to the next. */
+/** The paths in the work folder that the `--prepare` job saves as outputs, and that later jobs get as inputs. */
 export const KEPT = [PROJECT, OUTSIDE, ORIGIN, ...OUTSIDE_PROJECT];
 const OWN_HOME = '_first_home=$HOME\nexport HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n';
 /** Tools rewrite the hidden entries of `node_modules`, such as `.vite`, except for these, which hold packages. */
@@ -58,7 +58,8 @@ export function scriptInJob(
 ): string {
   const home = spec.env?.['HOME'] === undefined ? OWN_HOME : '';
   const caches = spec.caches === undefined ? '' : useCaches(spec, spec.outputs === undefined ? 'worker' : 'preparer');
-  // What a command installs with rustup belongs into the job's home folder, which workers get, and not into the machine's.
+  // A script that uses rustup is not pointed to the machine's Rust, because what it installs belongs in the job's home
+  // folder, which workers get.
   const rust = /\brustup\b/.test(step.script) ? '' : FIND_RUST;
   return home + scriptInWork(step, number, { ...environment, exports: `${environment.exports}\n${caches}\n${rust}` });
 }

@@ -42,7 +42,7 @@ export async function jobWorkspace(
   try {
     const fields = ['printf %s "$(pwd -P)"', ...names.map((name) => `printenv ${quote(name)}`)];
     const [work = '', device, ...values] = (await control.run(fields.join("; printf '\\0'; "))).toString().split('\0');
-    // printenv adds a newline.
+    // printenv adds a newline, which is removed.
     secrets.add(values.map((value) => value.slice(0, -1)));
     const labels = JSON.parse(device?.trim() || '{}') as Record<string, string>;
     const host: WorkerHost = {

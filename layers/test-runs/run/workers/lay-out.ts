@@ -56,7 +56,8 @@ export function addableMachines(platforms: readonly PlatformView[]): readonly Ho
 export function layOut(known: readonly Host[], { poolBy, workers: settings, project }: LayoutRequest): WorkerLayout {
   const { device, count } = settings;
   const serving = known.filter((runner) => servesProject(runner, project ?? DEFAULT_NAME));
-  // Without --project, the jobs may also go to the project of the token.
+  // Without --project, the jobs may also go to the project of the token. So all runners count if none serves the
+  // default project.
   const usable = project === undefined && serving.length === 0 ? known : serving;
   const eligible = usable.filter((runner) => capacityOf([runner], settings) > 0);
   if (device !== undefined && poolBy.length > 0) {
@@ -160,7 +161,7 @@ function mainPlatform(runners: readonly Host[], settings: WorkerSettings): reado
 }
 
 function sameAs([first]: readonly Pick<RunnerView, 'labels'>[], labels: readonly string[]): readonly string[] {
-  // A pool need not declare the platform of its machines.
+  // A managed pool need not declare the platform of its machines, so missing platform labels give no constraint.
   return [...PLATFORM.filter((label) => (first?.labels[label] ?? '') !== ''), ...labels].map((label) =>
     formatConstraint({ label, operator: 'in', values: [first?.labels[label] ?? ''] }),
   );

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 
-/** Lists the files of a worker's project with programs that every system has, and compares such listings. */
+// This file lists the files of a worker's project with programs that every system has, and compares the listings.
 
 /** The folders of dependencies, whose files are read-only links that several workers share. */
 export const SHARED_NAMES: readonly string[] = ['node_modules', 'site-packages'];
@@ -57,7 +57,7 @@ export function parseListing(text: string): ProjectListing | null {
 }
 
 /**
- * Returns the paths of `listing` that `other` lacks or has in another state. Changed contents do not change a folder.
+ * Returns the paths of `listing` that `other` lacks or has in another state. Folders are compared only by their mode.
  */
 export function differingPaths(listing: ProjectListing, other: ProjectListing): readonly string[] {
   const differs = ([path, { kind, mode, size, version }]: readonly [string, ListedEntry]): boolean => {

@@ -33,7 +33,7 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
   const snapshot = join(temporary, 'snapshot');
   const listed = await listWorkFolder(request, temporary);
   const folders = new Set(listed.map(({ kind, path }) => (kind === 'directory' ? path : dirname(path))));
-  // `--setup` may install packages, which writes into their files.
+  // `--setup` may install packages, which writes into their files, so with it workers share no files.
   const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
   const entries = Array.from(folders, (path): LocalEntry => ({ kind: 'directory', path }));
   for (const entry of entries) createEntry(entry, snapshot);

@@ -90,7 +90,7 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
     stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
   }) as ChildProcessByStdio<Writable, Readable, Readable>;
   let isStopped = false;
-  // The shell may exit before it has read its input, which its exit code shows.
+  // Write errors are ignored: the shell may exit before it has read its input, and its exit code reports that.
   Readable.from(script).pipe(child.stdin.on('error', () => undefined));
   child.on('error', (error) => child.stdout.destroy(error));
   const exited = Promise.withResolvers<number | null>();

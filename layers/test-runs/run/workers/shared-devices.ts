@@ -59,13 +59,14 @@ export class SharedDevices implements Devices {
     await sleep(this.#pauseMs, { signal });
     this.#pauseMs = this.#options.checkMs;
     this.#platforms = await this.#dependencies.measure(signal).catch((error: unknown) => {
-      // The workers report it if the cluster is gone or has no device left.
+      // The error is ignored, because the workers report it if the cluster is gone or has no device left.
       if (isClientError(error)) return [];
       throw error;
     });
     if (this.#platforms.length > 0) this.#devices = this.#platforms.flatMap(({ devices = [] }) => devices);
     this.#seenPools = this.#seenPools.union(this.#byPool());
-    // A pool whose devices have left keeps a worker in the queue, even if others have replaced them.
+    // Each test pool whose devices have all left gets an extra slot, so that a worker stays queued for that pool even
+    // if devices of other pools have replaced them.
     const missing = this.#seenPools.size - this.pools.length;
     return this.#dependencies.growTo(this.#platforms.reduce((sum, { jobs }) => sum + jobs, missing));
   }

@@ -37,7 +37,7 @@ export async function keyOfPreparation(
   if (inputs === null) return null;
   const paths = [...inputs, ...lockFiles.map((path) => relative(files.root, resolve(folder, path)))].toSorted();
   const hashes = await Array.fromAsync(paths, async (path) => hash('sha256', await readFile(join(files.root, path))));
-  // An editable installation lists the packages and modules at the top of its project.
+  // An editable installation lists the packages and modules at the top of its project, so their names are in the key.
   const modules = files.sources.map(({ path }) => path).filter((path) => TOP_MODULE.test(relative(files.cwd, path)));
   const { cwd, dependencies, env } = files;
   const key = [suite, script, environment, paths, hashes, modules.toSorted(), cwd, dependencies, env];

@@ -55,7 +55,8 @@ find "$_cache/m2/repository" \\( -name '*-SNAPSHOT' -o -name maven-metadata-loca
 
 /**
  * Returns the shell code that starts each step of a job with the cache. Tools use what `--prepare` has left in the home
- * folder, or else what the image has in `$_first_home`, or else the cache. Go's cached test results expire.
+ * folder, or else what the image has in `$_first_home`, or else the cache. Go's cached test results are
+ * marked as expired, so that tests always run.
  * @param role `preparer` for a job before the workers, whose downloads must reach them in the home folder
  */
 export function useCaches({ image }: Pick<JobSpec, 'image'>, role: 'preparer' | 'worker'): string {

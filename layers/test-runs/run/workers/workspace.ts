@@ -33,8 +33,8 @@ export interface Devices {
   reject(workspace: Workspace): void;
   areAllRejected(pool: string): boolean;
   /**
-   * Returns the types of the accepted devices, also of busy ones, or none if a run with so few slots may never get
-   * them.
+   * Returns the types of the pool's accepted devices, including busy ones. Returns none if there are fewer `slots` than
+   * devices, because the run may then never get a device of a given type.
    */
   typesIn(pool: string, slots: number): readonly string[];
 }
@@ -127,7 +127,7 @@ export interface FinishedStep extends TestStepResult {
 
 /** The project of a worker after a step, until the next one starts. Paths are relative to the root of the project. */
 export interface StepFiles {
-  /** The absolute paths of that root and of `$QUORATE_TEST_OUT` on the worker. */
+  /** The absolute paths of the project's root and of `$QUORATE_TEST_OUT` on the worker. */
   readonly project: string;
   readonly out: string;
   readonly listing: ProjectListing;
@@ -164,7 +164,7 @@ export class WorkerLost extends Error {
 /**
  * Throws an error of the client as WorkerLost, and any other error unchanged. A refused token ends the run, because all
  * workers share it.
- * @param afterRefusal what follows any other lasting error
+ * @param afterRefusal the `WorkerLost.next` for any other permanent error
  */
 export function throwAsLoss(error: unknown, afterRefusal: WorkerLost['next'] = 'replace'): never {
   if (!isClientError(error)) throw error;

@@ -41,7 +41,7 @@ export class CacheSections {
   /**
    * Returns the section for the result of an executed action. A job can run commands in its actions and so change their
    * outputs, which makes a result only as trustworthy as its submitter. Whether a submitting job has a protected ref is
-   * known only during its own calls.
+   * known only during its own calls, so the job counts as untrusted when another caller asks for the result.
    * @param reader the caller who has asked for the result
    */
   async ofExecution({ submittedBy }: Pick<JobView, 'submittedBy'>, reader: Identity): Promise<CacheSection> {
@@ -50,8 +50,8 @@ export class CacheSections {
   }
 
   /**
-   * Returns the section for an untrusted writer. That is the protected one until the cluster's level separates them:
-   * members of version 0.4 use only that section, so a build would miss a separate entry there.
+   * Returns the section for an untrusted writer. Until the cluster's level has separate sections, this is `protected`:
+   * members of version 0.4 read only that section, so an unprotected entry would be a cache miss on them.
    */
   async #forUntrusted(): Promise<CacheSection> {
     if (!this.#isSeparated && (await this.#core.clusterHas('actionCacheSections'))) this.#isSeparated = true;

@@ -26,7 +26,8 @@ export interface ResultCacheDependencies {
 
 /**
  * The number of a field that is added to cached results without outputs. Version 0.1.0 also cached actions whose
- * outputs could not be stored, as successes without outputs; these lack the field.
+ * outputs could not be stored, as successes without outputs. A result with neither outputs nor this field is therefore
+ * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
 
@@ -54,7 +55,7 @@ export class ResultCache {
   }
 
   async put(place: CachePartition, action: Digest, result: ActionResult): Promise<void> {
-    // Inlined contents were requested by one client; others read them from their blobs.
+    // Inlined file contents are not cached, because only one client requested them and the blobs have them too.
     const outputFiles = result.outputFiles.map((file) => ({ ...file, contents: NOTHING }));
     const message = toBinary(ActionResultSchema, { ...result, outputFiles });
     const bytes = hasOutputs(result) ? message : Buffer.concat([message, PRODUCED_NOTHING_BYTES]);

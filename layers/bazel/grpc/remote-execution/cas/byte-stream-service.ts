@@ -33,7 +33,7 @@ interface StreamRange {
 
 /**
  * Returns the handlers of the service ByteStream. It transfers blobs of any size, with resumable uploads, and lets
- * clients read the outputs of actions.
+ * clients read the stdout and stderr of actions.
  */
 export function byteStreamService(store: CasStore, logs: LogStreams): GrpcHandlers<typeof ByteStream.method> {
   const uploads = new ResumableUploads(store, { idleMs: GRPC_LIMITS.uploadIdleMs, max: LIMITS.grpcUploads });
@@ -110,7 +110,8 @@ function isWhole({ writeOffset, finishWrite }: WriteRequest): boolean {
 
 /**
  * Begins or resumes an upload with the messages of one call.
- * @returns the offset at which the client ends, or the result of `completeSize`
+ * @returns the committed size: the offset after the client's last byte, or `completeSize` if the blob was complete
+ *   earlier
  */
 async function receive(
   uploads: ResumableUploads,
@@ -150,7 +151,7 @@ function outOfRange(detail: string): CallStatus {
   return new CallStatus(status.OUT_OF_RANGE, detail);
 }
 
-/** The outputs of actions, which can be followed while they run and read afterwards. */
+/** Serves the stdout and stderr of actions, both while the actions run and afterwards. */
 export class LogStreams {
   readonly #core: Pick<CoreCalls, 'followOutput' | 'checkJob'>;
   readonly #followers = new SharedLimit('logFollowers');

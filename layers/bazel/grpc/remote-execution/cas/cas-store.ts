@@ -21,7 +21,7 @@ export interface CasStore {
    */
   missing(digests: readonly Digest[]): Promise<readonly Digest[]>;
   /**
-   * Stores a blob from a source that no client can delay.
+   * Stores a blob from a source that no client can stall, such as bytes in memory.
    * @param project the project that is charged for the blob
    * @throws Rejection `hashMismatch`, `tooLarge`, `storageFull`; Fault `diskFull`; the errors of the source
    */
@@ -45,8 +45,8 @@ export interface CasStore {
 }
 
 /**
- * The terms on which blobs are stored. `written` suffices, because clients keep their copies and learn when a blob is
- * missing.
+ * The options with which blobs are stored. `written` suffices, because clients keep their copies and learn when a blob
+ * is missing.
  */
 const PUT = { keepUntil: NO_RETENTION, acknowledge: 'written' } as const;
 
@@ -98,7 +98,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       await host.folders.read(name).catch((error: unknown) => rethrowUnavailable(name, error)),
     async missing(digests) {
       if (digests.length === 0) return [];
-      // The store returns the same objects, in order.
+      // The store returns the objects that it was given, in order, so the cast is safe.
       return (await host.missing(digests, 'written')) as readonly Digest[];
     },
     async put(digest, source, project) {

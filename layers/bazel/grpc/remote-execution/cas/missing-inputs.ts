@@ -55,7 +55,7 @@ export async function findMissingInputs(
     const files: Digest[] = [];
     for (const folder of level) {
       if (gone.has(folder.hash)) continue;
-      // A member may notice only now that its file is gone.
+      // The read can still fail, because a member may notice only on reading that its copy of the blob is gone.
       const bytes = await store.readWhole(folder).catch(nullIfNotFound);
       if (bytes === null) {
         missing.push(folder);

@@ -2,8 +2,8 @@ import { awaitBucket } from '../../../../../node/platform/object-storage/await-b
 import type { CasStore } from './cas-store.ts';
 
 /**
- * Returns the store for one call, whose reads wait while the cluster's bucket fails. Bazel repeats a refused call only
- * for a few seconds, and it may have no copy of a blob that the cluster has reported as present.
+ * Wraps the store for one call, so that reads wait while the cluster's bucket fails. Failing instead could break a
+ * build: Bazel retries only for a few seconds, and may have no copy of a blob that the cluster has reported as present.
  */
 export function patientStore(store: CasStore, signal: AbortSignal): CasStore {
   const wait = { signal };

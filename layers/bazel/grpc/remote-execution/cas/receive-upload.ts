@@ -8,7 +8,7 @@ type Message = Pick<WriteRequest, 'writeOffset' | 'data' | 'finishWrite'>;
 
 /**
  * Passes the messages of one call to an upload.
- * @returns the offset at which the client ends, or `stored` if the blob was complete before that
+ * @returns the offset after the client's last byte, or `stored` if the blob was complete before that
  * @throws Rejection `conflict` after an interruption, `invalidRequest`; the errors of the store
  */
 export async function receiveUpload(
@@ -86,7 +86,9 @@ function gap(expected: number): Rejection {
   return new Rejection('invalidRequest', `the upload continues at ${expected}`, { field: 'write_offset' });
 }
 
-/** Returns the error for a call that ended before its upload. The client's next call continues the upload. */
+/**
+ * Returns the error for a call that ended before the upload was complete. The client's next call continues the upload.
+ */
 function interrupted({ received }: ResumableUpload): Rejection {
   return new Rejection('conflict', `the upload stopped at ${received} bytes`);
 }

@@ -96,7 +96,7 @@ export class ResumableUpload {
   /**
    * Resolves once the store has consumed the bytes or has the whole blob. The latter happens when another call has sent
    * the rest.
-   * @throws the error of the store; Rejection `invalidRequest` for a gap
+   * @throws the error of the store; Rejection `invalidRequest` for a gap, `conflict` if another push is pending
    */
   async push(offset: number, bytes: Uint8Array): Promise<'taken' | 'stored'> {
     if (this.#waiting !== null) throw new Rejection('conflict', 'another call is sending data for this upload');

@@ -43,7 +43,8 @@ export async function buildResponse(
   const ran = (job.attempts.at(-1)?.startedAt ?? null) !== null || job.exitCode !== null;
   const message = job.reason ?? job.attempts.at(-1)?.reason ?? '';
   if (!ran && job.state === 'failed') {
-    // The blob may have been uploaded since, for another action. Clients try again only if it is reported as missing.
+    // The input that the job lacked is reported as missing even if it has been uploaded since for another action,
+    // because clients retry only after a report of missing blobs.
     const missing = await findMissingInputs(parts.store, action.inputRoot, missingInputOf(message));
     if (missing.length > 0) return failedResponse(new MissingInputs(missing));
   }
@@ -59,8 +60,8 @@ export async function buildResponse(
 
 /**
  * Returns why an action with an image cannot be started for now, or null if it can or has not been tried twice. The
- * cluster keeps trying for about an hour, as for any job. But the name of the registry may be wrong, and a build would
- * then wait without saying anything.
+ * cluster keeps trying for about an hour, as for any job. The client is told earlier, because the name of the registry
+ * may be wrong and the build would otherwise hang without a message.
  */
 export function whyCannotStart({ spec, waitsFor, attempts }: JobView): string | null {
   const last = attempts.at(-1);

@@ -188,7 +188,8 @@ export class Executions {
       const { result, message } = response;
       // A success comes with a message only when its output was truncated.
       const isComplete = job.state === 'succeeded' && message === '';
-      // Anyone can submit a job with the labels of an action, and have it do something else.
+      // Anyone can submit a job with the labels of an action, and have it do something else. So only the results of
+      // jobs that were submitted through `share` are cached.
       const isGenuine = job.isShared === true;
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
         // The client gets its result even if it is too large for the cache.

@@ -11,8 +11,9 @@ export interface HoldsDependencies {
 }
 
 /**
- * Tracks which actions the clients of this node wait for. When a client disconnects, its hold is released after a
- * delay, because clients reconnect. An action that has no holds left in the whole cluster is cancelled.
+ * Tracks which actions the clients of this node wait for. A hold is one client's entry in the count of an action's
+ * waiters. When a client disconnects, its hold is released after a delay, because clients reconnect. An action that has
+ * no holds left in the whole cluster is cancelled.
  */
 export class Holds {
   readonly #dependencies: HoldsDependencies;
@@ -24,7 +25,7 @@ export class Holds {
   }
 
   /**
-   * Adds a hold, or keeps that of a client that has reconnected.
+   * Adds a hold, or takes over a hold on the job that is about to be released, as when a client reconnects.
    * @throws Rejection `alreadyFinal`, `wrongState` when the job is not shared
    */
   async acquire(identity: Identity, id: JobId): Promise<void> {
