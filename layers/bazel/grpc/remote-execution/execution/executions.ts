@@ -53,7 +53,10 @@ interface Followed extends SharedJob {
   readonly digest: Digest;
   /** The action of the job, or null if it has not been read yet. */
   readonly action: KnownAction | null;
-  /** Whether the client has a hold. Holds are only counted, so a release without one would end that of another. */
+  /**
+   * Whether the client has a hold on the job (see `Holds`). Holds are only counted, so a client that released one
+   * without having it would remove another client's hold.
+   */
   readonly hasHold: boolean;
 }
 
