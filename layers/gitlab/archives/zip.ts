@@ -45,7 +45,7 @@ export function writeZip(entries: Iterable<ZipEntry> | AsyncIterable<ZipEntry>, 
     for await (const entry of entries) {
       expectWritable(entry);
       const { path, size, mtime } = entry;
-      // For a time before 1970, yazl throws in a callback, which would end the process.
+      // For a time before 1970, yazl throws in a callback, which would crash the process. So clamp the time.
       const time = mtime === undefined ? defaultTime : { mtime: new Date(Math.max(0, mtime.getTime())) };
       if (entry.kind === 'directory') {
         zip.addEmptyDirectory(path, { ...time, mode: S_IFDIR | (entry.permissions ?? 0o755) });
@@ -87,7 +87,7 @@ export interface ZipReader extends Disposable {
  * @throws Rejection `invalidRequest` for a malformed archive, `tooLarge` beyond the limits of trees; or a system error
  */
 export async function openZip(file: string): Promise<ZipReader> {
-  // yauzl would change names that are not UTF-8 or have a backslash.
+  // Names are decoded in `readEntry`, because yauzl would alter a name that is not UTF-8 or has a backslash.
   const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
   const zip = await yauzl.openPromise(file, options).catch(throwMalformed);
   if (zip.entryCount > LIMITS.treeEntries) {
@@ -125,7 +125,7 @@ function readEntry(zip: yauzl.ZipFile, entry: yauzl.Entry): ZipEntry | null {
       return { kind: 'directory', path, size, ...attributes };
     case S_IFLNK:
       return { kind: 'symlink', path, size, target: () => readTarget(path, size, content).catch(throwMalformed) };
-    // Archives from Windows have no modes.
+    // Archives from Windows have no modes, so an entry without a type is a regular file.
     case 0:
     case S_IFREG:
       return { kind: 'file', path, size, ...attributes, open: async () => content() };
@@ -241,7 +241,7 @@ export async function unzip(
       }
     }
     for (const link of links) link.target = await targetFor(link.target);
-    // With the longest path first, no folder above a link has become a link yet.
+    // Longer paths are created first, so that no link is created through another link.
     for (const { path, target } of links.toSorted((a, b) => b.path.length - a.path.length)) {
       // Usually nothing exists at the path, so `lstat` fails. `symlink` reports any other problem with the path.
       if ((await lstat(path).catch(() => null))?.isDirectory() === true) await rm(path, { recursive: true });

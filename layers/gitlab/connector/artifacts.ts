@@ -19,8 +19,8 @@ type Blobs = Pick<BlobStore, 'open'>;
 type ArtifactEntry = TreeEntry & { readonly attributes?: FileAttributes | undefined };
 
 /**
- * Version 0.2 selected the files of an artifact at the leader, and its jobs may still run when the cluster is upgraded.
- * The patterns are relative to the project, and the empty one stands for the project itself.
+ * The patterns by which the leader selects an artifact's files for a job that version 0.2 submitted, and that still
+ * runs after an upgrade. They are relative to the project's folder. The empty pattern selects that whole folder.
  */
 interface EarlierSelection {
   readonly paths: readonly string[];
@@ -150,9 +150,7 @@ function earlierSelector({ paths, exclude, untracked }: EarlierSelection): (path
   };
 }
 
-/**
- * Returns a test for whether a path matches a pattern. A pattern that matches a folder stands for all that is in it.
- */
+/** Returns a test for whether a path, or any folder above it, matches one of the patterns. */
 function pathMatcher(patterns: readonly string[]): (path: string) => boolean {
   const all = patterns.flatMap((pattern) => pathPattern(pattern) ?? []);
   return (path) => {

@@ -96,7 +96,7 @@ async function download(
   await pipeline(Readable.from(budget.archive(answer.body(Infinity))), createWriteStream(file), { signal });
 }
 
-/** Rethrows an error, as `GitlabUnavailable` if the server did not answer completely, because it may do so later. */
+/** Rethrows an error. A missing or incomplete response becomes `GitlabUnavailable`, so that the download is retried. */
 function rethrowAsUnavailable(cause: unknown): never {
   if (cause instanceof Fault && cause.code === 'peerUnreachable')
     throw new GitlabUnavailable(cause.message, 0, { cause });
@@ -119,7 +119,7 @@ async function unpack(
     budget.unpack(entry.size);
     if (entry.kind === 'symlink' || entry.mtime === undefined) attributes.delete(entry.path);
     else {
-      // Archives from Windows have no modes.
+      // Archives from Windows have no modes, so their entries get the usual defaults.
       const permissions = entry.permissions || (entry.kind === 'file' ? 0o644 : 0o755);
       attributes.set(entry.path, { mtime: entry.mtime, permissions });
     }

@@ -83,12 +83,12 @@ export class GitlabClient {
     const timeout = AbortSignal.timeout(body instanceof Uint8Array ? REQUEST_MAX_MS : UPLOAD_MAX_MS);
     try {
       const answer = await this.#http.send(url, { method, headers, body, signal: AbortSignal.any([signal, timeout]) });
-      // Only something in front of the server redirects, such as a page for its maintenance.
+      // A redirect comes from a proxy, for example to a maintenance page, so it counts as a temporary failure.
       if (answer.isTemporaryFailure || answer.isRedirect) throw unavailableAfter(answer);
       return { status: answer.status, headers: answer.headers, body: await answer.bytes(maxBytes) };
     } catch (cause) {
       if (cause instanceof GitlabUnavailable || signal.aborted) throw cause;
-      // The body is read from blobs while it is sent, so the cluster may be at fault.
+      // The body is streamed from blobs. A failure of the cluster's bucket must not be blamed on the GitLab server.
       if (cause instanceof Error && isBucketFault(cause.cause)) throw cause.cause;
       throw new GitlabUnavailable(errorMessage(cause), 0, { cause });
     }

@@ -60,7 +60,8 @@ const FEATURES = {
 };
 
 /**
- * The largest description of a job that is read. The cluster stores less, but needs a job's token even to refuse it.
+ * The size limit of a response that describes a job. It exceeds `gitlabJobBytes`, because the cluster must read the
+ * token of an oversized job in order to fail that job at GitLab.
  */
 const DESCRIPTION_MAX_BYTES = 16 * 1024 * 1024;
 
@@ -122,14 +123,14 @@ export class GitlabRunner implements Duty {
   }
 
   /**
-   * Starts a task unless one with this name is running. If it fails, the first review after a pause starts it again.
+   * Starts a task unless one with this name is running. `#review` restarts a failed task after `retryMs`.
    */
   #startTask(name: string, signal: AbortSignal, action: () => Promise<void>): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     const run = async (): Promise<void> => {
       try {
-        // A new leader may not have applied what its predecessor has reported already.
+        // A new leader must first apply its predecessor's entries, which record what was already reported.
         await this.#context.replica.barrier();
         await action();
       } catch (err) {
@@ -165,7 +166,7 @@ export class GitlabRunner implements Duty {
       }
       let pauseMs = this.#times.intervalMs;
       try {
-        // A leader that is cut off could not store the job.
+        // Confirm the leadership before asking for a job, because a partitioned leader could not store the job.
         await replica.barrier();
         signal.throwIfAborted();
         const room = this.#roomFor(connection);
@@ -202,7 +203,7 @@ export class GitlabRunner implements Duty {
   #roomFor(connection: GitlabConnection): 'free' | 'full' {
     const { name, maxJobs, owner } = connection;
     const { state } = this.#context.replica;
-    // The clock of the state stands still while nothing happens.
+    // The state's clock stands still in an idle cluster, so the wall clock is needed to notice an expired token.
     const now = Math.max(state.cluster?.clock ?? 0, Date.now());
     const identity = identify(state, owner, now);
     if (isRefusal(identity)) {
@@ -230,7 +231,7 @@ export class GitlabRunner implements Duty {
 
   /**
    * Asks a server for one job, and stores or refuses it. The request omits `last_update` so that GitLab answers at
-   * once: a request that waits would keep the room for its job from other servers.
+   * once. A long poll would reserve capacity that jobs of other servers could use.
    * @returns Whether there was a new job.
    */
   async #request(connection: GitlabConnection): Promise<boolean> {
@@ -271,7 +272,7 @@ export class GitlabRunner implements Duty {
     const handle = jobHandle.safeParse(parseJsonOrNull(content));
     if (!handle.success) throw new GitlabUnavailable('its answer describes no job');
     const { id } = handle.data;
-    // GitLab sends a job again that it thinks was lost.
+    // GitLab resends a job if it thinks that the job was lost, so ignore a job that is already stored.
     if (replica.state.of(GitlabTables).gitlab.jobs.has(gitlabJobKey({ connection: name, id }))) return false;
     try {
       if (answer.body.length > LIMITS.gitlabJobBytes) {

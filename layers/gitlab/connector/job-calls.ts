@@ -36,8 +36,8 @@ export type GitlabResult = Pick<JobUpdate, 'failure_reason' | 'exit_code'> & {
 };
 
 /**
- * The statuses with which GitLab may answer the end of a job: accepted (200), accepted once the log is complete (202)
- * or was sent again (412), and no longer expected (403, 404). After any other status, GitLab does not know the end.
+ * The HTTP statuses with which GitLab may answer a job's result: accepted (200), the log is still being processed
+ * (202), the log must be sent again (412), and the job has already ended there (403, 404). Any other is retried.
  */
 const END_ANSWERS: ReadonlySet<number> = new Set([200, 202, 412, 403, 404]);
 /** The longest interval that a server can ask for, in seconds. */
@@ -56,12 +56,14 @@ const SIGNAL_EXIT_CODE = 128;
 
 const apiError = z.object({ message: z.string() }).or(z.object({ error: z.string() }));
 
+/** The result that is reported to GitLab for a cancelled job. */
 export const CANCELLED: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_canceled',
   message: 'Job failed: it was cancelled',
 };
 
+/** The result that is reported to GitLab for a job whose script exceeded `RUNNER_SCRIPT_TIMEOUT`. */
 export const SCRIPT_TIMEOUT: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_execution_timeout',
@@ -144,7 +146,7 @@ export class JobCalls {
       const size = Number(/^\d+-(\d+)$/.exec(String(answer.headers['range']))?.[1] ?? 0);
       return { kind: 'misplaced', size };
     }
-    // A server that rejects this log must not keep the job from ending.
+    // Any other status counts as accepted, so that a server that rejects the log cannot keep the job from ending.
     return { kind: 'accepted' };
   }
 
@@ -217,7 +219,8 @@ export class JobCalls {
 }
 
 /**
- * Returns the explanation in a refusal. GitLab sends JSON, and its Workhorse plain text. A proxy's page is left out.
+ * Returns the message of an error response. GitLab sends JSON, and GitLab Workhorse sends plain text. The result is
+ * empty for anything else, such as a proxy's HTML page.
  */
 function errorTextOf({ headers, body }: GitlabAnswer): string {
   const text = body.toString('utf8');

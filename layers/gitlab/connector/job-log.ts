@@ -18,8 +18,8 @@ export interface JobLogOptions {
   readonly trace: Trace;
   readonly calls: JobCalls;
   /**
-   * The prefixes of tokens to mask besides GitLab's usual ones. With null, no tokens are masked, because version 0.2
-   * has sent the beginning of the log without that.
+   * The prefixes of tokens to mask besides GitLab's usual ones. Null turns masking off for a job of version 0.2. That
+   * version sent the beginning of the log unmasked, and masking now would shift the offsets.
    */
   readonly maskPrefixes: readonly string[] | null;
   readonly times: GitlabTimes;
@@ -92,7 +92,7 @@ export class JobLog {
       await trace.write(line);
     } catch (error) {
       if (!(error instanceof LogLost) || hasOutput) throw error;
-      // GitLab lacks a notice, which cannot be read again.
+      // GitLab lacks only a wait notice, which cannot be reproduced, so the line is appended to whatever GitLab has.
       await trace.append(line);
     }
   }
@@ -130,7 +130,7 @@ export class JobLog {
     } catch (error) {
       if (!(error instanceof Fault) || error.code !== 'logUnavailable') throw error;
       const { finalAt, attempts } = await readJobView(this.#context.core, this.#job.job);
-      // The machine that has the log may come back, as long as this attempt is the last of an unfinished job.
+      // While this is the last attempt of an unfinished job, its machine may come back, so the caller retries.
       if (finalAt === null && !attempts.some((other) => other.attempt > attempt)) throw error;
       await trace.append(Buffer.from(`${LOST_LOG}\n`));
     }

@@ -43,8 +43,8 @@ interface JobFacts extends JobHandle {
 const ARTIFACT_TRIES = 5;
 
 /**
- * Carries a job of GitLab from its stage in the replicated state to its end: submits it, sends its log and its
- * artifacts, and reports the result until the server accepts it. Any node can continue this at any time.
+ * Handles one job of a GitLab server: submits it, sends its log and its artifacts, and reports the result until the
+ * server accepts it. The progress is in the replicated state, so any node can resume the work at any time.
  */
 export class JobReport {
   readonly #context: ConnectorContext;
@@ -213,7 +213,7 @@ export class JobReport {
     const { blobs } = this.#context;
     try {
       const entries = outputs === null ? [] : await selectEntries(blobs, outputs, plan);
-      // The script has warned about each path without files.
+      // An empty artifact is skipped silently, because the script has already warned about each path without files.
       if (entries.length === 0) return null;
       const query = {
         artifact_type: plan.type,
@@ -228,8 +228,8 @@ export class JobReport {
   }
 
   /**
-   * Returns the message with which to fail a job after an error that would occur again at the next node.
-   * @throws The error itself, if its cause is this cluster or GitLab accepts no further updates.
+   * Returns the message with which to fail the job, for an error that a retry on another node would not avoid.
+   * @throws The error itself, if it is a `Fault` or `JobGone`, or if the report was aborted.
    */
   #reasonOf(error: unknown): string {
     if (error instanceof Fault || error instanceof JobGone || this.#signal.aborted) throw error;

@@ -22,7 +22,7 @@ const PARAMETER = String.raw`[^&\x00-\x20]+`;
 const MASK = '[MASKED]';
 
 /**
- * Hides what gitlab-runner hides without knowing its value: words with the prefix of a token, and secrets in URLs. The
+ * Masks secrets by their form, as gitlab-runner does: words with the prefix of a token, and secret URL parameters. The
  * result does not depend on where the chunks end, so another node can continue a log at the same offset.
  */
 export async function* maskTokens(
@@ -54,7 +54,7 @@ export async function* maskTokens(
   yield Buffer.from(held, 'latin1');
 }
 
-/** Returns the longest end of the text that could be the beginning of a marker. */
+/** Returns the longest suffix of the text that is a prefix of one of the `markers`, which introduce secrets. */
 function beginningOfMarker(text: string, markers: readonly string[]): string {
   const longest = Math.max(...markers.map(({ length }) => length));
   for (let end = text.slice(-longest); end !== ''; end = end.slice(1)) {

@@ -50,7 +50,8 @@ export function hasRoomForJob(
   const pools = next.pools.filter((name) => {
     const pool = state.pools.get(name);
     if (pool === undefined || currentPoolProblem(pool, machinesOf(state, name), now) === null) return true;
-    // Only a new machine shows that a pool's problem is over, and one waiting job is enough to have it started.
+    // A pool with a problem counts only if no job waits for it yet. One job is enough to make the pool start a machine,
+    // which shows whether the problem is over.
     return !ahead.some((one) => one.jobs > 0 && one.pools.includes(name));
   });
   if (pools.length === 0 && !isFirst) return false;

@@ -31,7 +31,7 @@ export function givenToken(value: string): ConnectionToken {
 /** Decrypts the token of a connection. Returns null if it was encrypted for another cluster. */
 export function openToken(sealer: Sealer, { name, sealed }: GitlabConnection): ConnectionToken | null {
   try {
-    // A token contains no blank, and is stored alone until it is known to expire.
+    // Spaces separate the fields, since a token has none. Until its expiry is known, only the token is stored.
     const [value = '', origin, renewAt] = sealer.open(runnerTokenName(name), sealed).split(' ');
     return origin === undefined ? givenToken(value) : { value, origin, renewAt: renewAt ? Number(renewAt) : null };
   } catch (error) {

@@ -23,7 +23,7 @@ export class TokenRenewal {
   readonly #context: ConnectorContext;
   readonly #times: GitlabTimes;
   readonly #stopped: AbortSignal;
-  /** The stored token whose expiry was asked for last, and when to ask again. */
+  /** The encrypted token about whose expiry the server was last asked, and when to ask again. */
   #asked: { readonly sealed: string; readonly againAt: number } | null = null;
 
   /** `stopped` is aborted when the node stops. The end of its leadership must not interrupt a renewal. */
@@ -90,7 +90,7 @@ export class TokenRenewal {
       try {
         await replica.barrier();
         const connection = replica.state.of(GitlabTables).gitlab.connections.get(name);
-        // The same token may have been encrypted again, for example with a new key of the cluster.
+        // Compare the decrypted values, because the same token may have been encrypted again with a new cluster key.
         if (connection === undefined || openToken(sealer, connection)?.value !== old.value) return;
         return await this.#replace(connection, renewed);
       } catch (err) {

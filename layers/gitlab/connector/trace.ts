@@ -14,8 +14,8 @@ export type PieceAnswer = { readonly kind: 'accepted' } | { readonly kind: 'misp
 export class LogLost extends Error {}
 
 /**
- * Sends logs to GitLab, which knows only how many bytes it has. A node that continues the work of another one reads the
- * log of the current attempt from its beginning, and skips what GitLab has.
+ * Sends a job's log, which GitLab calls its trace. GitLab reports only how many bytes it has. So a node that takes over
+ * writes the log of the current attempt from its beginning, and this class skips the bytes that GitLab already has.
  */
 export class Trace {
   readonly #send: (start: number, bytes: Uint8Array) => Promise<PieceAnswer>;

@@ -27,8 +27,8 @@ export interface ControllerDependencies extends PipelineContext {
 }
 
 /**
- * Controls one pipeline from the main thread, for one epoch. If the pipeline's owner is no longer valid, or it was
- * cancelled, the controller only observes it and starts no jobs.
+ * Controls one pipeline from the main thread, until `Pipeline.epoch` changes. If the owner's token is no longer valid,
+ * or the pipeline was cancelled, the controller only observes the pipeline and starts no jobs.
  */
 export class PipelineController {
   readonly pipeline: Pipeline;
@@ -71,7 +71,7 @@ export class PipelineController {
       if (job.plan.parent !== null || (staysUnfinished && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
     }
     this.#changedAt = index;
-    // If the thread has ended, the task fails too, and the next one reads the current state.
+    // A failed call can be ignored: the thread has ended, so the task fails too, and the next task reads the state.
     this.#task?.calls.changed(this.#task.number, change.kind === 'job' ? change.job.id : null, index).catch(() => {});
   }
 
@@ -88,7 +88,7 @@ export class PipelineController {
     if (activity === 'waiting') this.#activity.onWaiting();
   }
 
-  /** Records the pipeline's progress. A changed problem is written at once, while counts wait for the next review. */
+  /** Records the pipeline's progress. A changed problem is written at once, and counts are written periodically. */
   report(progress: DriveProgress): void {
     if (this.pipeline.status !== 'running') return;
     const before = this.#latest ?? this.#stored();
@@ -109,8 +109,8 @@ export class PipelineController {
   }
 
   /**
-   * Drives the pipeline until the controller is stopped, and retries after errors. A pipeline that ends every thread
-   * that it runs in is given up, until it is resumed or another node leads.
+   * Drives the pipeline until the controller is stopped, and retries after errors. A pipeline that crashes or stalls
+   * every thread that it runs in is given up, until it is resumed or another node leads.
    */
   async #driveUntilStopped(): Promise<void> {
     const { signal } = this.#stop;
@@ -159,7 +159,7 @@ export class PipelineController {
     using lent = observes === undefined ? tokens.lend(owner) : tokens.lendReader(project);
     const task = { calls, number: registered.number, end: new AbortController() };
     const ended = AbortSignal.any([signal, task.end.signal]);
-    // Requests that are under way or being repeated end with the token.
+    // Revoke the token as soon as the task is aborted, which also ends pending requests and their retries.
     using _ = addAbortListener(ended, () => lent[Symbol.dispose]());
     this.#task = task;
     try {
@@ -192,7 +192,7 @@ export class PipelineController {
   #ownerProblem(): string | null {
     const { state } = this.#dependencies.replica;
     const { owner } = this.pipeline;
-    // The clock of the state stands still while nothing happens.
+    // The state's clock stands still in an idle cluster, so the wall clock is needed to notice an expired token.
     const caller = identify(state, owner, Math.max(state.cluster?.clock ?? 0, Date.now()));
     if (!isRefusal(caller)) return null;
     return `its owner ${owner.id} ${caller.code === 'tokenExpired' ? 'has expired' : 'was revoked'}`;

@@ -18,7 +18,7 @@ const SUMMARIES_PER_REVIEW = 20;
 
 /** Keeps a controller for each pipeline with the status `running` or with estimated counts, while this node leads. */
 export class PipelineControllers {
-  /** The calls that a thread may make. A task that has ended gets nothing. */
+  /** The calls that a thread may make. Once a task has ended, its updates are ignored and it gets no secrets. */
   readonly calls: NodeCalls = {
     activity: async (task, activity) => this.#tasks.get(task)?.setActivity(activity),
     progress: async (task, progress) => this.#tasks.get(task)?.report(progress),
@@ -72,7 +72,7 @@ export class PipelineControllers {
   async #takeOver(): Promise<void> {
     const { replica } = this.#dependencies;
     this.#role = 'catchesUp';
-    // A new leader may not have applied yet what its predecessor has written. The next review tries again.
+    // A new leader must first apply what its predecessor has written. If that fails, `#review` tries again.
     const hasCaughtUp = await replica.barrier().then(
       () => true,
       () => false,
@@ -150,7 +150,7 @@ export class PipelineControllers {
 
   /**
    * Returns the secrets and hosts with which a child pipeline is evaluated. Only the secrets that the state lists for
-   * the pipeline are revealed, because its record could name any.
+   * the pipeline are revealed, because a client wrote the pipeline's record and could name any secret in it.
    */
   #childSources(task: number): ChildSecretsAndHosts {
     const pipeline = this.#pipelineOf(task);

@@ -7,6 +7,6 @@ import type { JobsPage, PipelineAction } from './thread/calls.ts';
 export interface PipelineEvaluation {
   listJobs(identity: Identity, id: GroupId, page: JobsPage, signal: AbortSignal): Promise<PipelineJobsView>;
   jobDefinition(identity: Identity, id: GroupId, job: string, signal: AbortSignal): Promise<JobDefinitionView>;
-  /** Makes the jobs due, and the caller the owner of the pipeline. */
+  /** Plays or retries jobs. The caller becomes the owner of the pipeline. */
   decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView>;
 }

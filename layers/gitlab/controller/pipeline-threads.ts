@@ -8,12 +8,12 @@ import type { NodeCalls, ThreadCalls } from './thread/calls.ts';
 /** The number of pipelines that are remembered as the reason why a thread ended. */
 const MAX_CULPRITS = 1000;
 /**
- * The number of trials after which a pipeline is blamed although it passes each of them, because it is at work whenever
- * the shared thread dies.
+ * How often a pipeline may be working when the shared thread dies. After that it is blamed, even if it has passed every
+ * trial (see `PipelineThreads`).
  */
 const MAX_TRIALS = 5;
 
-/** The error for a pipeline that ends every thread that evaluates it. */
+/** The error for a pipeline whose evaluation crashes or stalls its thread, or exceeds the thread's memory limit. */
 export class Unevaluable extends Rejection {}
 
 /** Work for one pipeline. It must be safe to repeat. */
@@ -33,8 +33,8 @@ export interface Activity {
 
 /**
  * Runs the work of all pipelines in one thread, which exists only while it is needed. When that thread dies, the
- * pipelines that were waiting continue in a new one. The pipelines that were at work first get a trial, one by one in a
- * second thread, which shows whose fault it was.
+ * pipelines that were waiting continue in a new one. Each pipeline that was working first gets a trial: it runs alone
+ * in a second thread, which shows whether it caused the failure.
  */
 export class PipelineThreads {
   readonly #node: () => NodeCalls;

@@ -27,12 +27,12 @@ export function connectionRoute({ core, sealer, self }: RouteContext): HttpRoute
     const known = await core.state.read('linearizable', (state) =>
       clusterHas(state, 'gitlabTokenRenewal') ? state.of(GitlabTables).gitlab.connections.get(params.name) : undefined,
     );
-    // Users never see a renewed token, so the one that they connected the server with stands for it.
+    // Users never see a renewed token. So if they send the original token again, the renewed token is kept.
     const stored = known === undefined ? null : openToken(sealer, known);
     const current = stored?.origin === givenToken(body.token).origin ? stored : null;
     const kept = known?.url === body.url ? current : null;
     if (kept === null && current !== null && current.value !== body.token) {
-      // Storing the original token would lose the only valid one, which must not be sent to another address either.
+      // The URL has changed. The original token is invalid by now, and the renewed one must not go to another address.
       const message = `the cluster has renewed this token for ${known?.url}: use exactly that URL, or a new token`;
       throw new Rejection('invalidRequest', message, { field: 'url' });
     }

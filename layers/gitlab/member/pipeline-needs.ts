@@ -13,7 +13,7 @@ import { CHILD_LABEL, GROUP_LABELS, type Pipeline } from '../rules/pipelines/pip
 import type { ContentNeed } from '../../../node/blobs/index.ts';
 import { GitlabTables } from '../state/tables.ts';
 
-/** What one running pipeline needs. */
+/** The stored content that one running pipeline needs. */
 interface RunningPipeline {
   /** The plan, the decisions and the sources of the pipeline. */
   own: readonly ContentNeed[];
@@ -22,6 +22,7 @@ interface RunningPipeline {
 
 const RETRY_MS = 1000;
 
+/** Returns the tracker of the stored content that running pipelines still need. */
 export function followNeeds(context: NeedsContext): LayerNeeds {
   return new PipelineNeeds(context);
 }
@@ -42,7 +43,7 @@ class PipelineNeeds implements LayerNeeds {
     this.#context = context;
   }
 
-  /** Whether all jobs have been read that ended before their pipeline was seen running, as after a start or a retry. */
+  /** Whether the earlier jobs of all running pipelines have been read. They are read after a node start or a retry. */
   get isLoaded(): boolean {
     return this.#loading.size === 0;
   }
@@ -81,7 +82,7 @@ class PipelineNeeds implements LayerNeeds {
   #jobBeganOrEnded(job: Job): void {
     const { group } = job.plan;
     if (group === null) return;
-    // The event of a pipeline comes after those of its jobs.
+    // A pipeline's event comes after the events of its jobs, so the pipeline may not be tracked yet.
     if (!this.#running.has(group)) this.#pipelineChanged(group);
     const running = this.#running.get(group);
     if (running !== undefined) this.#count(running, job);
@@ -134,7 +135,8 @@ function ownNeeds(pipeline: Pipeline, decisions: string | undefined): readonly C
 }
 
 /**
- * Returns what a pipeline needs of one job. The job's inputs stand for the sources if the client has not named them.
+ * Returns the content of one job that its pipeline needs. The job's inputs are included, because they contain the
+ * sources, which the client may not have listed in `Pipeline.sources`.
  */
 function needsOfJob(job: Job): readonly ContentNeed[] {
   const { spec, plan } = job;

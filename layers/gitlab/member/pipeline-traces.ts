@@ -6,6 +6,7 @@ import type { ChangeEvent } from '../../../src/state/index.ts';
 import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import { GitlabTables } from '../state/tables.ts';
 
+/** Returns the tracker that creates a tracing span for each pipeline. */
 export function followTraces(context: TraceContext): LayerTraces {
   return new PipelineTraces(context);
 }

@@ -24,7 +24,7 @@ export async function findLastPipeline(client: QuorateClient, directory: string)
   const origin = workingCopyId(await findProject(directory));
   const [last] = (await client.pipelines.list({ origin, limit: 1 }).catch(nullIfNeedsUpgrade))?.items ?? [];
   if (last !== undefined) return last.id;
-  // Pipelines that were started below level 3 exist only as groups.
+  // Pipelines that were started below cluster level 3 exist only as groups, so search the groups too.
   const { items } = await client.groups.list({ limit: LIMITS.listMax });
   return items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin))?.id ?? null;
 }
@@ -56,8 +56,8 @@ export async function activatePipeline(
 }
 
 /**
- * Lets the cluster continue a pipeline with the rights of the caller, also one that a command has driven so far.
- * @returns `command` if the cluster cannot do that
+ * Lets the cluster continue a pipeline with the caller's rights, even if the command line has advanced it so far.
+ * @returns who advances the pipeline now: `cluster`, or `command` if the cluster is too old
  */
 export async function handOver(run: StoredRun): Promise<PipelineAdvancer> {
   const adopt = { ...pipelineSubject(run.record), secrets: [...run.record.secrets] };

@@ -50,7 +50,7 @@ export async function planRun(
 ): Promise<PlannedRun> {
   if (alone && jobs.length === 0) throw new UsageError('--alone needs --job NAME');
   const planned = selectJobs(isSkipped ? SKIPPED : await planPipeline(request), jobs, alone);
-  // The jobs of child pipelines are not known yet.
+  // Check that the jobs to play exist. Jobs of child pipelines are skipped, because they are not known yet.
   for (const name of play) if (!name.includes(' > ')) findJobs(planned, name);
   return { ...planned, played: [...jobs, ...play] };
 }
@@ -109,7 +109,7 @@ async function checkWithChildren(request: PlanRequest, findings: Findings, depth
     const { warnings, jobs, children } = await checkPipeline(request);
     findings.warnings.push(...warnings);
     for (const child of depth < LIMITS.pipelineChildDepth ? children : []) {
-      // Artifacts and the variables of the trigger job exist only in a run.
+      // Skip children whose configuration depends on artifacts or variables, because those exist only in a run.
       if (child.kind !== 'child' || isGenerated(child) || JSON.stringify(child.include).includes('$')) continue;
       const root = { ...child, kind: 'trigger', readArtifact: async () => null } as const;
       await checkWithChildren({ ...request, root, inputs: {} }, findings, depth + 1);

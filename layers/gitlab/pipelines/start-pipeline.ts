@@ -38,14 +38,15 @@ import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
 import { deleteSecrets, type Concealed, concealPrivate, storeSecrets } from './variables/private-variables.ts';
 
+/** What `startPipeline` needs besides the project: the plan, and how its jobs are to run. */
 export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
 
 /**
- * Who advances a pipeline. It is the `command` if the cluster is below level 3, and jobs then start only while
- * `followPipeline` runs.
+ * Who submits the jobs of a pipeline when they are due. Below cluster level 3, this is the user's `command` line, and
+ * jobs then start only while `followPipeline` runs.
  */
 export type PipelineAdvancer = 'cluster' | 'command';
 
@@ -153,7 +154,7 @@ async function create(
   const created = await client.pipelines
     .create({ ...request, title }, once)
     .catch((error: unknown) => {
-      // Level 3 has no titles, and version 0.3 does not know the field.
+      // Retry without the title, because cluster level 3 has no titles, and version 0.3 does not know the field.
       if (!(error instanceof ApiError) || (error.code !== 'needsUpgrade' && error.status !== 400)) throw error;
       return client.pipelines.create(request, once);
     })
@@ -189,7 +190,7 @@ function describe(
   return {
     name: shorten(plan.name || `${path} ${ref}`),
     title: shorten(plan.name || title) || undefined,
-    // Jobs in sandboxes clone different repositories to the same path.
+    // The folder alone is not unique, because sandboxed jobs clone to the same path. So hash the project's path too.
     origin: `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
   };
 }
@@ -204,8 +205,8 @@ function shortHash(value: unknown): string {
 }
 
 /**
- * Builds the project's folder in each form that a job of the pipeline or of its children requests, and records what
- * these children read from elsewhere.
+ * Builds each checkout variant that the jobs of the pipeline and its children need, and records the external includes
+ * of the child pipelines.
  */
 async function prepareSources(
   cleanup: AsyncDisposableStack,
@@ -224,8 +225,8 @@ async function prepareSources(
 }
 
 /**
- * Yields the variables of each job, including those of child pipelines. A trigger job stands for the jobs of a child
- * that cannot be planned yet.
+ * Yields the variables of each job, including those of child pipelines. If a child cannot be planned yet, the
+ * variables of its trigger job approximate those of the child's jobs.
  * @param warnings collects the warnings of the children that can be planned
  */
 async function* variablesOfJobs(

@@ -10,8 +10,8 @@ import { hasEnded } from './run/status.ts';
 import type { StoredRun } from './run/stored-run.ts';
 
 /**
- * Returns one message for each trigger job that has not started and at which the cluster may have to wait for a
- * command.
+ * Returns a warning for each pending trigger job whose child pipeline the cluster may be unable to start by itself. The
+ * pipeline then waits until the user runs `quorate pipeline resume`.
  */
 export async function unattendedWarnings(run: StoredRun): Promise<readonly string[]> {
   const triggers = locateJobs(run.state()).filter(({ job }) => isAhead(job));

@@ -59,7 +59,7 @@ async function watch(
       await retryRequest(() => starter.start(trigger.pipeline, trigger.job));
       continue;
     }
-    // The leader has yet to notice that the trigger job was started.
+    // A problem about a trigger job that is no longer due is stale, so ignore it until the leader clears it.
     const problem = trigger !== undefined && !isDue ? null : summary.problem;
     if (problem !== null && problem !== reported) onEvent({ kind: 'problem', message: problem });
     reported = problem;
@@ -80,7 +80,7 @@ async function readSummary(run: StoredRun): Promise<PipelineView> {
   const summary = await retryRequest(() => run.client.pipelines.get(run.group.id));
   if (summary.status === 'running' && summary.problem === null) return summary;
   await retryRequest(() => run.reload());
-  // Someone may have retried or played a job in the meantime.
+  // Someone may have retried or played a job during the reload, so start over if the summary has changed.
   const later = await retryRequest(() => run.client.pipelines.get(run.group.id));
   return later.index === summary.index ? summary : readSummary(run);
 }

@@ -28,6 +28,7 @@ export interface GitlabConnection {
   readonly closing?: true;
 }
 
+/** The byte offset in GitLab's log at which the log of an attempt begins. */
 export interface LogStart {
   readonly attempt: number;
   readonly start: number;
@@ -61,12 +62,14 @@ export function gitlabJobKey({ connection, id }: Pick<GitlabJob, 'connection' | 
 }
 
 /**
- * Returns the name under which a runner token is encrypted. No secret of a user has this name or that of
- * `jobFactsName`, because no project begins with a blank.
+ * Returns the name under which a runner token is encrypted. It cannot collide with a user's secret, because the name of
+ * a real project never begins with a space.
  */
 export function runnerTokenName(connection: string): SecretName {
   return { project: ' gitlab-runner', name: connection };
 }
+
+/** Returns the name under which `GitlabJob.sealed` is encrypted. Like `runnerTokenName`, it uses no real project. */
 export function jobFactsName(job: JobId): SecretName {
   return { project: ' gitlab-job', name: job };
 }

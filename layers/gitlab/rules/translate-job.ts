@@ -19,7 +19,7 @@ import type { Variables } from './job/variables.ts';
 
 export interface Translation {
   /**
-   * The spec, without the fields that the cluster's level lacks. The caller adds the inputs, and where the job belongs.
+   * The spec, without the fields that the cluster's level lacks. The caller adds the inputs, the name and the labels.
    */
   readonly spec: JobSpec;
   readonly settings: CiJobSettings;
@@ -43,7 +43,8 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   const settings = readSettings(names, job.sources.kind);
   const containers = containersOf(job, { variables, names }, level);
   const project = projectFolderOf(job, settings, level);
-  // GitLab ends the keys of protected refs like this, and other jobs must not read their caches.
+  // GitLab appends `-protected` to the cache keys of protected refs. Ignore a fallback key with that suffix, because it
+  // would let any job read those caches.
   const isProtected = /-protected[. ]*$/.test(settings.cacheFallbackKey.slice(-LIMITS.nameLength));
   const caches = planCaches(job, names, isProtected ? '' : settings.cacheFallbackKey, level);
   const { whyUnprivileged } = job;

@@ -74,7 +74,7 @@ export async function receiveOutputs(
     const archive = join(folder, 'outputs.zip');
     await receiveFile(raw, archive, { most, refuse });
     const { work, outputs } = await unpackOutputs(archive, folder, { maxBytes: most, tooLarge: refuse });
-    // The job may have been cancelled or lost during the upload.
+    // Check the job again, because it may have been cancelled or lost during the upload.
     const job = await currentJob(core, attempt, number);
     const kept = await files.keepOutputs(job, work, outputs, signal);
     const { incarnation } = job.current;

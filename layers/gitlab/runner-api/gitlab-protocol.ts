@@ -20,7 +20,7 @@ export const gitlabProtocol: Omit<RouteProtocol, 'hostedHolder'> = {
   tokenOf: () => null,
   errorAnswer(error, problem) {
     const own = error instanceof RunnerAnswer ? error : null;
-    // Runners give up after 403, and repeat a request that gets 429 or 5xx.
+    // Permanent refusals become 403, because that status makes a runner give up. It retries after 429 or 5xx.
     const isRefused = problem.status === 401 || problem.code === 'staleAttempt' || problem.code === 'alreadyFinal';
     const status = own?.status ?? (isRefused ? 403 : problem.status);
     const message = own?.message ?? problem.detail ?? problem.title;

@@ -19,7 +19,7 @@ import {
 } from './runner-access.ts';
 
 const summary = 'Serve the protocol between GitLab and its runners';
-/** The routes are public because their handlers check the tokens, which are not where those of other clients are. */
+/** The routes are public because their handlers check the tokens, which runners send in special headers or bodies. */
 const scope = 'public';
 const responses = {};
 const params = z.object({ id: z.coerce.number().int().nonnegative() });
@@ -85,7 +85,8 @@ export function httpRoutes(
     hostedHolder: (headers: IncomingHttpHeaders) => holderIn(core, headers),
     checkTokens: (headers: IncomingHttpHeaders) => checkTokens(core, headers),
   };
-  // Only the answers about a job can make its runner stop it before the other members start it again.
+  // These routes work without a quorum, so that a partitioned member can still tell a runner to stop its job before the
+  // other members start that job again.
   const aboutJobs: readonly string[] = [report.path, log.path, files.path];
   return [
     handle(download, async ({ headers, params: { id }, signal }) => {

@@ -46,7 +46,7 @@ export async function reportState(
   const { state, output } = report;
   return await intake.inTurn(attempt, async () => {
     const isEnd = state === 'success' || state === 'failed';
-    // The runner may repeat the report of an end whose answer was lost.
+    // A runner repeats its final report if the response was lost, so a duplicate succeeds without any effect.
     if (isEnd && (await hasEndedAsReported(core, attempt))) return { kind: 'json', status: 200, body: {} };
     const job = await recordHeartbeat(context, attempt, number);
     const status = await statusOf(context, job);
@@ -112,7 +112,7 @@ export async function receiveLog(
     }
     const bytes = await readBytes(raw, { name: 'hostedLogPieceBytes', value: LIMITS.hostedLogPieceBytes });
     const length = Number(last) - Number(first) + 1;
-    // Some runners name the byte after the last one.
+    // Some runners send an exclusive end of the range, so one byte less is accepted too.
     if (bytes.length !== length && bytes.length !== length - 1) {
       throw new Rejection('invalidRequest', 'the length of the body does not match Content-Range', {
         field: 'Content-Range',

@@ -44,7 +44,7 @@ const EXECUTOR = 'gitlab-runner';
  * seconds.
  */
 const SILENCE_MS = 90_000;
-/** The value of `x-gitlab-last-update`. A runner sends it back with its next request, and is then ready to wait. */
+/** The value of `x-gitlab-last-update`. A runner that echoes it in its next request accepts a long poll. */
 const LAST_UPDATE = '1';
 /** Matches the system ids that can be used in a runner's id as they are. Others are hashed. */
 const PLAIN_ID = /^[A-Za-z0-9_.-]{1,64}$/;
@@ -92,7 +92,7 @@ function registrationOf({ id: token, firstId, terms }: AuthenticatedRunnerToken,
 /** Removes all runners of a system, because a system that leaves does not say which executors it had. */
 export async function leave(core: CoreServices, token: AuthenticatedRunnerToken, body: RunnerBody): Promise<void> {
   const system = systemIdOf(token.firstId, body);
-  // This node may not have applied yet that the runner registered at another one.
+  // The read is linearizable, because the runner may have just registered through another node.
   const leaving = await core.state.read('linearizable', ({ runners }) =>
     [...runners.values()].filter(({ id, hosted }) => hosted && id.slice(0, id.lastIndexOf('-')) === system),
   );
@@ -142,7 +142,7 @@ async function logFormatFor(core: CoreServices, { info }: RunnerBody): Promise<L
  */
 async function mayAnswer(core: CoreServices, job: LiveJob, signal: AbortSignal): Promise<boolean> {
   if (job.plan.retry.lostMax > 0) return true;
-  // The response would not be read, and the attempt would be lost needlessly.
+  // If the runner has disconnected, do not record the start: the only attempt would be lost without having run.
   if (signal.aborted) return false;
   return await unlessOver(core.hosted.started(toHostedAttempt(job)));
 }

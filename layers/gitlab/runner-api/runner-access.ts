@@ -102,7 +102,7 @@ export async function currentJob(core: CoreServices, attempt: JobAttempt, number
       ? job
       : null;
   };
-  // This node may not have applied yet that the job was assigned through another one.
+  // Fall back to a linearizable read, because this replica may not have applied the job's assignment yet.
   const job = (await core.state.read('stale', find)) ?? (await core.state.read('linearizable', find));
   if (job === null) throw new RunnerAnswer(403, 'Forbidden: the runner does not hold this job');
   return job;

@@ -20,7 +20,7 @@ export const stateLayer = defineStateLayer({
   Tables: GitlabTables,
   commands,
   content: {
-    // The sources of a pipeline, and the plans of its children, have names of their own.
+    // Only the plan is listed here, because content names keep a pipeline's sources and the plans of its children.
     pipeline: ({ record }) => [{ content: 'blob', digest: record }],
     pipelineCounter: null,
     pipelineSettings: null,
@@ -50,7 +50,8 @@ export const stateLayer = defineStateLayer({
     return pipeline && { expiresAt: expiryOfPipeline(pipeline), secrets: pipeline.secrets };
   },
   groupJoined(changes, id, { parent }) {
-    // A job was played, and the jobs after it need the controller. No stage depends on the children of a job.
+    // A new job in an idle pipeline was played, so wake the controller to start the jobs after it. Child jobs are
+    // ignored, because no stage depends on them.
     const pipeline = parent === null ? changes.state.of(GitlabTables).pipelines.get(id) : undefined;
     if (pipeline !== undefined && pipeline.status !== 'running') putPipeline(changes, wokenPipeline(pipeline));
   },

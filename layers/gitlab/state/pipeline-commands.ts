@@ -235,7 +235,7 @@ export const resumePipeline = defineLogCommand({
   fields: {
     id: isAnyGroupId,
     /**
-     * With `reopen`, a pipeline that has ended runs again, so that the jobs start which a cancellation has prevented.
+     * With `reopen`, a pipeline that has ended runs again, so jobs that a cancellation has prevented can start.
      */
     ifEnded: oneOf('keep', 'reopen'),
     /**
@@ -308,7 +308,7 @@ function adoptGroup(
   const group = state.groups.get(id);
   const record = group?.labels[GROUP_LABELS.record];
   if (group === undefined || record === undefined) return refuse('notFound', `no pipeline has the id ${id}`);
-  // A job would thereby start a pipeline that does not count towards the pipelines that it has started.
+  // A job may not adopt a group, because it could then evade the limits on the pipelines that jobs start.
   if (caller.kind === 'job') return refuse('forbidden', 'a job cannot make a pipeline of a group');
   if (expiryOfPipeline(group) <= now.at) return refuse('gone', 'the pipeline has expired (pipelineTtlMs)');
   const { project, name, createdBy, createdAt, labels } = group;

@@ -53,7 +53,7 @@ export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline
   return { number };
 }
 
-/** Refuses to reopen a pipeline until the cancellation of its group has reached all jobs, because reopening ends it. */
+/** Refuses to reopen a pipeline while its jobs are being cancelled, because reopening would stop the cancellation. */
 export function refuseReopening({ followUps }: ClusterState, id: GroupId): Refusal | null {
   if (!followUps.has(followUpKey('members', id))) return null;
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
@@ -68,8 +68,8 @@ export function refuseWaking(state: ClusterState, id: GroupId): Refusal | null {
 
 /**
  * Prepares the reopening of the pipeline whose job is retried, which then continues with the rights of the caller.
- * Returns null for other jobs. That includes the children of a pipeline's jobs, which may be in its group too, but on
- * which no stage depends.
+ * Returns null for a job outside of pipelines. It also does so for a child job in a pipeline's group, because no stage
+ * depends on a child job.
  */
 export function prepareRetry(
   state: ClusterState,

@@ -9,8 +9,8 @@ import { putPipeline } from './pipelines.ts';
 import { GitlabTables } from './tables.ts';
 
 /**
- * Disconnects a restored cluster from its GitLab servers until the operator connects them again, unless it is to
- * continue.
+ * With the mode `stop`, disconnects a restored cluster from its GitLab servers until the operator connects them again.
+ * With `continue`, the connections stay as they are.
  */
 export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport {
   const names = mode === 'continue' ? [] : disconnectGitlab(changes);
@@ -42,7 +42,7 @@ function endPipeline(changes: ChangeSet, id: GroupId): void {
   const group = changes.state.groups.get(id);
   if (before === undefined || group === undefined) return;
   if (!isFinished(before)) changes.cancelGroup(group, 'the restore of a backup without the plan of its pipeline');
-  // Without the plan no controller can correct the counts.
+  // Drop `isEstimate`, because no controller can correct the counts without the plan.
   const { isEstimate: _, ...pipeline } = pipelines.get(id) ?? before;
   putPipeline(changes, { ...pipeline, problem: 'its plan was not in the restored backup' });
 }

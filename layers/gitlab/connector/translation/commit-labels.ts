@@ -6,7 +6,7 @@ import type { ServerVariables } from './server-variables.ts';
  * Returns the labels from which the console shows a job's commit, and links to the commit and the job at its server.
  */
 export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'isPrivate'>): Record<string, string> {
-  // If a pipeline overrides a variable, the server sends its own value first.
+  // Take the first match: if a pipeline overrides a variable, the server's own value comes before the override.
   const valueOf = (name: string): string => {
     const variable = job.variables.find(({ key }) => key === name);
     return variable?.public === true && !variable.masked ? variable.value : '';
@@ -16,7 +16,7 @@ export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'is
     'gitlab.commit': job.git_info?.sha ?? '',
     'gitlab.author': valueOf('CI_COMMIT_AUTHOR'),
   };
-  // A value that no label can hold must not fail the job.
+  // A value that is not valid in a label is left out, so that it cannot fail the job. So is a private value.
   const isUsable = (value: string): boolean =>
     value !== '' && shortText.safeParse(value).success && !values.isPrivate(value);
   return Object.fromEntries(Object.entries(labels).filter(([, value]) => isUsable(value)));

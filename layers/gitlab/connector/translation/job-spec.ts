@@ -97,7 +97,8 @@ export function toJobSpec(job: ReceivedJob, target: TranslationTarget): Translat
     dependencies: dependencies === null ? [] : [FOLDERS.dependencies],
     artifacts,
     caches: job.cache.map((cache) => ({ ...cache, fallbackKeys: cache.fallback_keys, exclude: [], unprotect: false })),
-    // Authors of pipelines can set every variable, but not the id of their project. The server marks protected keys.
+    // Caches are separated by the project's id, which a pipeline cannot forge, unlike a variable. The server already
+    // gives protected refs their own keys.
     cacheName: (key) => `${name} ${job.job_info?.project_id ?? 0}: ${key} (server)`,
     services,
     whyUnprivileged,
@@ -219,8 +220,8 @@ function serviceOf(service: ReceivedJob['services'][number], values: ServerVaria
 
 /**
  * Returns the name of the image to use. The job is submitted with the rights of an admin, but authors of pipelines must
- * not get the images of other projects of the cluster. Such a name is therefore read as one of Docker Hub, as GitLab
- * would read it.
+ * not get the images of other projects of the cluster. So the name of another project's image is looked up on Docker
+ * Hub instead, as GitLab would do.
  */
 function imageFor(project: string, image: string): string {
   const own = clusterImage(image);

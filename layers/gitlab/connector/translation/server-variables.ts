@@ -52,7 +52,7 @@ export class ServerVariables {
     const latest = [...new Map(received.map((last) => [last.key, last])).values()];
     this.publicKeys = latest.filter(isPublic).map(({ key }) => key);
     for (const one of latest) {
-      // GitLab has expanded references, but still calls a variable public that has thereby got a private value.
+      // Check the value too: GitLab still calls a variable public after it has expanded a private value into it.
       if (isPublic(one) && !this.isPrivate(one.value)) this.variables.push(variableOf(one));
       else this.#addPrivate(one);
     }

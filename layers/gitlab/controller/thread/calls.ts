@@ -23,7 +23,7 @@ export interface DriveTask {
   readonly number: number;
   /** The job that has started the pipeline. */
   readonly job: string | null;
-  /** Set if the token can only read, so that the task only follows the jobs. It reports this problem until they end. */
+  /** Set if the token is read-only. The task then starts no jobs, and reports `problem` until the jobs have ended. */
   readonly observes?: { readonly problem: string | null };
   /** The log index that the node has applied. */
   readonly index: number;
@@ -51,7 +51,7 @@ export interface ThreadCalls {
   ping(): Promise<void>;
   /** Advances a pipeline until no job is due or running. */
   drive(access: PipelineAccess, driving: DriveTask, signal: AbortSignal): Promise<DriveProgress>;
-  /** Tells a task that a job has changed, or with null its group. */
+  /** Tells a task that a job has changed. If `job` is null, the pipeline's group has changed. */
   changed(task: number, job: string | null, index: number): Promise<void>;
   listJobs(access: PipelineAccess, page: JobsPage): Promise<PipelineJobsView>;
   jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;

@@ -18,6 +18,6 @@ export function toCommitView({ predefined }: GivenVariables): CommitView | null 
 function commitUrl(projectUrl: string, sha: string): string | null {
   const project = URL.parse(projectUrl);
   if (project === null || !/^https?:$/.test(project.protocol) || project.origin === NO_REMOTE.web) return null;
-  // The origin leaves out credentials.
+  // The URL is rebuilt from its origin, so that it contains no credentials.
   return `${project.origin}${project.pathname.replace(/\/$/, '')}/commit/${encodeURIComponent(sha)}`;
 }

@@ -23,7 +23,7 @@ import { StoredRun } from '../../pipelines/run/stored-run.ts';
 import type { ChildSecretsAndHosts, DriveTask, NodeCalls, DriveProgress } from './calls.ts';
 import { JUnitRecorder } from './junit-reports.ts';
 
-/** How long a job that its project has no room for waits until it is submitted again. */
+/** The delay before a submission is retried while the project is over its quota. */
 const QUOTA_PAUSE_MS = 2_000;
 
 interface DriveDependencies {
@@ -142,7 +142,7 @@ export class Drive {
       job.status === 'ready' || isPlayable(job) ? (this.#needsUser.get(fullName(job)) ?? []) : [],
     );
     const problem = this.#overQuota ?? needsUser;
-    // The status of the pipeline leaves out children that no trigger job waits for.
+    // Check the counts too, because `state.status` ignores child pipelines that no trigger job waits for.
     const isActive = problem !== null || counts.running !== undefined || counts.ready !== undefined;
     const progress = { counts, problem, asOf: this.#asOf };
     if (isActive || state.status === 'ready') return { status: 'running', ...progress };

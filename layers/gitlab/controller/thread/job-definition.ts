@@ -24,12 +24,12 @@ interface PlannedJobLocation {
 export async function readJobDefinition(client: QuorateClient, id: string, jobId: string): Promise<JobDefinitionView> {
   const [{ labels }, job] = await Promise.all([client.groups.get(id), client.jobs.get(jobId)]);
   const { [LABELS.record]: record, [LABELS.decisions]: decisions } = labels;
-  // Jobs can add their own children to their group, with any labels.
+  // Child jobs are excluded, because a job can add children to its group and forge their labels.
   const isCandidate = record !== undefined && job.group === id && job.parent === null;
   const found = isCandidate ? await findInPlan(client, job, record, []) : null;
   if (found === null) throw new Rejection('notFound', `the job ${jobId} is not in the plan of a pipeline ${id}`);
   const decided = decisions === undefined ? NO_DECISIONS : await readRecord<Decisions>(client, decisions);
-  // Any client can write a record, so its fields may have other types.
+  // The view is validated, because any client can write a record with fields of the wrong types.
   return jobDefinitionView.parse(toDefinitionView(found, playedWith(decided, job)));
 }
 

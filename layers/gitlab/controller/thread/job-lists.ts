@@ -95,7 +95,7 @@ function toPipelineJobView(job: PipelineJobState): PipelineJobView {
   };
 }
 
-/** Returns when a job ended, or null. A trigger job that waits for its child pipeline ends with that one's last job. */
+/** Returns when a job ended, or null. A trigger job that waits for its child ends with the child's last job. */
 function finishedAt({ planned, status, view, child }: PipelineJobState): string | null {
   if (view === null || !isFinalView(view) || status === 'running' || status === 'manual') return null;
   const inner = child !== null && planned.kind === 'trigger' && planned.strategy !== null ? child.jobs : [];

@@ -56,6 +56,6 @@ function rethrow(error: unknown): never {
   if (error instanceof ApiError && error.status < 500) throw new Rejection(error.code as RejectionCode, error.message);
   if (isClientError(error)) throw new Fault('overloaded', errorMessage(error));
   if (error instanceof Rejection || error instanceof Fault) throw error;
-  // Any client can write a record, and its fields are not validated.
+  // Any other error is blamed on the pipeline's record, which a client wrote and nobody has validated.
   throw new Rejection('invalidRequest', `the record of the pipeline cannot be evaluated: ${String(error)}`);
 }

@@ -78,8 +78,8 @@ export function fileIn(origin: Origin, written: string): ConfigFile {
 }
 
 /**
- * Returns the local files that match a location. `**` matches any text, so unlike in a shell, the slashes around it
- * need a folder between them.
+ * Returns the local files that match a location. `**` matches any text. So unlike in a shell, a `**` between two
+ * slashes matches at least one folder.
  */
 async function findLocal(location: string, origin: Origin): Promise<readonly ConfigFile[]> {
   if (!location.includes('*')) return [fileIn(origin, yamlName(location))];

@@ -30,7 +30,7 @@ import {
 const OPTIONS = { schema: 'failsafe', uniqueKeys: false, strict: false, keepSourceTokens: true } as const;
 const STRING_TAG = 'tag:yaml.org,2002:str';
 
-/** Lexemes that stand for no text of the source. */
+/** The control lexemes that the lexer inserts. They are not in the source, so they do not advance the offset. */
 const MARKERS = new Set([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
 
 const INTEGER = /^[-+]?(?:0b[01][01_,]*|0x[\da-fA-F][\da-fA-F_,]*|0[0-7_,]*|[1-9](?:[_,]?\d)*)$/;
@@ -175,9 +175,9 @@ function toReference(tree: Tree): Tree {
 }
 
 /**
- * Splits YAML into lexemes, and ignores indentation between quotes and between brackets. The standard forbids that and
- * the `yaml` package has no option for it, but GitLab does it, and long conditions and lists in real files depend on
- * it.
+ * Splits YAML into lexemes, and ignores indentation between quotes and between brackets. GitLab is this lenient, and
+ * long conditions and lists in real files depend on it. The `yaml` package follows the standard, and cuts off such a
+ * value at the first line that is not indented enough.
  *
  * The first value of a document needs no indentation. So wherever the lexer cuts off a value, a new lexer starts at the
  * beginning of that value.
@@ -198,7 +198,7 @@ function* lexUntilCut(source: string, start: number): Generator<string, number |
   let offset = start;
   let depth = 0;
   let isText = false;
-  // A lexer that continues a document must not announce a new one.
+  // A restarted lexer continues the document, so its first lexeme, the marker of a new document, is dropped.
   for (const lexeme of new Lexer().lex(source.slice(start)).drop(start === 0 ? 0 : 1)) {
     if (!isText) {
       if (heldOffset > start && (lexeme === CST.FLOW_END || lacksClosingQuote(lexeme))) return heldOffset;

@@ -131,7 +131,7 @@ class FileLoader {
   async #find(entry: Tree, origin: Origin | null): Promise<readonly Inclusion[]> {
     const { rules, inputs, ...include } = readInclude(entry, this.#request.variables);
     if (rules !== null && !(await this.#request.allowsInclude(rules, origin?.repository ?? NO_FILES))) return [];
-    // The first file is counted in advance, so that the limit also applies to fetches.
+    // Count one file before `findIncluded` may fetch a project, so that the limit also caps the number of fetches.
     this.#countFiles(1, entry.at);
     const files = await findIncluded(include, origin, this.#request);
     this.#countFiles(files.length - 1, entry.at);

@@ -101,7 +101,7 @@ function fitsType(schema: SchemaObject, value: unknown): boolean {
 }
 
 function explain(error: ErrorObject): readonly Violation[] {
-  // The failed branch has its own error.
+  // The error of an `if` is dropped, because its failed `then` or `else` branch reports its own error.
   if (error.keyword === 'if') return [];
   const path = error.instancePath
     .split('/')

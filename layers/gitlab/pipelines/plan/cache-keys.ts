@@ -24,7 +24,7 @@ export class CacheKeys {
     if (typeof key !== 'object') return String(key);
     const globs = (key.files ?? key.files_commits ?? []).map((glob) => variables.expandKnown(glob));
     const digest = await this.#hashes.getOrInsertComputed(globs.join('\0'), () => this.#hashFiles(globs));
-    // Without a prefix, caches whose files are the same or missing would replace each other.
+    // The default prefix separates caches that would otherwise share a key, because their files are equal or missing.
     const prefix = key.prefix ?? `${index}_${hash('sha256', globs.join('\0')).slice(0, 8)}`;
     return `${prefix}-${digest}`;
   }

@@ -17,7 +17,7 @@ export function isDaemonWarning(problem: ConfigProblem): problem is DaemonWarnin
 
 /** Returns one warning for each service that is a Docker daemon. */
 export function daemonWarnings({ config, jobs }: Definitions, users: readonly ImageUser[]): DaemonWarning[] {
-  // `imageWarnings` reports the names that cannot be expanded.
+  // Errors of expanding a name are discarded here, because `imageWarnings` reports them.
   const ignored = new Findings(config);
   return users.flatMap(({ definition, variables }) => {
     const job = jobs.get(definition);

@@ -40,7 +40,7 @@ export interface Definitions {
   readonly groups: ReadonlyMap<string, readonly string[]>;
 }
 
-/** One of the jobs that a definition stands for. */
+/** What distinguishes one job of a definition from the others that `parallel` creates. */
 interface Variant {
   readonly name: string;
   /** The job's index, from 1, among the instances of `parallel`, and their number. Null without `parallel`. */
@@ -76,6 +76,7 @@ export function readDefinitions(config: Config, findings: Findings): Definitions
   return { config, globals, stages: ['.pre', ...new Set(listed), '.post'], jobs, instances, groups };
 }
 
+/** Returns whether a stage is one of the two built-in stages, which come before and after all others. */
 export function isEdgeStage(stage: string): boolean {
   return stage === '.pre' || stage === '.post';
 }

@@ -48,7 +48,7 @@ function withDigits(text: string): string {
 
 /** Converts a duration with units to seconds. Returns NaN if the text is not a duration. */
 function secondsOfWords(text: string): number {
-  // A unit at the beginning needs no number.
+  // A leading unit without a number means one of that unit, so `day` becomes `1day`.
   const plain = withDigits(text).replace(/^(?=[a-z])/, '1');
   let seconds = 0;
   let end = 0;

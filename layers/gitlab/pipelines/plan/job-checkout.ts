@@ -4,13 +4,13 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { Variables } from '../../rules/job/variables.ts';
 import { globMatcher } from './path-patterns.ts';
 
-/** The number of commits that a job gets of the project and of each submodule. 0 stands for all commits. */
+/** The number of commits that a job gets of the project and of each submodule. 0 means the full history. */
 export interface Depths {
   readonly depth: number;
   readonly submoduleDepth: number;
 }
 
-/** One form of the project's folder that was uploaded for jobs. */
+/** A checkout of the project with certain clone depths and submodules, uploaded for the jobs that request those. */
 export interface CheckoutVariant extends Depths {
   /** The paths of the submodules whose folders are not empty. */
   readonly submodules: readonly string[];
@@ -29,7 +29,7 @@ export interface SubmoduleInfo {
 export interface Checkouts {
   /** The submodules that a runner would update. */
   readonly submodules: readonly SubmoduleInfo[];
-  /** The uploaded forms of the project's folder. The first has no submodules. */
+  /** The uploaded checkouts of the project. The first has no submodules. */
   readonly variants: readonly CheckoutVariant[];
 }
 
@@ -42,8 +42,9 @@ export const SUBMODULE_STRATEGIES: readonly string[] = ['none', 'normal', 'recur
 const MAX_DEPTH = 2 ** 31 - 1;
 const EXCLUDE = /^:(?:\(exclude\)|[!^])/;
 
+/** Returns a function that looks up variables with the values that a job would see. */
 export function lookupIn(variables: Variables): JobVariableLookup {
-  // The server expands a value, and then the runner does.
+  // A value is expanded twice, because GitLab's server expands it, and then the runner does so again.
   return (key) => variables.get(key) && variables.expand(variables.expand(`$${key}`));
 }
 

@@ -71,6 +71,7 @@ export interface FileCondition {
   readonly ref?: string;
 }
 
+/** The long form of the keywords `only` and `except`. */
 export interface Policy {
   readonly refs?: readonly string[];
   readonly variables?: readonly string[];
@@ -156,6 +157,7 @@ export function listOf<T>(value: OneOrMany<T> | undefined): readonly T[] {
   return isList(value) ? value : [value];
 }
 
+/** Returns whether a job's `inherit:default` or `inherit:variables` lets it inherit this keyword or variable. */
 export function inherits(inheritance: Inheritance | undefined, key: string): boolean {
   return isList(inheritance) ? inheritance.includes(key) : inheritance !== false;
 }

@@ -19,6 +19,7 @@ export interface ResolvedNeed {
   readonly path: KeyPath;
 }
 
+/** The definitions of a configuration, and the collector of the problems that the checks find in them. */
 export interface GraphContext extends Definitions {
   readonly findings: Findings;
 }

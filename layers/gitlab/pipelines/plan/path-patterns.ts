@@ -39,6 +39,7 @@ function closesItsBrackets(glob: string): boolean {
   return names.every((name) => name.lastIndexOf('[') <= name.lastIndexOf(']'));
 }
 
+/** Returns whether any glob matches any path. As in GitLab, a match is assumed above `MAX_COMPARISONS`. */
 export function matchesGlobs(paths: readonly string[], globs: readonly string[]): boolean {
   // Exact paths and extensions in any folder do not count towards the limit.
   const costly = globs.filter((glob) => /[*?[{]/.test(glob.replace(/^\*\*\/\*\./, '')));

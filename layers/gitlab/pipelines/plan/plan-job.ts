@@ -75,7 +75,7 @@ export function triggerFieldsOf(config: Config, definition: Definition): Trigger
 }
 
 function behaviourOf(keywords: JobKeywords, rule: Rule): Behaviour {
-  // A rule with `never` excludes its job, and a job with `never` is invalid.
+  // The cast is safe: a rule with `never` has excluded its job, and a job with `never` has failed validation.
   const when = (rule.when ?? keywords.when ?? 'on_success') as PlannedJob['when'];
   // The default depends only on the job's own `when`, not on that of the rule.
   const allowFailure = rule.allow_failure ?? keywords.allow_failure ?? keywords.when === 'manual';

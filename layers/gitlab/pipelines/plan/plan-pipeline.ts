@@ -152,7 +152,7 @@ async function planJobs(
       context.findings.caught([instance.definition.name], error);
     }
   }
-  // A job with a problem would otherwise also be reported as a missing need.
+  // Fail before linking, because a job with a problem would otherwise also be reported as missing from `needs`.
   context.findings.throwIfAny();
   const jobs = linkJobs(context, included);
   context.findings.throwIfAny();

@@ -24,7 +24,7 @@ export function detachJobs(plan: PipelinePlan, kept: ReadonlySet<PlannedJob>): r
       ...job,
       needs,
       dependencies: job.dependencies.filter((name) => names.has(name)),
-      // An `on_failure` job that now comes first has no job left whose failure could start it.
+      // An `on_failure` job without any remaining predecessor could never start, so it becomes `on_success`.
       when: job.when === 'on_failure' && isFirst ? 'on_success' : job.when,
     };
   });

@@ -59,6 +59,7 @@ export async function decideByRules(
   return { kind: 'excluded', reason: `no rule matches: ${misses.join(', ') || 'the list is empty'}` };
 }
 
+/** Returns the decision to create a job or pipeline that has no `rules`. */
 export function includedWithoutRule(reason: string): Inclusion {
   return { kind: 'included', reason, rule: {}, path: [] };
 }

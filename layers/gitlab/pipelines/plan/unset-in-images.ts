@@ -1,5 +1,5 @@
-// Variables that GitLab or the settings of a project would set may be empty here, which makes the names of images
-// wrong.
+// This module warns about image names that use unset variables. Variables that a GitLab server or its project settings
+// would provide may be missing here.
 import type { ConfigProblem } from '../config/problem.ts';
 import { type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { Definitions } from './definitions.ts';
@@ -14,7 +14,7 @@ export interface ImageUser {
   readonly variables: Variables;
   /**
    * Whether all variables of the job are known. With `some`, it may get more from rules, dotenv reports or a trigger
-   * job, but none of those sets the variables of a server.
+   * job. These are assumed not to set the `CI_*` and `GITLAB_*` variables, which come from a GitLab server.
    */
   readonly known: 'all' | 'some';
 }

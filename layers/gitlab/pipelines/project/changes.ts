@@ -15,7 +15,7 @@ export interface ChangesRequest {
   readonly warn: (message: string) => void;
 }
 
-/** Returns the variables with the commits that scripts compare with to find what the event has changed. */
+/** Returns the variables that name the event's base commits, such as `CI_COMMIT_BEFORE_SHA`. */
 export async function baseVariables(checkout: Checkout, event: VariableValues): Promise<VariableValues> {
   const target = targetOf(event);
   const base = target === null ? null : await checkout.baseWith(target);

@@ -32,7 +32,7 @@ const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+
 
 /**
  * Checks out the files as a new clone has them: only the `.gitattributes` of the tree convert them. A file whose digest
- * is remembered is written only if it must be uploaded.
+ * is in the `DigestCache` is written only if it must be uploaded.
  */
 export async function checkOutFiles(
   cleanup: AsyncDisposableStack,
@@ -86,7 +86,7 @@ export async function checkOutFiles(
     },
   };
   return {
-    // The order must not depend on what was remembered.
+    // The entries are sorted, so that their order does not depend on which digests were cached.
     entries: [...entries, ...complete.entries].sort((a, b) => (a.path < b.path ? -1 : 1)),
     warnings: [...complete.warnings, ...warnings],
     known,

@@ -2,14 +2,14 @@ import { mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * The size of an index of about 3,000 files. A smaller index stays whole, because it is not worth the processes that
- * join its parts in each job.
+ * The size of an index of about 3,000 files. A smaller index stays whole, because joining its parts in each job would
+ * cost more than it saves.
  */
 const WHOLE_INDEX_BYTES = 256 * 1024;
 /**
- * The two bytes that mark the end of a part: it ends at the byte `first` if the next one is below `secondBelow`. In the
- * hashes of an index, that happens once in about 200 entries. The ends depend only on the bytes near them, so a new
- * entry changes only one part.
+ * The boundary for content-defined chunking: a part ends with the byte `first` if the next byte is below `secondBelow`.
+ * In the hashes of an index, that happens once in about 200 entries. A boundary depends only on the bytes near it, so a
+ * new entry changes only one part.
  */
 const MARK = { first: 0xa5, secondBelow: 16 };
 /** The minimum size of a part, which limits the number of parts if the paths contain the mark. */
@@ -18,7 +18,7 @@ const NAME_DIGITS = 6;
 
 /**
  * Replaces a large index of git by a folder with its parts, which the script of a job joins again. The index changes
- * with every commit and has 90 bytes for each file, but most of its parts stay the same.
+ * with every commit and has 90 bytes for each file, but most parts stay the same and need no new upload.
  */
 export async function divideIndex(file: string): Promise<void> {
   if ((await stat(file)).size <= WHOLE_INDEX_BYTES) return;

@@ -35,7 +35,7 @@ export async function download(location: string, options: DownloadOptions): Prom
 async function follow(url: URL, { check, env, signal }: DownloadOptions): Promise<Uint8Array> {
   if (!/^https?:$/.test(url.protocol)) throw new Error('its URL must begin with https:// or http://');
   check(url);
-  // The user has allowed each host that passes the check.
+  // The client may trust every host, because `check` lets only the hosts through that the user has allowed.
   const http = new HttpClient({ trusts: () => true, stallMs: LIMITS.pipelineFetchMs, env });
   const answer = await http.follow(url, {
     signal,

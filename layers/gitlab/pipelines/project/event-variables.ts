@@ -100,10 +100,11 @@ async function tagMessage(checkout: Checkout, tag: string): Promise<string> {
 
 /**
  * Returns the full name of the ref, such as `refs/heads/main`. Checking out a tag detaches HEAD, so a detached HEAD
- * stands for its tag if it has one.
+ * resolves to a tag that points to it, if there is one.
  */
 async function findFullRef(checkout: Checkout): Promise<string | null> {
-  // A subfolder or a branch without commits must not count as the protected default branch.
+  // A subfolder or a new branch has no commit. Still ask git for the branch, because the caller would otherwise assume
+  // the default branch, which is protected.
   if (checkout.commit === null) return await askGit(checkout.folder, ['symbolic-ref', 'HEAD']);
   const ref = checkout.ref ?? 'HEAD';
   const full = await checkout.query('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', ref);

@@ -63,7 +63,7 @@ async function networkSettings(folder: string): Promise<readonly string[]> {
   return ['-c', 'http.followRedirects=false', ...(hasOwnSsh ? [] : ['-c', 'core.sshCommand=ssh -o BatchMode=yes'])];
 }
 
-/** Resolves a revision to a ref. Tags stand for the releases of GitLab's catalog, which git cannot list. */
+/** Resolves a revision to a ref. Git cannot list the releases in GitLab's catalog, so version tags are used instead. */
 async function resolveRef({ kind, name }: Revision, listRefs: () => Promise<Buffer>): Promise<string> {
   if (kind === 'ref' || !/^(?:~latest|\d+(?:\.\d+)?)$/.test(name)) {
     return PLAIN_REF.test(name) ? name : reject(`\`${name}\` is not a valid reference`);

@@ -9,7 +9,7 @@ import { type PackedHistory, packHistory } from './packs/pack-history.ts';
 import { borrowObjects, type CheckoutContents, emptyRepository, scanWritten } from './scratch.ts';
 
 export interface GitFolderRequest {
-  /** The number of commits. 0 stands for all commits, with all branches and tags. */
+  /** The number of commits. 0 means the full history, with all branches and tags. */
   readonly depth: number;
   /** The refs that point to the commit, such as `refs/remotes/origin/main`. */
   readonly refs: readonly string[];
@@ -18,15 +18,15 @@ export interface GitFolderRequest {
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
   /** The key of the packs in the catalog. It is equal for all clones of a repository that are fetched to this depth. */
   readonly key: string;
-  /** Whether jobs can get the index in parts. Default: false. */
+  /** Whether the scripts of jobs can join a git index that `divideIndex` has split. Default: false. */
   readonly canJoinIndex?: boolean;
 }
 
 /** The contents of a `.git` folder for jobs. */
 export interface GitFolderContents extends CheckoutContents {
   /**
-   * The packs to reuse and to record, or null if the entries have all objects and no later pipeline will use their
-   * pack.
+   * The packs to reuse and to record in the catalog. Null after a plain fetch: the entries then contain all objects,
+   * in a pack that no later pipeline reuses.
    */
   readonly packs: PackedHistory | null;
 }
@@ -85,7 +85,7 @@ export async function historyOf(
   await plainGit(copy, ['update-ref', '--no-deref', '--stdin'], `${updates.join('\n')}\n`);
   for (const ref of request.refs) await pointAt(copy, ref, commit);
   await plainGit(copy, ['read-tree', commit]);
-  // `git submodule update` takes the commits from the index, and the working copy may have newer ones.
+  // Write the working copy's submodule commits to the index, which is where `git submodule update` reads them.
   const links = (await (await checkout.snapshot())?.gitlinks()) ?? [];
   const lines = links.map((link) => `160000 ${link.commit}\t${link.path}\0`);
   if (lines.length > 0) await plainGit(copy, ['update-index', '-z', '--index-info'], lines.join(''));
@@ -118,7 +118,7 @@ async function fetchAvailable(
         await fetchRefs(copy, source, wanted);
         return { copy, packs: await packHistory({ source, copy, commit, depth: fetchedDepth, catalog, key }) };
       } catch (error) {
-        // A plain fetch also works if the list of objects is too long, or if the user's settings forbid filters.
+        // Fall back to a plain fetch, which works even if the object list is too long or git's settings forbid filters.
         if (!(error instanceof Rejection)) throw error;
       }
     }
@@ -171,7 +171,7 @@ async function fetchRefs(copy: string, source: string, wanted: readonly string[]
   await borrowObjects(join(copy, '.git/objects'), resolve(source, objects.toString().replace(/\n$/, '')));
 }
 
-/** Returns the refspec for the branches of the server. Without a server, the local branches stand for them. */
+/** Returns the refspec for the branches of the server. Without a server, the local branches are used. */
 async function branchesOf(checkout: Checkout): Promise<string> {
   const hasOrigin = (await checkout.query('for-each-ref', '--count=1', 'refs/remotes/origin')) !== null;
   return `+refs/${hasOrigin ? 'remotes/origin' : 'heads'}/*:refs/remotes/origin/*`;

@@ -47,7 +47,7 @@ export interface TreesRequest {
   /** The path of the project in each tree. */
   readonly at: string;
   readonly catalog: GitFolderRequest['catalog'];
-  /** Whether every member that may advance the pipeline writes scripts that join the parts of the project's index. */
+  /** Whether the git index may be split (`divideIndex`), because every member writes job scripts that join it again. */
   readonly canJoinIndex: boolean;
 }
 
@@ -68,7 +68,7 @@ type Submodule = {
 type Available = Extract<Submodule, { readonly gitFolder: string }>;
 
 /**
- * Builds the project's folder in each form that the jobs request. The trees share their files.
+ * Builds a tree for each `CheckoutVariant` that the jobs request. The trees share their files.
  * @param cleanup removes the files, which must exist until they are uploaded
  */
 export async function buildJobTrees(

@@ -54,7 +54,7 @@ export interface Project extends AsyncDisposable {
   /** Whether the message of the commit asks for no pipeline. */
   readonly isSkipped: boolean;
   readonly request: PlanRequest;
-  /** The variables of the project: from its settings and from files, and those that stand for secrets of the cluster. */
+  /** The variables of the project: from its settings and from files, and those that refer to secrets of the cluster. */
   readonly variables: { readonly files: readonly CiVariable[]; readonly secrets: readonly CiVariable[] };
   /** The names of protected variables that this ref does not get. */
   readonly withheld: readonly string[];
@@ -140,7 +140,7 @@ async function openCheckout(
   const path = relative(folder, resolve(folder, file));
   const checkout = cleanup.use(await Checkout.open(folder, ref ?? null));
   const files = await checkout.files();
-  // A configuration for local runs may be ignored by git.
+  // Fall back to the file on disk, because a configuration for local runs may be ignored by git.
   const config = (await files.read(path)) ?? (checkout.ref === null ? await folderRepository(folder).read(path) : null);
   const repository: RepositoryFiles = {
     paths: () => files.paths(),

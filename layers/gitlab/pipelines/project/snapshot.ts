@@ -77,7 +77,7 @@ export class GitSnapshot implements RepositoryFiles {
       askGit(folder, ['config', '--bool', 'core.sparseCheckout']),
       copyIndex(resolve(folder, ownIndex), index),
       borrowObjects(objects, resolve(folder, ownObjects)),
-      // TMPDIR may be inside the project.
+      // TMPDIR may be inside the project, so make `git add` ignore the temporary folder.
       writeFile(join(scratch, '.gitignore'), '*\n'),
     ]);
     const env = { GIT_INDEX_FILE: index, GIT_OBJECT_DIRECTORY: objects };

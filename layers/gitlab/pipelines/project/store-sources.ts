@@ -9,7 +9,7 @@ import {
 } from '../../../../node/client/upload-folder.ts';
 import type { CheckoutTrees } from './job-trees.ts';
 
-/** The number of blobs up to which asking for all at once costs less than a request for each level of folders. */
+/** Up to this many blobs, one query for all missing blobs is cheaper than walking the trees level by level. */
 const FEW_BLOBS = 1000;
 
 /**
@@ -33,7 +33,7 @@ export async function storeSources<Kept>(
     try {
       return await keep();
     } catch (error) {
-      // The cluster may have evicted the content of a folder that it still has.
+      // The cluster may still have a folder but have evicted its content, so fall back to checking every blob.
       if (!(error instanceof ApiError)) throw error;
     }
   }

@@ -128,12 +128,12 @@ async function relationOf({ folder, commit }: Checkout, env: NodeJS.ProcessEnv, 
   // On a machine without git, the workflow downloads an archive of the commit.
   if (head === null)
     return workspace && `${folder}/`.startsWith(`${resolve(workspace)}/`) ? 'eventCommit' : 'unrelated';
-  // For an annotated tag, the id may be that of the tag.
+  // `GITHUB_SHA` may be the id of an annotated tag, so it is resolved to a commit first.
   if (head === (await commitOf(folder, sha))) return 'eventCommit';
 
   const source = event.pull_request?.head;
   const origin = parseRemote((await askGit(folder, ['config', 'remote.origin.url'])) ?? '');
-  // A forge may be served below a path.
+  // Only the end of the path is compared, because the git server may be hosted under a URL prefix.
   const isOrigin = (name: string | undefined): boolean =>
     name !== undefined && `/${origin?.path}`.toLowerCase().endsWith(`/${name.toLowerCase()}`);
   return head === source?.sha || isOrigin(repository) || isOrigin(source?.repo?.full_name)

@@ -66,7 +66,7 @@ function forward(variable: CiVariable, own: Variables): readonly CiVariable[] {
   const parts = own.parts(variable.value);
   if (parts.every((part) => typeof part === 'string'))
     return [rawOnlyIfNeeded({ ...variable, value: parts.join(''), raw: true })];
-  // `TOKEN: $TOKEN` would hide the variable that it refers to.
+  // A variable such as `TOKEN: $TOKEN` is not forwarded, because it would shadow the variable that it refers to.
   if (parts.some((part) => typeof part !== 'string' && part.key === variable.key)) return [];
   const written = parts.map((part) =>
     typeof part === 'string' ? part.replaceAll('$', () => '$$') : `\${${part.key}}`,

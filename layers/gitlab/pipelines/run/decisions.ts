@@ -68,7 +68,7 @@ export function decidePlay(
  * @throws UsageError if there is no such job, Rejection `wrongState` if none would run or become playable
  */
 export function decideRetry(run: Run, given: readonly string[] | null, level: number): Decided {
-  // Jobs that are still stopping would end as cancelled afterwards.
+  // Refuse during a cancellation, because the jobs that are still stopping would end as cancelled after the retry.
   if (run.group.state === 'closed' && run.group.cancelledBy !== null)
     throw new Rejection('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
   const state = run.state();
@@ -122,7 +122,8 @@ function withManualJobsReset(decisions: Decisions, jobs: readonly PipelineJobSta
       reset[key] = play;
       delete played[key];
     }
-    // The job gets a new child pipeline, in which `RunRecord.played` would start the manual jobs a second time.
+    // A retried trigger job gets a new child pipeline. Reset the child's manual jobs too, or `RunRecord.played` would
+    // start them a second time.
     for (const inner of job.child === null ? [] : allJobs(job.child)) {
       if (isManual(inner) && inner.view !== null)
         reset[hashJobPath(inner.path)] = { generation: inner.generation + 1, variables: [] };

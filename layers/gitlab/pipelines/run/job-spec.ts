@@ -38,8 +38,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
 export interface SubmissionChoices {
   /**
-   * Whether a runner must have the job's tags. With `ignore`, any runner may run the job that has the system,
-   * architecture and GPU that the tags name.
+   * Whether a runner must have the job's tags. With `ignore`, only the tags that name a system, architecture or GPU
+   * apply.
    */
   readonly tags: 'require' | 'ignore';
   /** The level that the cluster is assumed to have. */
@@ -137,8 +137,8 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
 }
 
 /**
- * Builds the spec of a trigger job, which only records its child. If the job has a resource group to hold, it runs
- * until it is cancelled.
+ * Builds the placeholder job of a trigger. A label links it to the child pipeline. If the trigger must hold a resource
+ * group, the job sleeps until it is cancelled.
  */
 export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
   const common = { ...commonFields(start), ...waitingFields(start) };
@@ -152,8 +152,8 @@ export function holdsResourceGroup(job: PlannedJob): boolean {
 }
 
 /**
- * Builds the spec of a stand-in for a job that cannot start, so that the failure and its reason are stored like any
- * other.
+ * Builds a placeholder for a job that cannot start. It prints the reason and fails, so that the failure is stored and
+ * shown like any other.
  */
 export function failureSpec(start: Pick<PipelineJobStart, 'run' | 'job' | 'path'>, reason: string): JobSpec {
   const stdin = `${reason.slice(0, LIMITS.specBytes / 8).toWellFormed()}\n`;
@@ -164,7 +164,7 @@ function commonFields({ run, job, path }: Pick<PipelineJobStart, 'run' | 'job' |
   const { access: _, ...template } = run.settings.template;
   const { infeasible } = run.settings;
   const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
-  // The record is written by a client, and the cluster submits with rights that the client may lack.
+  // Copy only these fields: a client wrote the template, and the cluster submits with rights that the client may lack.
   const { project, queue, priority, isolation, constraints } = template;
   return {
     project,
@@ -217,8 +217,8 @@ function hasProtectedRef({ given }: PipelineJobStart): boolean {
 }
 
 /**
- * Returns the name of a cache in the cluster. The cluster treats a fallback as the beginning of a key, so the suffix
- * keeps it from matching a longer key.
+ * Returns the name of a cache in the cluster. Fallback keys match by prefix, so every name has a suffix, which stops
+ * `deps` from matching `deps-old`.
  */
 function cacheName(key: string, isProtected: boolean, { predefined }: GivenVariables): string {
   const repository = new Variables(predefined).expand('$CI_PROJECT_PATH');

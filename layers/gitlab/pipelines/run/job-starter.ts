@@ -62,7 +62,7 @@ export class JobStarter {
   }
 
   /**
-   * Submits a job. If the job itself is the reason why it cannot start, submits a stand-in that fails with that reason.
+   * Submits a job. If the job itself is the reason why it cannot start, submits a placeholder that fails instead.
    * @param manual the variables of the user who plays the job
    */
   async start(
@@ -70,7 +70,7 @@ export class JobStarter {
     { planned: job, path, generation, playedWith }: PipelineJobState,
     manual: readonly CiVariable[] = playedWith ?? [],
   ): Promise<void> {
-    // The plan may have been made before the cluster chose the project.
+    // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
     const common = { run: this.#run.record, job, path, generation, given };
@@ -117,7 +117,7 @@ export class JobStarter {
       if (isInfeasible(error) && hasTags && placement.tags === 'require')
         return await this.#startScript(start, { ...placement, tags: 'ignore' });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
-      // Many configurations give the service docker:dind to jobs that do not use it.
+      // Retry without privileges, because many configurations give the service docker:dind to jobs that do not use it.
       if (isPrivileged && (forbids(error, 'services') || isInfeasible(error) || needsUpgrade(error)))
         return await this.#startScript(start, { ...placement, tags: 'require', whyUnprivileged: error.message });
       if (needsUpgrade(error) && levelHas(placement.level, 'pipelines'))
@@ -143,7 +143,7 @@ export class JobStarter {
         return readGeneratedConfig(client, view, path).catch(throwIfArtifactsGone(view));
       },
     });
-    // A child follows the rules of its run, which may have begun below level 5.
+    // The child inherits `skipsEarly`, because its run may have begun below cluster level 5, which lacks that rule.
     const child = { plan: { ...plan, skipsEarly: record.plan.skipsEarly }, variables };
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, child)));
   }
@@ -219,7 +219,8 @@ function isInfeasible(error: unknown): error is ApiError {
  * @throws the error if the job is not its cause, so that a retry or another token may succeed
  */
 function reasonOf(error: unknown, { secrets }: RunRecord): string {
-  // Below level 3, the secrets are deleted when the pipeline ends. A restored backup lacks their key.
+  // The pipeline's own secrets can be gone: below cluster level 3 they are deleted when it ends, and a cluster that was
+  // restored from a backup cannot decrypt them.
   if (
     error instanceof ApiError &&
     error.code === 'unknownSecret' &&
@@ -229,7 +230,8 @@ function reasonOf(error: unknown, { secrets }: RunRecord): string {
   if (isInfeasible(error)) return `${error.message}; ${NO_RUNNER_ADVICE}`;
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
-  // The job that started the pipeline lacks a stored variable. Limits of tokens name the field `secrets[N]`.
+  // The field `secrets` means that the job that started the pipeline may not use a stored variable, which is final.
+  // A refusal by a token's limits names `secrets[N]` instead, and is rethrown.
   if (forbids(error, 'secrets')) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;

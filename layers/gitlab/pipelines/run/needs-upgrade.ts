@@ -6,7 +6,7 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
  */
 export function needsUpgrade(error: unknown): boolean {
   if (!(error instanceof ApiError)) return false;
-  // Version 0.2 has no code for a path that it does not know.
+  // Version 0.2 has no specific error code for an unknown path, so its message is matched.
   return error.code === 'needsUpgrade' || (error.status === 404 && error.message.includes('there is no such path'));
 }
 

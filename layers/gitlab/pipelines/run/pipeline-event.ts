@@ -38,7 +38,7 @@ export function waitsForRoom(problem: string): boolean {
 }
 
 /**
- * Returns the problem of a trigger job that only a command can start.
+ * Returns the problem of a trigger job that only the command line can start, on the user's machine.
  * @param what the missing source, such as "the project group/templates"
  */
 export function needsUserProblem(pipeline: string, trigger: string, what: string): string {

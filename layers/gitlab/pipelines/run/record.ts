@@ -18,8 +18,10 @@ import type { PipelinePlan } from '../plan/plan.ts';
 // (docs/internals/formats.md#pipelines).
 
 const VERSION = 1;
+/** How long the cluster keeps the jobs and the stored content of a pipeline, as a duration of the API. */
 export const RETENTION = formatDuration(LIMITS.pipelineTtlMs);
 
+/** The keys of the labels that link a group and its jobs to a pipeline. */
 export const LABELS = {
   /** The label of a group with the digest of its `RunRecord`. */
   record: 'pipeline',
@@ -64,8 +66,8 @@ export interface RunRecord extends PipelineRecord {
 }
 
 /**
- * The recorded answers, by the JSON of their `Question`. Files are in base64. A question that was refused has no
- * answer.
+ * The results of the reads that child pipelines made outside the uploaded sources, such as remote includes. Each key is
+ * the JSON of a `Question` (recorded-sources.ts). Files are in base64. A read that failed has no entry.
  */
 export type RecordedSources = Readonly<Record<string, unknown>>;
 
@@ -121,8 +123,8 @@ function throwGone(error: unknown): never {
 }
 
 /**
- * Returns the error for an oversized record. The size is checked first because parsing cannot be interrupted, so the
- * memory limit of a node's thread would come too late.
+ * Returns the error for an oversized record. The size is checked before parsing, because `JSON.parse` cannot be
+ * interrupted when the pipeline thread exceeds its memory limit.
  */
 function tooLarge(): Rejection {
   return new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);

@@ -32,6 +32,7 @@ export class NotRecorded extends Error {
   }
 }
 
+/** One read of an external source, as its kind followed by its arguments, such as `['remote', url]`. */
 type Question = readonly (string | null)[];
 type Sources = Pick<PlanRequest, 'others' | 'changes'>;
 /**
@@ -48,7 +49,7 @@ export function recordSources(real: Sources): Sources & { readonly recorded: Rec
     recorded[JSON.stringify(question)] = answer;
     return answer;
   });
-  // The record has the changes of the event in a field of their own.
+  // The changes of the event itself (ref null) are not recorded here, because `RunRecord.changes` has them.
   return { others, changes: (ref) => (ref === null ? real.changes(null) : changes(ref)), recorded };
 }
 

@@ -73,7 +73,7 @@ export class StoredRun {
       found += 1;
       await this.#update(view);
     }
-    // A job that was purged would look like one that has not run yet.
+    // Fail if jobs are missing, because a purged job would look like one that has not run yet.
     if (found < Object.values(group.counts).reduce((sum, count) => sum + count, 0)) {
       throw new Rejection('gone', `the cluster no longer has all jobs of the pipeline ${group.id}`);
     }
@@ -125,7 +125,7 @@ export class StoredRun {
 
   async #update(view: JobView): Promise<void> {
     const { [LABELS.job]: key, [LABELS.child]: digest } = view.spec.labels ?? {};
-    // Jobs can add their own children to their group, with any labels.
+    // Child jobs are ignored, because a job can add children to its group and forge their labels.
     if (key === undefined || view.parent !== null) return;
     const generation = Number(view.spec.labels?.[LABELS.generation] ?? 0);
     const before = this.#submitted.get(key);

@@ -10,8 +10,8 @@ import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
 /**
- * Cancels the interruptible work of running pipelines that came from the same working copy and ref with other files, as
- * a new push does in GitLab. A failure is only reported, because the new pipeline can run regardless.
+ * Cancels the interruptible work of earlier pipelines of the same working copy and ref, as a new push does in GitLab.
+ * Pipelines with the same revision are spared. A failure is only reported, because the new pipeline can run regardless.
  */
 export async function cancelSuperseded(
   { client, group, record }: StoredRun,
@@ -45,7 +45,7 @@ async function findRivals(
   // Pipelines that a command advances exist only as groups.
   const { items: newest } = await client.groups.list({ limit });
   if (controller === 'command') return newest;
-  // In a busy cluster, the newest groups cover only an hour or two.
+  // In a busy cluster, the newest groups cover only an hour or two, so also list the running pipelines.
   const running = await client.pipelines.list({ project, origin: labels[LABELS.origin], status: ['running'], limit });
   const older = running.items.filter((pipeline) => !newest.some(({ id }) => id === pipeline.id));
   return [...newest, ...(await Promise.all(older.map(({ id }) => client.groups.get(id))))];

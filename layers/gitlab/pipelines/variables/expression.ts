@@ -6,7 +6,7 @@ import type { Variables, CiVariable } from '../../rules/job/variables.ts';
 /** The condition of an `if`. Like GitLab, it compares values without expanding the references in them. */
 export type Expression = (variables: Variables) => boolean;
 
-/** A value in an expression. A `CiVariable` stands for a value that only a secret of the cluster has. */
+/** A value in an expression. A `CiVariable` is a placeholder for an unknown value that is stored in a secret. */
 type Value = string | boolean | null | RE2JS | CiVariable;
 type Term = (variables: Variables) => Value;
 

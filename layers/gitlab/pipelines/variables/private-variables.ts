@@ -6,9 +6,9 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { secretLocationOf, storedAt } from '../../rules/job/stored-values.ts';
 import type { CiVariable } from '../../rules/job/variables.ts';
 
-// The number of secrets is limited, so the private variables of one environment scope share them.
+// The number of secrets is limited, so several private variables of one environment scope are packed into one secret.
 
-/** The first line of each secret. The cluster refuses one without a line that is long enough to be masked. */
+/** The first line of each secret. The cluster refuses a secret unless one of its lines is long enough to be masked. */
 const HEADING = 'private variables of a pipeline';
 const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 

@@ -99,7 +99,7 @@ function check<Value>(schema: z.ZodType<Value>, data: unknown, file: string): Va
   const [issue] = result.error.issues;
   if (issue === undefined || issue.path.length === 0)
     throw new UsageError(`${file}: expected lines of KEY=VALUE or KEY: VALUE`);
-  // A wrong key may be a part of a value that lacks its quotes.
+  // The message omits the invalid key, because it may be a part of a secret value that lacks its quotes.
   if (issue.code === 'invalid_key') throw new UsageError(`${file}: ${NAME_RULE}`);
   const message =
     issue.code === 'unrecognized_keys'

@@ -14,7 +14,8 @@ export function withRegistry(given: GivenVariables, project: string = DEFAULT_NA
   const written = new Variables(given.predefined).expand('$CI_PROJECT_PATH');
   const path = written.split('/').map(toNamePart);
   const owner = projectPart(project);
-  // If the project is named after the group, `$CI_REGISTRY/$CI_PROJECT_PATH` is the same image, as in GitLab.
+  // If the cluster's project is named after the GitLab group, that name is not repeated. `$CI_REGISTRY_IMAGE` then
+  // equals `$CI_REGISTRY/$CI_PROJECT_PATH`, as in GitLab.
   const name = path.length > 1 && path[0] === owner ? path : [owner, ...path];
   const predefined = [
     ...given.predefined,
@@ -43,9 +44,9 @@ export function withCredentials(variables: Variables): Variables {
 }
 
 /**
- * Rewrites each login to `$CI_REGISTRY` so that it uses the registry password in place of `CI_JOB_TOKEN`, with which
- * older files log in. That variable itself stays unset, because scripts also send it to GitLab and build it into
- * images.
+ * Older configurations log in to `$CI_REGISTRY` with `CI_JOB_TOKEN`. This rewrites such logins to use the registry
+ * password if `CI_JOB_TOKEN` is unset. Setting that variable instead would leak the password, because scripts also send
+ * it to GitLab and build it into images.
  */
 export function withRegistryLogin(script: string): string {
   return script.replaceAll(COMMAND, (command) =>

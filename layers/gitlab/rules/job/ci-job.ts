@@ -54,7 +54,7 @@ export interface FetchedRepository {
   readonly ref: string;
   readonly sha: string;
   readonly refspecs: readonly string[];
-  /** The number of commits to fetch. 0 stands for all commits. */
+  /** The number of commits to fetch. 0 means the full history. */
   readonly depth: number;
   readonly objectFormat: string;
 }
@@ -91,8 +91,8 @@ export interface Cache extends KeptFiles {
 }
 
 /**
- * The folders below the work folder of a job, beside the `builds` folder with its project. Earlier versions read these
- * names.
+ * The folders below the work folder of a job, beside the `builds` folder with its project. The names must not change,
+ * because earlier versions read them too.
  */
 export const FOLDERS = {
   checkout: 'build',
@@ -103,12 +103,14 @@ export const FOLDERS = {
   reports: 'reports',
 } as const;
 
+/** The name of the file variable with the password for fetching the git repository. */
 export const PASSWORD_FILE = 'QUORATE_GIT_PASSWORD_FILE';
 /** The variable with the certificates that the server is checked with, if they are not those of the system. */
 export const CA_FILE = 'CI_SERVER_TLS_CA_FILE';
 /** The exit code after `RUNNER_SCRIPT_TIMEOUT`, which is the same as that of the program `timeout`. */
 export const SCRIPT_TIMED_OUT = 124;
 
+/** Returns whether a cache or an artifact asks for any files at all. */
 export function selectsFiles({ paths = [], untracked = false }: Partial<KeptFiles>): boolean {
   return paths.length > 0 || untracked;
 }

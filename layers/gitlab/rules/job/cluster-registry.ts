@@ -15,12 +15,14 @@ export const REGISTRY_ADDRESS_FILE = 'registry-address';
 export const PASSWORD = storedAt({ key: 'CI_REGISTRY_PASSWORD', value: '' }, { secret: '_job_password', lines: null });
 
 /**
- * The command that saves the address and password. It runs before the job's variables are set, which may name another
- * cluster.
+ * The shell command that saves the registry's address and password. It must run before the job's variables are set,
+ * because those may point `QUORATE_URL` and `QUORATE_TOKEN` to another cluster.
  */
 export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${PASSWORD.value}=$QUORATE_TOKEN`;
+/** The shell command that writes `REGISTRY_ADDRESS_FILE`. */
 export const RECORD_REGISTRY = `printf %s "$_registry" >${REGISTRY_ADDRESS_FILE} || return`;
 
+/** Returns whether a private variable refers to the job's own token, the registry password, and not to a secret. */
 export function isJobToken({ value }: CiVariable): boolean {
   return value === PASSWORD.value;
 }

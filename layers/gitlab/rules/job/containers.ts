@@ -110,7 +110,8 @@ function serviceOf(service: CiService, job: CiJob, { variables, names }: Variabl
   return {
     image,
     ...(credentials !== undefined && { credentials }),
-    // Only `aliases` accepts underscores, and only `alias` works below level 3 of the cluster.
+    // The first name goes into `alias`, which also works below cluster level 3, unless it has an underscore, which only
+    // `aliases` accepts.
     ...(alias?.includes('_')
       ? { aliases: [alias, ...aliases] }
       : { ...(alias && { alias }), ...(aliases.length > 0 && { aliases }) }),

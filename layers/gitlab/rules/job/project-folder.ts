@@ -9,8 +9,8 @@ export interface ProjectFolder {
   /** The path relative to the work folder, such as `builds/GROUP/PROJECT`. */
   readonly path: string;
   /**
-   * Whether the machine puts the uploaded checkout there. Otherwise the script moves it, for which a machine without
-   * root may have to copy all files.
+   * Whether the machine puts the uploaded checkout there. Otherwise the script moves the checkout, which may copy
+   * every file if the machine does not run as root.
    */
   readonly getsCheckout: boolean;
   /** Whether the job asks for `CI_BUILDS_DIR` to be `/builds`. */
@@ -22,9 +22,10 @@ const NAME_LENGTH_MAX = 200;
 
 export function projectFolderOf(job: CiJob, settings: CiJobSettings, level: number): ProjectFolder {
   const path = [BUILDS_FOLDER, settings.clonePath ?? safePath(job.projectPath)].filter((part) => part !== '').join('/');
-  // The script may replace the project's folder, which a mount point does not allow.
+  // Do not mount `/builds` if it is the project's folder itself: the script may replace that folder, and a mount point
+  // cannot be replaced.
   const isMounted = levelHas(level, 'spec.buildsFolder') && path !== BUILDS_FOLDER;
-  // A hook expects to find no sources yet.
+  // A job with hooks does not get the checkout in advance, because a hook expects to find no sources yet.
   const hasHooks = job.preGetSourcesScript.length + job.postGetSourcesScript.length > 0;
   const isUploaded = job.sources.kind === 'uploaded' && settings.needsSources;
   return { path, isMounted, getsCheckout: isUploaded && !hasHooks && levelHas(level, 'spec.inputs.subtree') };

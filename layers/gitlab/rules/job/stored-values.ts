@@ -2,8 +2,8 @@
 import type { CiVariable } from './variables.ts';
 
 /**
- * The prefix of a line that must not be masked in logs. With the prefix, the line occurs nowhere else. The script
- * removes it.
+ * The prefix of a secret's line that must not be masked in logs. The masker then looks for the line with this prefix,
+ * and never finds it, because the job's script strips the prefix from the value.
  */
 export const UNMASKED_LINE = '\u0001';
 

@@ -15,8 +15,8 @@ export interface CiVariable {
   /** Whether the value must stay out of plans, job specs and messages. */
   readonly private?: true;
   /**
-   * Whether the variable is private and `value` only says which secret of the cluster has the real value. That value is
-   * never empty.
+   * Whether the variable is private and `value` is only a reference to a secret of the cluster (see `storedAt`). The
+   * real value is never empty.
    */
   readonly stored?: true;
   /** The environments whose jobs get the variable, such as `review/*`. Without a scope, all jobs get it. */
@@ -240,8 +240,8 @@ export function slugOf(text: string): string {
 }
 
 /**
- * Removes `raw` from a variable whose value has nothing to expand. This is for values that are raw only here and not in
- * GitLab, because a raw variable cannot select another, as in `${HOST_${TARGET}}`.
+ * Removes `raw` from a variable whose value has nothing to expand. A raw variable does not work as the inner reference
+ * in `${HOST_${TARGET}}`, so use this for variables that Quorate marks as raw although GitLab does not.
  */
 export function rawOnlyIfNeeded(variable: CiVariable): CiVariable {
   const { raw: _, ...expanded } = variable;

@@ -108,8 +108,10 @@ export function expiryOfPipeline({ createdAt }: Pick<Pipeline, 'createdAt'>): Ti
 /**
  * Returns the pipeline as it is after a cancellation. Jobs that have not ended count as cancelled at once, although
  * they may take their grace period to stop. A pipeline that has ended keeps its status, and only its optional manual
- * jobs are cancelled. Only the plan says which jobs are skipped instead, so the controller corrects the counts when all
- * have ended.
+ * jobs are cancelled.
+ *
+ * The counts are an estimate, because only the plan says which jobs are skipped instead of cancelled. The controller
+ * corrects them when all jobs have ended.
  */
 export function cancelledPipeline(pipeline: Pipeline, at: Timestamp): Pipeline {
   const { blocked = 0, ready = 0, running = 0, manual = 0, canceled = 0, ...ended } = pipeline.counts;

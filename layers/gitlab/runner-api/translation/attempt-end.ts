@@ -68,7 +68,8 @@ export function toFramedEnd(
     return { ...end, reason: quoting(`its runner reports ${report.failure_reason}`) };
   }
   if (end.outcome !== 'succeeded' && end.outcome !== 'failed') return end;
-  // A runner that cannot upload says so only at the end of the log, and reports a success.
+  // A runner whose upload fails still reports a success, and mentions the failure only at the end of the log. So if the
+  // log was truncated, a success counts only if an upload has arrived.
   const endOfCutLog: AttemptEnd =
     end.outcome === 'succeeded' && !hasUploaded ? { ...end, outcome: 'failed', reason: NO_UPLOAD } : end;
   switch (command.kind) {

@@ -9,9 +9,9 @@ export interface FramedReading {
   readonly format: 'framed';
   /** The beginning of an unfinished line, as Latin-1. */
   readonly rest: string;
-  /** The bytes of each output so far. */
-  /** What the frames have shown of each stream. */
+  /** The number of bytes of each stream so far. */
   readonly sizes: Readonly<Record<Stream, number>>;
+  /** Whether each stream is still open, is complete, or has lost a frame. */
   readonly streams: Readonly<Record<Stream, StreamReading>>;
   readonly command:
     | { readonly kind: 'notStarted' }
@@ -36,6 +36,7 @@ type Reading = { -readonly [Field in keyof FramedReading]: FramedReading[Field] 
 
 const OPEN: StreamReading = { state: 'open', next: 0, held: Buffer.alloc(0) };
 
+/** The state of reading before the first byte of a framed log. */
 export const FRAMED_BEGINNING: FramedReading = {
   format: 'framed',
   rest: '',
@@ -96,14 +97,14 @@ function advanceStream(reading: Reading, { kind, number, data }: Extract<OutputF
     reading.streams = { ...streams, [kind]: next };
     return output;
   };
-  // The Kubernetes executor may repeat lines after it has lost its connection to the pod.
+  // Ignore duplicate frames, which the Kubernetes executor may send after it has lost its connection to the pod.
   if (stream.state !== 'open' || number < stream.next) return Buffer.alloc(0);
   if (command.kind !== 'begin' || number > stream.next) return advance({ state: 'broken' }, Buffer.alloc(0));
   const { endMark } = command;
   const bytes = Buffer.concat([stream.held, data]);
   const end = bytes.indexOf(endMark);
   if (end !== -1) return advance({ state: 'complete' }, bytes.subarray(0, end));
-  // The first byte of the mark occurs in it only once.
+  // The mark's first byte occurs in the mark only once, so a partial mark can begin only at that byte's last position.
   const start = bytes.lastIndexOf(endMark.subarray(0, 1));
   const isHeld = start !== -1 && bytes.subarray(start).equals(endMark.subarray(0, bytes.length - start));
   const known = isHeld ? start : bytes.length;

@@ -1,7 +1,8 @@
 /**
  * This file defines the format in which the output of a command passes through the log of a gitlab-runner. The runner
  * adds its own messages to a log, merges the streams, holds back unfinished lines, and replaces invalid UTF-8 and
- * whatever looks like a token. It leaves short lines of base64 as they are.
+ * whatever looks like a token. It leaves short lines of base64 as they are, so the output is sent in such lines, which
+ * are called frames.
  */
 
 /** How a runner's log is read. With `plain`, the whole log is taken as the output of the job. */
@@ -58,7 +59,8 @@ export function readFrame(line: string): OutputFrame | null {
 }
 
 /**
- * Returns the mark that ends a stream. Its first byte occurs in no text, so text is never held back as its beginning.
+ * Returns the byte sequence that marks the end of a stream. It begins with 0xff, which never occurs in UTF-8, so the
+ * reader never has to hold back text as a possible partial mark.
  */
 function endMarkOf(name: string): Buffer {
   return Buffer.from(`\xff${name}`, 'latin1');

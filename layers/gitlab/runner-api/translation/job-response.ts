@@ -91,7 +91,8 @@ export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): obje
   const { spec, plan, id, current } = job;
   const number = gitlabJobNumber(job);
   const seconds = Math.ceil((plan.timeoutMs ?? LIMITS.timeoutMaxMs) / 1000);
-  // A runner uploads nothing after its own timeout. Runners with this feature have a second timeout for the script.
+  // A runner uploads nothing after the job's timeout. So if it supports a separate timeout for the script, the job's
+  // timeout gets extra time for transfers.
   const timeout = features['cancel_gracefully'] === true ? seconds + TRANSFER_SECONDS : seconds;
   const reportsWith = reportToken(token, format);
   const command = commandOf(spec, [
@@ -100,7 +101,7 @@ export function toJobResponse(job: LiveJob, surroundings: JobSurroundings): obje
     ...Object.entries(secrets).map(([key, value]) => variable(key, value, { masked: format === 'plain' })),
   ]);
   const set = [
-    // With timestamps, the runner keeps the lines of different sources apart.
+    // Timestamps make the runner keep the lines of different sources apart, so that nothing is mixed into a frame.
     ...(format === 'framed' ? [variable('FF_USE_TIMESTAMPS', 'true', { public: true })] : []),
     variable('FF_ENABLE_JOB_CLEANUP', 'true', { public: true }),
     variable('CI', 'true', { public: true }),

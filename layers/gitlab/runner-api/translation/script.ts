@@ -39,6 +39,7 @@ export const FOLDERS_FILE = '.quorate-folders';
  */
 export const INPUTS_FILE = '.quorate-inputs';
 
+/** Creates a variable for a runner. By default it is raw, and neither public nor masked nor a file. */
 export function variable(key: string, value: string, some: Partial<ProtocolVariable> = {}): ProtocolVariable {
   return { key, value, public: false, masked: false, file: false, raw: true, ...some };
 }
@@ -116,9 +117,9 @@ export function framedLines(
     `  mv "$QUORATE_OUTPUTS" ${OUTPUTS_FOLDER}`,
     '  quorate_files=files',
     'fi',
-    // The runner omits the files of a folder that it cannot read, without an error. Modes of folders are not kept.
+    // Make all folders readable, because the runner silently skips unreadable ones. Their modes are not kept anyway.
     '[ -z "$quorate_files" ] || find . -type d ! -perm -500 -exec chmod u+rx {} \\; 2>/dev/null || :',
-    // If the log is cut, only an upload shows the node that no files are missing.
+    // After long output, force an upload: if the log is truncated, only an upload proves that no files are missing.
     `[ -z "$quorate_files$quorate_long" ] || printf '%s\\n' "$PWD" "$(pwd -P)" "$QUORATE_OUTPUTS" > ${FOLDERS_FILE}`,
   ];
   return [framedScript({ before: before.join('\n'), command, after: after.join('\n') }, options)];

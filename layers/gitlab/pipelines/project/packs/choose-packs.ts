@@ -25,9 +25,9 @@ export interface PackChoice {
 /**
  * Chooses the stored packs for a repository with the wanted objects.
  *
- * Each new commit pushes some objects out of a shallow repository. A pack may keep them, because otherwise no pack
- * would outlast a few commits. Any other object that is not wanted rules its pack out: it may come from another
- * branch, or from a commit that was amended to remove a secret.
+ * A reused pack may contain unwanted objects from older commits of the same history. Each new commit pushes some
+ * objects out of a shallow clone, so otherwise no pack would outlast a few commits. Any other unwanted object rules its
+ * pack out: it may come from another branch, or from a commit that was amended to remove a secret.
  */
 export function chooseStoredPacks(candidates: readonly PackCandidate[], wanted: ReadonlySet<string>): PackChoice {
   const allowed = candidates

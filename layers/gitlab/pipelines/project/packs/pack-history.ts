@@ -18,7 +18,7 @@ export interface PackRequest {
   /** A repository with the refs and the shallow commits for jobs. It borrows its objects from the source. */
   readonly copy: string;
   readonly commit: string;
-  /** The number of commits. 0 stands for all commits, with all branches and tags. */
+  /** The number of commits. 0 means the full history, with all branches and tags. */
   readonly depth: number;
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
   /** The key of the list in the catalog. */
@@ -79,7 +79,8 @@ export async function packHistory(request: PackRequest): Promise<PackedHistory> 
   }
   const handled = new Set([...reused, ...obsolete].map(({ stored }) => stored));
   return {
-    // Most branches have the first tip in their history. The second one is within reach of shallow clones.
+    // Record two tips: the pack's original one, which most branches contain, and this commit, which is recent enough
+    // for a shallow clone to find.
     reused: reused.map(({ stored }) => ({ ...stored, tips: depth > 0 ? [stored.tips[0] ?? commit, commit] : [] })),
     written,
     others: listed.filter((stored) => !handled.has(stored)),
@@ -94,7 +95,7 @@ async function readCandidates(
   const candidates = new Map<StoredPack, PackCandidate>();
   await forEachAtOnce(listed, INDEXES_AT_ONCE, async (stored) => {
     const isInHistory = stored.tips.some((tip) => ancestry.commits.has(tip));
-    // A pack of another branch rarely has only wanted objects.
+    // A pack of another branch is rarely usable, so its index is not worth reading if the pack is small.
     if (depth > 0 && !isInHistory && stored.pack.size < SMALL_PACK_BYTES) return;
     const index = await catalog.readIndex(stored);
     if (index === null) return;
@@ -123,7 +124,8 @@ async function divide(request: PackRequest, objects: ObjectList, { firstParents 
   for (const distance of LAYER_DISTANCES) {
     const ancestor = firstParents[distance] ?? firstParents.at(-1) ?? tip;
     if (ancestor === tip) break;
-    // Git may list too much, but what it omits is in the history of the ancestor. A partial clone must fetch nothing.
+    // Git may list extra objects. That is safe: whatever it omits is in the history of the ancestor, the next tip.
+    // `--missing` keeps a partial clone from fetching.
     addLayer(parseList(await git(source, ['rev-list', '--objects', '--missing=allow-any', tip, `^${ancestor}`])), tip);
     tip = ancestor;
   }

@@ -23,7 +23,7 @@ export interface PackedObject {
 export function readPackIndex(bytes: Uint8Array, packBytes: number, idBytes: number): readonly PackedObject[] {
   const index = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (index.length < IDS_START || index.toString('hex', 0, HEADER.length / 2) !== HEADER) throw damaged();
-  // The ids follow a table of running totals.
+  // The last entry of the fan-out table, which precedes the ids, is the number of objects.
   const count = index.readUInt32BE(IDS_START - 4);
   const offsetsStart = IDS_START + count * (idBytes + CHECKSUM_BYTES);
   const largeOffsetsStart = offsetsStart + count * OFFSET_BYTES;

@@ -1,9 +1,9 @@
-// These shell functions let the script of a job return the folders of caches. The folders are moved, because linking
-// their files would take long, and would make them look changed to the machine that keeps them.
+// With these shell functions, the script of a job moves cached folders from the project back to their cache.
+// Hard-linking their files instead would take long, and would make the files look changed to the machine.
 import { FOLDERS } from '../ci-job.ts';
 
 /**
- * The maximum number of a cache's folders that are moved. Each move starts a process, so further folders are linked.
+ * The maximum number of a cache's folders that are moved. Each move starts a process, so the rest are hard-linked.
  */
 export const MOVES_PER_CACHE = 100;
 

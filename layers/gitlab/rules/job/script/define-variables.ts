@@ -46,7 +46,7 @@ export function defineVariables(variables: Variables, identities: readonly strin
   if (invalid !== undefined) {
     throw new Rejection('invalidRequest', `a shell cannot have a variable with the name ${quoted(invalid.key)}`);
   }
-  // Public values may refer to the paths of files and to private values.
+  // Public variables are set last, because their values may refer to the paths of files and to private values.
   return [
     TAKE,
     '_variables() {',

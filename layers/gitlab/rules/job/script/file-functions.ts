@@ -161,7 +161,7 @@ _drop_unless() { [ "$2" = "$1" ] || rm -rf "./$2"; }`;
 
 /**
  * `_redirect_links FOLDER` makes the absolute links into the project relative, in a folder with a selection of its
- * files. Such links are right wherever a later job has its project. `_up` gets a step for each folder above the link
+ * files. Relative links work wherever a later job has its project. `_up` gets a step for each folder above the link
  * that is not also above the target.
  */
 const REDIRECT_LINKS = `_redirect_links() {

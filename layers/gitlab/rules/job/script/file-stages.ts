@@ -29,7 +29,7 @@ export function restoreAll(job: CiJob, contents: ScriptContents): readonly strin
   const touchCheckout = `_make_recent ${quote(checkoutFolder(contents.project))} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' && sharesFiles(job) ? [touchCheckout] : []),
-    // Artifacts that do not get their times back must not look older than the checkout.
+    // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
     ...job.dependencies.map(
       (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
     ),
@@ -44,7 +44,8 @@ export function restoreAll(job: CiJob, contents: ScriptContents): readonly strin
  * them.
  */
 export function archiveAll(job: CiJob, { caches, level }: ScriptContents): readonly string[] {
-  // Below level 5, the script itself keeps the times of a cache's files, and leaves nothing for the machine to keep.
+  // With `keepTimes`, the machine preserves a cache's modification times, so its folders can be moved. Below cluster
+  // level 5, the script copies the files and records their times in a list.
   const moved = caches.filter(({ spec }) => spec.keepTimes === true);
   const stored = caches.filter(({ spec }) => spec.keepTimes !== true && spec.mode !== 'read');
   const archived = [...job.artifacts.keys()].filter((folder) => folder.startsWith(FOLDERS.artifacts));

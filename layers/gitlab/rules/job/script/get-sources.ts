@@ -67,7 +67,7 @@ function tryToGetSources(job: CiJob, { settings, names, project }: ScriptContent
     ...(sources.kind === 'repository' ? fetchRepository(sources, settings, names) : placeUploaded(project, settings)),
     ...shownCommands(job.postGetSourcesScript, settings),
   ];
-  // Another attempt would begin by removing the checkout.
+  // A checkout that is already in place gets one attempt only, because a retry would begin by removing it.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
   const attempts = Array.from({ length: count }, (_, index) => index + 1);
   return [
@@ -180,7 +180,7 @@ function updateSubmodules(
   ];
   const withSettings = `git -c include.path=${CONFIG} submodule`;
   const update = `${withSettings} update ${[...flags, '--', ...paths].map(quote).join(' ')}`;
-  // A shallow clone has only the default branch, and `--remote` may ask for another one.
+  // `--remote` may need a branch that a shallow clone lacks, so fetch all branches before the retry.
   const fetchBranches = updateFlags.includes('--remote')
     ? `${withSettings} foreach --recursive git fetch origin '+refs/heads/*:refs/remotes/origin/*'; `
     : '';

@@ -75,7 +75,7 @@ function before(job: CiJob, contents: ScriptContents): readonly string[] {
     '_start || return',
     `if ${isAble}; then _archiver=helper; _restore; fi`,
     '(_give_variables) && (umask $_umask && _save) || _fail 1',
-    // The job will not run, and so neither will the second helper.
+    // After a failure here, neither the job nor the helper's `after` stage will run, so archive the files now.
     '_continues || [ "$_archiver" != helper ] || _archive',
   ];
 }

@@ -6,7 +6,7 @@ import type { Variables } from '../variables.ts';
 
 /** What the translation of a job has decided, for all parts of its script. */
 export interface ScriptContents {
-  /** `variables` and `names` are the two views of the job's variables that `Views` describes. */
+  /** `variables` and `names` are the two views of the job's variables that `VariableViews` describes. */
   readonly variables: Variables;
   readonly names: Variables;
   readonly settings: CiJobSettings;
