@@ -4,7 +4,7 @@ import { returnMemoryWhenIdle } from './platform/threads/idle-memory.ts';
 import { LAYERS } from '../layers/index.ts';
 import { layerServices } from './server/layer.ts';
 
-/** The entry file of the blob thread. The gRPC services run there, next to the bytes that they serve. */
+// This is the entry file of the blob thread. The gRPC services run in that thread too, because they serve its blobs.
 runBlobThread(async (dependencies, port, options) => {
   // gRPC is imported on demand, so that the blob store can open without waiting for it.
   const { startGrpcEdge } = await import('./server/grpc/start-edge.ts');

@@ -4,10 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { getAsset, getAssetKeys, getRawAsset } from 'node:sea';
 
-/**
- * The start of the single executable, which contains Node and the bundled program. Node can load neither threads nor
- * native code from within an executable, so the first start of a version writes the files to a folder of the user.
- */
+// This is the entry file of the single executable, which contains Node and the bundled program. Node can load neither
+// threads nor native code from within an executable, so the first start of a version unpacks the files to a folder.
 
 const BUILD = 'build';
 const OWN_ID = process.getuid?.() ?? 0;
@@ -16,8 +14,8 @@ const OWN_FILE = /\/quorate(-\d+)?\/[0-9a-f]{16}\/lib\/program\/[\w-]+\.js$/;
 
 function start(): void {
   const build = getAsset(BUILD, 'utf8');
-  // The program starts further processes as `node [flags] FILE …`, and this executable serves as their Node.js. The
-  // file may belong to an earlier build, whose node is still running.
+  // The program starts further processes as `node [flags] FILE …`, and this executable serves as their Node.js. In
+  // that case FILE is run as given, because it may belong to an earlier build whose Quorate node is still running.
   const fileIndex = process.argv.findIndex((word) => OWN_FILE.test(word));
   const file = process.argv[fileIndex] ?? join(unpack(build), PROGRAM, 'main.js');
   process.argv.splice(1, Math.max(fileIndex, 1), file);

@@ -142,8 +142,8 @@ const MORE_COMMANDS: Sections<MoreSection> = {
 };
 
 /**
- * Maps other spellings to their commands. Scripts use these spellings, so none is ever removed. The alias of a noun
- * must come after the aliases of its verbs.
+ * Maps other spellings to their commands. Scripts use these spellings, so none is ever removed. An alias of a whole
+ * command (`queues`) copies its subcommands, so it must come after the aliases of those subcommands (`queue reset`).
  */
 const ALIASES: Readonly<Record<string, string>> = {
   jobs: 'job list',
@@ -160,7 +160,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   'secret remove': 'secret delete',
   'cache remove': 'cache delete',
   'identity-provider remove': 'identity-provider delete',
-  // The common verbs also work where a more exact one is customary.
+  // These aliases let `create`, `show` and `delete` work for commands whose own verb is more specific.
   'job create': 'job submit',
   'cluster show': 'cluster status',
   'token delete': 'token revoke',

@@ -13,7 +13,7 @@ export interface LayerCommand {
   readonly before?: string;
 }
 
-/** What a layer adds to the command line. Every start loads the declarations, but only the action that runs. */
+/** What a layer adds to the command line. All declarations load at each start, but an action only when it runs. */
 export interface CommandLayer {
   readonly commands?: readonly LayerCommand[];
   /**

@@ -67,8 +67,8 @@ export async function runCommand(context: CommandContext<Layer>, args: readonly 
 }
 
 /**
- * Returns the commands that the parser needs. Adding all flags takes long, so it gets only the named command. It gets
- * all commands if none is named, or for completion.
+ * Returns the commands that the parser needs. Adding all flags is slow, so the parser gets only the named command. It
+ * gets all commands if none is named, or for completion.
  */
 function commandsFor(commands: readonly LazyCommand[], name: string | undefined): readonly LazyCommand[] {
   if (name === undefined || name === COMPLETION.name) return commands;
@@ -128,7 +128,7 @@ export function buildProgram(
 
 /** Writes without waiting, because the parser is synchronous. */
 function writeHelp(output: ProgramOutput, text: string): void {
-  // The stream keeps its failure, and throws it again at the next write or flush.
+  // A write error can be ignored here, because the stream throws it again at the next write or flush.
   output.write(text).catch(() => undefined);
 }
 

@@ -10,7 +10,10 @@ const TICK_MS = 3_000;
 const CACHES: CacheLimits = { entries: 32, ttlMs: 30 * 24 * 60 * 60 * 1000, inUseMs: 0 };
 /** Opening a file costs about as much as reading this many bytes. */
 const FILE_COST_BYTES = 32 * 1024;
-/** The least cost of a folder that gets a cache. The cache of a smaller folder would displace that of a larger one. */
+/**
+ * A folder gets a cache only if reading it costs at least this many bytes, counting `FILE_COST_BYTES` extra per file.
+ * The number of caches is limited, so a small folder's cache would evict a more useful one.
+ */
 export const SMALL_FOLDER_BYTES = 4 * 1024 * 1024;
 const CHECKSUM_LENGTH = 64;
 
@@ -25,7 +28,7 @@ type Row = readonly [key: string, hash: string, size: number, ...stamp: number[]
 export interface DigestCacheOptions {
   /** The environment, which determines the user's cache folder. */
   readonly env: NodeJS.ProcessEnv;
-  /** The purpose of the digests. Each has its own cache, because saving keeps only the files that were asked for. */
+  /** The purpose of the digests. Each purpose has its own cache, because `save` drops unused entries. */
   readonly use: 'input' | 'pipeline' | 'test';
   readonly folder: string;
   /** A time before the first file is read. */
@@ -36,8 +39,8 @@ export interface DigestCacheOptions {
  * Remembers the SHA-256 of the files of one folder between commands, so that only changed files are read.
  *
  * A file counts as unchanged if it has the same path, size, inode and times. Programs can restore its mtime, but not
- * its ctime. A file that changed during the last tick is not remembered, because it could change again without getting
- * a new ctime. Git calls such files racily clean.
+ * its ctime. A file that changed within the last `TICK_MS` is not remembered, because it could change again without
+ * getting a new ctime. Git calls such files racily clean.
  */
 export class DigestCache implements KnownDigests {
   readonly #file: string;
@@ -73,7 +76,8 @@ export class DigestCache implements KnownDigests {
   }
 
   addFile({ source, stamp }: ScannedFile, digest: Digest): void {
-    // A file system without inodes, or with fixed times as in a read-only image, cannot show that a file was replaced.
+    // A file is not remembered if its file system has no inodes, or has fixed times as in a read-only image, because
+    // a replacement of the file could not be detected.
     if (stamp === undefined || stamp.inode === 0 || stamp.ctimeMs < TICK_MS) return;
     if (Math.max(stamp.mtimeMs, stamp.ctimeMs) >= this.#settledBefore) return;
     this.#add([source, digest.hash, digest.size, stamp.inode, Math.floor(stamp.mtimeMs), Math.floor(stamp.ctimeMs)]);
@@ -92,7 +96,7 @@ export class DigestCache implements KnownDigests {
     this.#add([key, digest.hash, digest.size]);
   }
 
-  /** Saves the entries that this command has used, and drops the others. */
+  /** Saves the entries that this command has used, and drops the others. If none is new, it only renews the TTL. */
   async save(): Promise<void> {
     // Failures are ignored throughout, because a cache that cannot be written only costs time.
     if (!this.#hasNewRows) return await utimes(this.#file, new Date(), new Date()).catch(() => undefined);
@@ -105,7 +109,7 @@ export class DigestCache implements KnownDigests {
       await writeFile(unfinished, [hash('sha256', json), json]);
       await rename(unfinished, this.#file);
       await trimUserCache(folder, CACHES);
-      // Versions up to 0.4 kept their digests in this folder.
+      // Versions up to 0.4 kept their digests in `test-digests`, so that obsolete folder is removed.
       await rm(join(folder, '../test-digests'), { recursive: true, force: true });
     } catch {
       // A leftover temporary file does no harm.

@@ -1,4 +1,4 @@
-/** What `quorate/files` exports: the part of the client that needs a file system. */
+// This file is what `quorate/files` exports: the part of the client that needs a file system.
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { refuseUnknownOptions } from '../../src/client/http/unknown-options.ts';

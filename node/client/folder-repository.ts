@@ -52,10 +52,10 @@ async function isTracked(folder: string): Promise<boolean> {
 async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
   const listed = await gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
   const paths = new Set(listed.map((path) => (path.endsWith('/') ? path.slice(0, -1) : path)));
-  // `join` would take as long as the system call for each entry.
+  // Paths are concatenated with this prefix, because a `join` for each entry would take as long as its system call.
   const prefix = join(folder, '_').slice(0, -1);
   const all = Array.from(paths, (path) => describe(prefix + path, path)).filter((entry) => entry !== null);
-  // A link may have replaced a folder whose files git still lists.
+  // A symlink may have replaced a folder whose files git still lists, so paths below a symlink are dropped.
   const links = new Set(all.filter(({ kind }) => kind === 'symlink').map(({ path }) => path));
   const folders = new Map([['.', false]]);
   const isBelowLink = (path: string): boolean =>

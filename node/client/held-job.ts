@@ -23,8 +23,8 @@ mkfifo "$pipe" || exit
 exit "\${code:-${HUNG_UP}}"`;
 
 /**
- * A script that keeps the job alive as long as the shell that runs it. That shell writes the job's exit code to
- * descriptor 9.
+ * A shell fragment for the client's command, which keeps the held job alive until that shell exits. It opens the job's
+ * pipe as descriptor 9, to which the shell must write the exit code for the job.
  */
 export const HOLD = `${PIPE}
 until [ -p "$pipe" ]; do sleep 0.1; done

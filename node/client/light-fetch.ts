@@ -7,13 +7,13 @@ import type { Fetch } from '../../src/client/http/transport.ts';
 const http = process.getBuiltinModule('node:http');
 
 /**
- * The largest body that counts as small. A node may refuse a larger one before it is completely sent, and only `fetch`
- * can still read that answer.
+ * The maximum size of a body that counts as small. A node may refuse a larger request before its body is completely
+ * sent. Only the built-in `fetch` can still read that refusal, so larger requests use it.
  */
 const BODY_BYTES_MAX = 16 * 1024;
 /**
- * Matches the requests that may be sent twice. For these, `fetch` is needed only after the node has closed the
- * connection.
+ * Matches the idempotent requests that use `node:http` even with a large body. If the node closes the connection early,
+ * they are sent again with the built-in `fetch`.
  */
 const REPEATABLE = /\/v1\/blobs(?:\/missing)?$/;
 const CUT_OFF: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
@@ -78,7 +78,7 @@ function send(request: ClientRequest, body: string | Uint8Array, signal: AbortSi
   });
   request.once('response', (message) => {
     if (REDIRECTS.has(message.statusCode ?? 0)) return fail(new Error('unexpected redirect'));
-    // The connection can be reused only after the response was read to its end, and nobody reads the answer to HEAD.
+    // Nobody reads the response to HEAD, so it is drained here. The connection could not be reused otherwise.
     if (request.method === 'HEAD') message.resume();
     resolve(message);
   });

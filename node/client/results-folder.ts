@@ -25,7 +25,7 @@ export async function reserveResultsFolder(folder: string): Promise<AsyncDisposa
 export async function claimResultsFolder(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const mark = join(folder, MARK.name);
-  // A mark that cannot be read counts as missing.
+  // A marker file that cannot be read counts as missing.
   if ((await readFile(mark, 'utf8').catch(() => null)) === MARK.text) return;
   if ((await readdir(folder)).length > 0)
     throw new UsageError(`${folder} has files that quorate did not write`, 'specify a new or empty folder');

@@ -15,6 +15,7 @@ export function retryRequest<Result>(step: () => Promise<Result>, signal?: Abort
   return retry(step, { delayMs, signal });
 }
 
+/** Returns whether a request has failed in a way that a retry may cure, such as an unreachable or busy cluster. */
 export function isTemporary(error: unknown): boolean {
   if (error instanceof ApiError) return error.retryable;
   return error instanceof UnreachableError || error instanceof OutcomeUnknownError;

@@ -8,7 +8,10 @@ import { UnreachableError } from '../../src/client/http/client-error.ts';
 import { type BlobName, formatName, isEmptyBlob } from '../../src/content/cas/digest.ts';
 import { concat } from '../blobs/bytes/index.ts';
 
-/** How many tries in a row may bring no new byte. This is one more than the minority of seven voters. */
+/**
+ * How many consecutive tries may receive no bytes before a download fails. Four tries outlast three failed nodes, which
+ * is the most that a cluster of seven voters survives.
+ */
 const DOWNLOAD_TRIES = 4;
 
 /** Uploads a blob, and returns its name as `sha256:…`. */

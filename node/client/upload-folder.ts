@@ -44,6 +44,7 @@ export async function sendMissing(client: QuorateClient, trees: Trees, options: 
   await sendBlobs(client, await findMissing(client, trees, call), options);
 }
 
+/** Uploads the given blobs: small ones in batches, and the others with one request each. */
 export async function sendBlobs(
   client: QuorateClient,
   missing: MissingBlobs,
@@ -78,7 +79,7 @@ function fitsBatch({ digest: { size } }: Upload): boolean {
 }
 
 async function putSingle(client: QuorateClient, { digest, whole }: Upload, call: CallOptions): Promise<void> {
-  // The client repeats a stalled upload only if it counts the bytes, which the empty `onSent` makes it do.
+  // The empty `onSent` makes the client count the sent bytes, which it needs to detect and retry a stalled upload.
   await client.blobs.put(digest.hash, await whole(), { ...call, onSent() {} });
 }
 
@@ -142,7 +143,7 @@ export async function findMissingFromRoots(
       return [...files, ...directories].map((entry) => entry.digest);
     });
   }
-  // The deepest folders are sent first, so that an interrupted upload leaves few that are incomplete.
+  // The deepest folders are sent first, so that an interrupted upload leaves few folders with missing contents.
   return selectBlobs(trees, missing.reverse().flat());
 }
 

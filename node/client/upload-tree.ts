@@ -17,8 +17,8 @@ export interface UploadTreeOptions extends CallOptions {
 }
 
 /**
- * Uploads those of the entries that the cluster lacks. Small files are sent while the next ones are read, so each is
- * read only once, into a few reused buffers.
+ * Builds a tree from the scanned entries, and uploads the blobs that the cluster lacks. Small files are sent while the
+ * next files are read, so each is read only once, into a few reused buffers.
  * @returns the name of the root, as `sha256:…`
  * @throws what `treeOf` and `sendMissing` throw
  */
@@ -63,8 +63,8 @@ interface HeldFile {
 }
 
 /**
- * Collects files in the layout of a request's body, and sends each batch when it is full. The last batch is not sent,
- * and its files stay in memory.
+ * Collects small files in buffers that have the format of a batch upload, and sends each batch when it is full. The
+ * last batch is not sent: its files stay in memory, and `uploadTree` sends them with the remaining blobs.
  */
 class SentBatches implements FileHolder {
   /** The hashes of the files that were passed to `send`. Their memory is reused. */

@@ -3,11 +3,11 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 export interface CacheLimits {
-  /** The number of entries that stay until they expire. */
+  /** How many of the most recently used entries are kept for `ttlMs`. */
   readonly entries: number;
-  /** How long each of these entries stays after its last use. */
+  /** How long an entry within the limit `entries` is kept after its last use. */
   readonly ttlMs: number;
-  /** How long any further entry stays after its last use, because a running command may still need it. */
+  /** How long an entry beyond that limit is kept after its last use, because a running command may still need it. */
   readonly inUseMs: number;
 }
 

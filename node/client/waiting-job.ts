@@ -3,9 +3,11 @@ import type { QuorateClient } from '../../src/client/client.ts';
 import { ApiError } from '../../src/client/http/client-error.ts';
 
 /**
- * Returns the fields to add to the spec of a job that this program is going to wait for. Inside a job, they name that
- * job, which then lends its processors whichever token is used. They are empty if that job belongs to another cluster,
- * if the token cannot see it, or if the cluster does not support lending yet.
+ * Returns the `awaitedBy` field for the spec of a job that this program is going to wait for. If this program runs
+ * inside a job, the field names that outer job, so that the new job may borrow its processors whichever token is used.
+ *
+ * The result is empty outside a job, if the outer job belongs to another cluster, if the token cannot see it, or if the
+ * cluster does not support lending processors yet.
  */
 export async function awaitedHere(
   { jobs }: Pick<QuorateClient, 'jobs'>,

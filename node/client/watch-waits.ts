@@ -4,10 +4,11 @@ import type { QuorateClient } from '../../src/client/client.ts';
 /** How many jobs of a group are listed for each state. */
 const LISTED_JOBS = 16;
 
+/** Returns the jobs that a command is currently waiting for. `watchWaits` calls it for each check. */
 export type FindAwaited = (signal: AbortSignal) => AwaitedJobs | Promise<AwaitedJobs>;
 
 interface WatchOptions {
-  /** The patience of `WaitNotices`. By default, a delay is reported when it is seen for the second time. */
+  /** How long a delay must last before it is reported. By default, it is reported when a second check sees it. */
   readonly patienceMs?: number;
   readonly onNotice: (notice: WaitNotice) => void;
 }
@@ -29,7 +30,7 @@ export function watchWaits(
     }
   };
   const timer = setInterval(() => {
-    // A failed check is ignored for the same reason, and the next interval tries again.
+    // A failed check is ignored, because the caller's own wait reports errors, and the next interval tries again.
     checking ??= check()
       .catch(() => undefined)
       .finally(() => (checking = null));

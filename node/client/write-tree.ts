@@ -18,7 +18,7 @@ export interface TreeItem {
 const READ_AT_ONCE = 8;
 
 /**
- * Writes files, folders and links into an empty folder. Links are written last, so that nothing is written through one.
+ * Writes files, folders and links into an empty folder. Links come last, so that no write can follow a link.
  * @param items the entries, with each folder before its contents
  * @param read returns the content and the permissions of a file
  */
@@ -54,7 +54,7 @@ export async function writeTree<Item extends TreeItem>(
   try {
     await Readable.from(source).forEach(track, { concurrency: READ_AT_ONCE });
   } finally {
-    // After an error the caller removes the folder, so nothing may still be written to it.
+    // After an error the caller removes the folder, so all pending writes must have ended before this function returns.
     await source.return();
     await Promise.allSettled(writing);
   }
@@ -86,7 +86,7 @@ interface Destination extends CallOptions {
 }
 
 /**
- * Returns a reference to the outputs of a job. It names the attempt, because another one may start during the download.
+ * Returns a reference to the outputs of a job. It pins the attempt, because a retry may start during the download.
  * @throws Rejection `wrongState` if the job or the attempt has not ended, `gone` if its outputs were not kept
  */
 export function outputsOf(client: QuorateClient, job: JobView, wanted?: number): OutputsReference {
@@ -122,6 +122,7 @@ export async function readOutput(
   return hash === undefined ? await open(0) : downloadBlob(hash, open);
 }
 
+/** Returns the permissions with which a downloaded output file is created. */
 export function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {
   return permissionsOf(executable, mode === undefined ? null : Number.parseInt(mode, 8));
 }

@@ -20,12 +20,12 @@ type Findings = Pick<Diagnosis, 'machine' | 'cluster'>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Matches the settings that say when the service runs and what happens around it. The copy omits them, because they do
- * not affect what its processes can do.
+ * Matches the unit settings for starting, stopping and restarting the service. The temporary copy of the unit omits
+ * them, because they do not affect what its processes are allowed to do.
  */
 const LIFE_CYCLE =
   /^(?:Exec(?:Condition|Start|Reload|Stop)|Restart|Timeout|Watchdog|StartLimit|RemainAfterExit|PIDFile|BusName|Sockets|FailureAction)/;
-/** Matches the only command of the unit that the copy needs too. */
+/** Matches the only life-cycle command that the temporary copy of the unit keeps. */
 const CREATE_SUBGROUP = /\/subgroup create$/;
 /**
  * The variables with which the caller names the cluster to check. A worker does not get them, because they would
@@ -33,13 +33,16 @@ const CREATE_SUBGROUP = /\/subgroup create$/;
  */
 const CLUSTER_VARIABLES = ['QUORATE_URL', 'QUORATE_TOKEN'];
 
-/** A command that starts a node or worker, with what precedes it and its flags. */
+/** Matches a command that starts a node or worker. It captures a prefix such as `sudo`, the verb, `…` and the flags. */
 const START = /^(.*?)quorate (up|worker)( …)?((?: --(?!help).*)?)$/;
 /** The commands that write to a data folder. */
 const OFFLINE = /^quorate (?:rejoin|recover) /;
 /** The commands that only collect information. */
 const DIAGNOSTIC = /^(?:quorate doctor|podman) /;
-/** Both services are offered the first free range of subordinate ids, so a worker takes the one after it. */
+/**
+ * The offset for the subordinate user ids that are suggested for a worker. The checks of the node and of the worker
+ * both suggest the first free range, so the worker's range is moved behind the node's.
+ */
 const WORKER_IDS_OFFSET = 65_536;
 /** The checks for features that the runner process tries only when it starts. */
 const TRIALS = new Set(['sandbox', 'image', 'limits']);

@@ -62,7 +62,8 @@ export async function diagnoseNode(
   const isRunning = processUsing(dataDir) !== null;
   const { facts, client, cluster } = await diagnoseCluster(access);
   const self = isRunning ? ((await readNodeFile(dataDir))?.nodeId ?? null) : null;
-  // What the node offers now says nothing about a start with other settings for jobs.
+  // The state of the running node is used only if its job settings equal the checked ones, because it says nothing
+  // about a start with other settings.
   const isSame =
     history.last !== 'replaced' || isDeepStrictEqual(jobSettings(history.next), jobSettings(history.previous));
   const running = self === null || facts === null || !isSame ? null : runnerOf(facts, self);
@@ -149,7 +150,7 @@ function settingFindings({ history, traces }: NodeConfig): readonly Finding[] {
 function runnerOf({ view, runners }: ClusterFacts, self: string): RunningRunner | null {
   if (view instanceof Error || runners instanceof Error || view.nodeWarnings === undefined) return null;
   const labels = runners.find(({ id }) => id === self)?.labels;
-  // The warnings of a member that did not answer are missing.
+  // The view lacks the warnings of a member that did not answer, so nothing is known about that member's limits.
   const hasAnswered = view.members.some(({ id, appliedIndex }) => id === self && appliedIndex !== null);
   if (labels === undefined || !hasAnswered) return null;
   const limits = view.nodeWarnings.find(({ member, code }) => member === self && code === 'limitsNotEnforced');

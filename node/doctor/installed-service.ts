@@ -71,7 +71,7 @@ export function serviceDataDir(service: InstalledService): string | null {
   return /\s--data[=\s]+(\/\S+)/.exec(unitSetting(service, 'ExecStart'))?.[1] ?? null;
 }
 
-/** Returns the variables of the service, as exactly as is needed to find secrets. Escapes are not resolved. */
+/** Returns the environment variables of the service. Escapes are not resolved, which suffices for finding secrets. */
 export function serviceVariables({ settings }: InstalledService): Record<string, string | undefined> {
   const lines = settings.flatMap(([name, value]) => {
     if (name === 'Environment')
@@ -92,7 +92,8 @@ export async function systemctl(args: readonly string[], signal?: AbortSignal): 
 }
 
 /**
- * Returns the services that a call of the doctor should check, or none if the call describes a start in this terminal.
+ * Returns the systemd services that `quorate doctor` should check. The result is empty if the doctor should instead
+ * check a node or worker as it would start from this shell, for example because flags or variables give settings.
  */
 export async function chooseServices(
   { command, flags: { data, ...flags }, env }: DoctorCall,

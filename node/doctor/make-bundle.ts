@@ -108,7 +108,7 @@ async function lastLines(path: string): Promise<readonly string[]> {
   if (!stats.isFile()) throw new UsageError(`${path} is not a regular file`, 'write the log to a file first');
   const position = Math.max(0, stats.size - LOG_BYTES);
   const { buffer, bytesRead } = await file.read(Buffer.alloc(stats.size - position), { position });
-  // Lines of Base64 are masked here, because the redaction would not recognise a key in PEM line by line.
+  // Lines of Base64 are masked here, because the redaction sees single lines and would not recognise a PEM key.
   const text = buffer.toString('utf8', 0, bytesRead).replaceAll(/^[A-Za-z0-9+/=]{16,}\r?$/gm, '***');
   return text
     .trimEnd()

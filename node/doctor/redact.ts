@@ -29,7 +29,7 @@ const FORMS: readonly (readonly [RegExp, string])[] = [
   [/\b(env\.[\w.-]{1,200}=)[^"\n]+/g, `$1${MASK}`],
 ];
 
-/** Matches the parts of a file or of a list of headers that may be keys. Shorter parts are names. */
+/** Matches the words in a secret file or variable that are long enough to be keys. Shorter words count as names. */
 const PART = /[\w+/.~-]{16,}/g;
 /** Matches the password in an address such as that of a proxy, which may have no scheme. */
 const PASSWORD = /^(?:\w+:\/\/)?[^\s:/]*:(?!\/\/)(\S+)@/;
@@ -90,7 +90,7 @@ export async function knownSecrets({ env, dataDir, settings, given }: SecretSour
 async function secretsInFolder(dataDir: string): Promise<readonly string[]> {
   // A folder that this user cannot list contributes no known secrets, so only the patterns can find its secrets.
   const names = (await readdir(dataDir).catch(() => [])).filter((name) => SECRET_FILE.test(name));
-  // The same applies to a file that this user cannot read.
+  // An unreadable file likewise contributes no known secrets.
   const texts = await Promise.all(names.map((name) => readFile(join(dataDir, name), 'utf8').catch(() => '')));
   return texts.flatMap((text) => text.match(PART) ?? []);
 }

@@ -35,7 +35,7 @@ import { BazelTables, startOfId } from '../state/tables.ts';
 import { buildResultView, type InvocationView, invocationView, toInvocationView } from './invocation-view.ts';
 import { endpoint } from '../../../src/api/endpoints/endpoint.ts';
 
-/** This file defines the endpoints for builds, which the tools that run them report. */
+// These endpoints read the builds that tools such as Bazel have reported.
 
 const params = z.strictObject({ id: z.string().regex(INVOCATION_ID, 'must be the invocation id of a build') });
 const cursor = shortText.optional().describe('The `nextCursor` of the previous page.');

@@ -91,7 +91,7 @@ export function toInvocationView(invocation: Invocation): InvocationView {
     durationMs: finishedAt === undefined ? null : Math.max(0, finishedAt - startedAt),
     exitCode: exitCode ?? null,
     actions: actions ?? null,
-    // Versions before 0.3.0 also counted the actions that were up to date.
+    // Versions before 0.3.0 also counted up-to-date actions as cache hits, so the hits are capped at `actions`.
     cacheHits: cacheHits === undefined ? null : Math.min(cacheHits, actions ?? cacheHits),
     events: {
       count: events.last,

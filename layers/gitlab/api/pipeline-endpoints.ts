@@ -107,7 +107,8 @@ export const createPipeline = endpoint({
         name: own,
         sealed: seal({ project, name: own }, value),
       })),
-      // A hash of the values would let a reader of the log test guesses.
+      // Only the names of the secrets are hashed, because a reader of the Raft log could test guesses against a hash
+      // of their values.
       idempotency: idempotencyOf({ ...spec, secrets: Object.keys(secrets) }),
     };
   },

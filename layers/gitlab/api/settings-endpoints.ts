@@ -122,8 +122,8 @@ export const deletePipelineSettings = endpoint({
 });
 
 /**
- * Returns whether a variable is stored as a secret. An empty value never is: it has nothing to hide, and rules must be
- * able to see that it is empty.
+ * Returns whether a variable is stored as a secret. An empty value never is: it has nothing to hide, and the `rules` of
+ * a pipeline must be able to see that it is empty.
  */
 function isPrivate(given: {
   readonly value: string;

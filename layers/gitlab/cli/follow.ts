@@ -27,7 +27,10 @@ import { runResult, type PipelineWarning } from './results.ts';
 /** The end of the message about a feature that requires the cluster to advance pipelines. */
 export const NEEDS_LEVEL = 'needs a cluster at level 3 (version 0.3)';
 
-/** The notice after an error, by who advances the pipeline. The command that resumes the pipeline follows it. */
+/**
+ * The start of the notice that is printed after an error, which ends with `quorate pipeline resume ID`. The wording
+ * depends on whether the cluster or this command advances the pipeline.
+ */
 const AFTER_AN_ERROR: Readonly<Record<PipelineAdvancer, string>> = {
   cluster: 'the pipeline was not cancelled; to watch it',
   command: 'no more jobs will start until you run',
@@ -40,7 +43,7 @@ export interface FollowedPipeline extends ActivePipeline {
   readonly before: PipelineState;
   /** The jobs that the user named: the exit code is 0 only if they succeed. */
   readonly required: readonly string[];
-  /** The warnings so far. With --json, the result has them and all later ones. */
+  /** The warnings so far. With --json, the result includes them together with later warnings. */
   readonly warnings: readonly PipelineWarning[];
 }
 
@@ -90,8 +93,8 @@ export function follow(context: ActionContext, pipeline: FollowedPipeline, optio
 }
 
 /**
- * Returns a context that ignores SIGHUP until it is disposed. Closing a terminal must not cancel a pipeline, nor end a
- * command under `nohup`, which Node does not respect.
+ * Returns a context that ignores SIGHUP until it is disposed. Closing a terminal must not cancel a pipeline. It must
+ * not end a command under `nohup` either, although Node.js itself does not respect `nohup`.
  */
 export function ignoringHangups(context: ActionContext): ActionContext & Disposable {
   const onSignal: ActionContext['onSignal'] = (listener) =>
@@ -170,6 +173,6 @@ function describeEvent(event: Exclude<PipelineEvent, { readonly kind: 'state' }>
 }
 
 function printNotice({ print }: ActionContext, text: string): void {
-  // A failure of the stream is reported when the stream is flushed.
+  // A write error can be ignored here, because the stream throws it again at the next write or flush.
   print({ note: `quorate: ${plain(text)}` }).catch(() => undefined);
 }

@@ -31,7 +31,7 @@ export class LivePipelineOutput implements Disposable {
   readonly #width: number;
   readonly #shown = new Map<string, ShownJob>();
   readonly #following = new Semaphore(MAX_FOLLOWED_LOGS);
-  /** Each write that waits for a slow reader adds listeners to the stream, and Node warns about more than ten. */
+  /** Serializes writes, because each write under backpressure adds listeners, and Node warns about more than ten. */
   readonly #writing = new Semaphore(1);
   readonly #stop = new AbortController();
 
@@ -106,7 +106,8 @@ export class LivePipelineOutput implements Disposable {
     const time = job.child === null ? formatLastAttemptTime(view) : '';
     const failure = job.child === null ? plain(describeEnd(view)) : 'failed';
     const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : displayedStatusOf(job);
-    // The reason of a successful job reports, for example, a cache that was not stored or image fields without effect.
+    // The reason is also shown for a successful job, because it may report a problem, such as a cache that was not
+    // stored or image fields without effect.
     const note = job.status === 'success' && view.reason !== null ? `: ${plain(view.reason)}` : '';
     return (
       this.#output.paint(job.status === 'failed' ? 'red' : 'bold', time === '' ? end : `${end} after ${time}`) + note

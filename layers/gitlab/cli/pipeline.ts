@@ -112,9 +112,10 @@ export const pipeline: Action<typeof PIPELINE> = {
     const which = namesPipeline ? job : id;
     const run = await openRun(context, which, options);
     const jobs = name === undefined ? undefined : [name];
-    // The node refuses the same requests, but without distinguishing a wrong name from a wrong state.
+    // The request is checked here first, because the node's refusal does not tell a wrong name from a wrong state.
     const { decisions } = decideRetry(run, jobs ?? null, await readClusterLevel(run.client));
-    // A failed deployment must not count as passed only because it now waits to be played again.
+    // The retry resets failed manual jobs, such as a deployment, so that they wait to be played again. They are still
+    // required to succeed, because the command would otherwise exit with 0.
     const blocking = resetJobs(run.state(), run.state(decisions)).filter(({ optional }) => !optional);
     return await continueRun(context, run, jobs ?? blocking.map(fullName), options, async () => {
       await atLevel3('pipeline retry', run.client.pipelines.retry(run.group.id, { jobs }));
@@ -147,7 +148,7 @@ export const pipeline: Action<typeof PIPELINE> = {
 
 /**
  * Reads the stored settings, and returns a failure instead of throwing it. An invalid configuration is thus reported
- * even if no cluster answers. For a valid one, `runPlanned` throws the failure.
+ * even if no cluster answers. If the configuration is valid, `runPlanned` throws the failure.
  */
 async function settingsForRun(context: ActionContext, options: PipelineRunOptions): Promise<RunSettings> {
   try {
@@ -170,7 +171,7 @@ async function runPlanned(
   settings: RunSettings,
   options: PipelineRunOptions,
 ): Promise<Result | number> {
-  // Without the stored variables, even "no pipeline" may be wrong.
+  // The failure is thrown first, because without the stored variables even the result "no pipeline" may be wrong.
   if (settings.failure !== undefined) throw settings.failure;
   const { plan, played } = planned;
   const forecast = options.dryRun ? await forecastRun(project.request, planned) : null;
@@ -266,8 +267,8 @@ async function meansPipeline(client: QuorateClient, text: string, directory = '.
 }
 
 /**
- * Resolves the number or id of a pipeline. A bare number is refused if it matches a pipeline of another project than
- * the one that this working copy last used, because the user hardly means that pipeline.
+ * Resolves the number or id of a pipeline. A number without a project is refused if its pipeline is not in the project
+ * that this working copy last used, because the user is unlikely to mean a pipeline of another project.
  */
 async function resolveInWorkingCopy(client: QuorateClient, text: string, directory: string): Promise<string> {
   const id = await resolvePipelineId(client, text);

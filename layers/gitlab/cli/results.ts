@@ -69,7 +69,7 @@ export async function runResult(
     ].join('\n');
   };
   return {
-    // The view expands the variables of all jobs, which the text does not need.
+    // This is a getter, because `viewOfRun` expands the variables of all jobs, and only --json needs them.
     get value() {
       const pipeline = {
         id: run.group.id,

@@ -54,6 +54,7 @@ export async function tryStoredSettings(context: ActionContext, options: CheckOp
   }
 }
 
+/** Returns the warning that the stored settings of the project could not be read, and so do not apply. */
 export function unusedSettings(reason: string): PipelineWarning {
   return { message: `the stored settings of the project are not used: ${reason}` };
 }

@@ -10,7 +10,7 @@ interface ClusterChoiceOptions extends ConnectionFlagValues {
 /**
  * Returns a client of the cluster that runs the tests, or null if this machine runs them and stores the history. The
  * result is null with `--local`, without a cluster, and with the token of a job that has no access to its project and
- * so cannot upload files. A cluster that the user has specified is always chosen, so it must be reachable.
+ * so cannot upload files. Otherwise a cluster that the user has specified is chosen even if it is unreachable.
  */
 export async function chooseCluster(
   context: CommandContext,

@@ -137,8 +137,8 @@ function verdictSection(
 }
 
 /**
- * Returns the line with the arguments that select a case. Its title cannot serve for this, because it has the form of
- * JUnit's names, which hardly any framework accepts as an argument.
+ * Returns the line with the arguments that select a case. The title of the case cannot serve as such an argument,
+ * because it is a JUnit name, which hardly any framework accepts.
  */
 function selectorLines({ selector = [] }: CaseReport): readonly string[] {
   return selector.length === 0 ? [] : [`    select: ${quoteWords(selector)}`];
@@ -156,7 +156,7 @@ export function attachmentLines(attachments: readonly Attachment[], folder: stri
   return omitted === 0 ? lines : [...lines, `    and ${omitted} more in the report`];
 }
 
-/** Returns the printable title of a case. A case that stands for a whole file or command has that name only once. */
+/** Returns the printable title of a case. A suite that equals the name is omitted, as for a file or command. */
 export function printableTitle({ suite, name, pool }: Pick<CaseReport, 'suite' | 'name' | 'pool'>): string {
   return plain(caseTitle({ suite: suite === name ? '' : suite, name, pool }));
 }

@@ -37,8 +37,9 @@ export async function downloadRun(
 }
 
 /**
- * Returns the paths of the attachments that a JSON report names. Unlike the recorded cases, the report also names the
- * files of batches. It is read line by line, because it may be too large to parse whole.
+ * Returns the paths of the attachments that a JSON report names. The report is used instead of the recorded cases,
+ * because it also names the attachments of whole test batches. It is read line by line, because it may be too large to
+ * parse at once.
  */
 async function readAttachmentPaths(report: string): Promise<ReadonlySet<string>> {
   await using file = await open(report);

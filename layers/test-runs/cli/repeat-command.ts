@@ -17,7 +17,7 @@ const FILTER_LENGTH = 600;
 const NAME_END = '($|[.: [])';
 /** Matches the parameters in an id of pytest. They may differ between runs, for example if they contain the time. */
 const PARAMETERS = /(?<=::\w+)\[.*$/s;
-/** Matches the label of a package, with which the tests of a workspace begin. */
+/** Matches the `[package] ` prefix that names the package of a test in a workspace. */
 const LABEL = /^\[.*?\] /;
 /**
  * Matches an assignment whose value is too short to be a secret. Only such values are shown, because the shell may have
@@ -40,7 +40,7 @@ export function repeatCommand(report: RunReport, options: TestOptions, maskSecre
   const { token: _token, prepareAgain: _again, allowEmpty: _empty, ...kept } = options;
   const listed = report.tests.map(({ test }) => test);
   const selection = selectionOf(testsToRepeat(failures, listed), listed, options, mask);
-  // A variable that is given only by its name gets its value from the shell.
+  // A value that may be secret is removed. `--env NAME` alone then takes the value from the shell.
   const env = options.env?.map((entry) =>
     SHORT_ASSIGNMENT.test(entry) && !CREDENTIAL.test(entry) ? entry : entry.replace(/=.*/s, ''),
   );
@@ -68,8 +68,8 @@ function testsToRepeat(failures: readonly CaseReport[], listed: readonly Test[])
 /**
  * Returns the flags that select `tests` among those that were listed, or no flags to run all of them.
  *
- * `--filter` alone would divide files into tests. `--split file` prevents that, but then the id of a test may become
- * the id of its group. The filter therefore names the groups, with which both forms of the id begin.
+ * `--filter` alone would split files into single tests. `--split file` prevents that, but a test may then be listed
+ * under the id of its group, such as its file. The filter therefore matches the group, which is a prefix of both ids.
  */
 function selectionOf(tests: readonly Test[], listed: readonly Test[], options: TestOptions, mask: Mask): Selection {
   if (tests.length === listed.length) return {};
@@ -79,7 +79,8 @@ function selectionOf(tests: readonly Test[], listed: readonly Test[], options: T
   const packages = Map.groupBy(listed, ({ suite }) => LABEL.exec(suite)?.[0]);
   const startOf = ({ id, suite, name, group }: Test): string => {
     const label = LABEL.exec(suite)?.[0];
-    // `--split file` may divide a package that has run whole. Its tests then share only the label with its former id.
+    // `--split file` may split a package that ran as one test. The new ids then share only the `[package]` prefix with
+    // the old id, so the filter matches that prefix.
     if (label !== undefined && !isFiltered && packages.get(label)?.length === 1) return label.trimEnd();
     return byGroup && name !== null && id.startsWith(group) ? group : id.replace(PARAMETERS, '');
   };

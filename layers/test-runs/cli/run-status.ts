@@ -17,7 +17,10 @@ const PART: Noun = ['part', 'parts'];
  * cases, such as subtests.
  */
 const LISTS_CASES = new Set(['pytest', 'unittest', 'django', 'gtest', 'ctest', 'nextest', 'android']);
-/** The noun for what the progress counts in each framework, if the number of cases is known only at the end. */
+/**
+ * The noun for a part in each framework. A part, such as a file, is what the progress text counts if the number of
+ * cases is known only at the end.
+ */
 const PARTS: Readonly<Record<string, Noun>> = {
   pytest: FILE,
   unittest: MODULE,
@@ -51,8 +54,8 @@ export class RunStatus {
   readonly #pools = new Set<string>();
   #parts = 0;
   /**
-   * The indexes of the batches that have reported first results but have not ended. Their tests are still open, which
-   * does not mean that they are retried.
+   * The indexes of the batches that have reported first results but have not ended. Their tests still lack a
+   * verdict although they are not being retried, so the progress does not say "retrying" until this set is empty.
    */
   readonly #ending = new Set<number>();
   #isRetrying = false;
@@ -74,7 +77,8 @@ export class RunStatus {
   }
 
   /**
-   * The number of tests with a result. Like `total`, it counts listed tests, so that a bar also moves within a package.
+   * The number of tests with a result. Like `total`, it counts listed tests instead of parts, so that the progress bar
+   * also moves while a large part, such as a package, runs.
    */
   get done(): number {
     return this.#results.size;
@@ -107,7 +111,7 @@ export class RunStatus {
     ].join(', ');
   }
 
-  /** Returns whether the pool and all tests of the batch belong to this listing. */
+  /** Returns whether this status tracks the batch's pool and all of its tests. */
   includes({ worker, tests }: Batch): boolean {
     return this.#pools.has(worker.pool) && tests.every(({ id }) => this.#tests.has(id));
   }

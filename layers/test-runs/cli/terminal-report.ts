@@ -57,7 +57,7 @@ export class TerminalReport implements Disposable {
   readonly #outputs = new Map<Batch, BatchLiveOutput | null>();
   /** The text beside the progress until the tests are listed. */
   #phase = 'starting';
-  /** One status for each listing. A script has one for itself, and one for each framework that it starts. */
+  /** One status per `listed` event. A test script has its own status, and one for each framework that it starts. */
   readonly #statuses: RunStatus[] = [];
   /** The status that has changed last. */
   #status: RunStatus | null = null;
@@ -201,7 +201,8 @@ export class TerminalReport implements Disposable {
     this.#status = this.#statusOf(batch);
     this.#status?.addResults(batch, results);
     this.#updateProgress();
-    // A test without a result of its own may run again. If its failure counts, the end of the batch reports it.
+    // A test without a result of its own may run again, so it is left out here. If its failure counts, `#endBatch`
+    // shows it.
     const own = [...results.values()].filter(({ isUncompleted, needsSuite }) => !isUncompleted && !needsSuite);
     // More live output may follow the results of a command, so its failures wait for the end of the batch.
     if (!this.#outputs.get(batch))
@@ -226,7 +227,7 @@ export class TerminalReport implements Disposable {
     const failures = numberRepeated(cases.filter(({ status }) => status === 'failed'));
     const wasPrinted = Boolean(this.#outputs.get(batch)) && tests.length === 1;
     const isExplained = failures.length > 1 && failures.some(({ isSummary }) => isSummary);
-    // In Go, a failed subtest also fails its parent, which has nothing to add unless it has output.
+    // In Go, a failed subtest also fails its parent, so the parent is shown only if it has output of its own.
     const parents = new Set(failures.map(({ name }) => name.slice(0, name.lastIndexOf('/') + 1)));
     for (const one of failures.filter(({ name, output }) => output || !parents.has(`${name}/`))) {
       if (isExplained && one.isSummary && !one.output) continue;
@@ -310,7 +311,7 @@ export class TerminalReport implements Disposable {
   #print(output: ProgramOutput, lines: readonly string[]): void {
     if (this.#context.format === 'json' || lines.length === 0) return;
     this.#progress.clear();
-    // A failure of the stream is reported when the stream is flushed.
+    // A write error can be ignored here, because the stream throws it again at the next write or flush.
     output.line(lines.join('\n')).catch(() => undefined);
   }
 }

@@ -25,7 +25,7 @@ export const test: Action<typeof TEST> = async (context, { command }, options) =
     ...options,
     site,
     repeat: (report): string | null => repeatCommand(report, options, (text) => run.secrets.mask(text)),
-    // Inside a job, the address of the node is valid only there.
+    // Inside a job, a command is shown instead of a link, because the node's address is valid only in that job.
     linkTo: (id) =>
       client === null || env['QUORATE_JOB_ID'] ? `quorate tests show ${id}` : `${client.url}/ui/tests/${id}`,
   });

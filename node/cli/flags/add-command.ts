@@ -5,7 +5,7 @@ import type { LazyCommand, LeafDeclaration, LoadedAction, ParsedValues } from '.
 import { type Flag, type FlagDeclarations, toFlag } from './define-flags.ts';
 import { CONNECTION_FLAGS } from './options.ts';
 
-/** The smallest size without a unit that causes no warning. A script has probably computed so large a number. */
+/** A size without a unit causes a warning below this many bytes. A larger number was probably computed by a script. */
 const PLAUSIBLE_BYTES_MIN = 1024 * 1024;
 
 /** The parser to which commands are added, and the context in which they run. */
@@ -59,9 +59,9 @@ function addLeaf(
   }
   addFlags(command, { ...(leaf.connectionFlags !== false && CONNECTION_FLAGS), ...leaf.flags });
   command.action(async () => {
-    // Only the arguments of the program still contain a `--` that precedes the operands.
+    // The `--` before the operands is looked for in `program.args`, because the parser removes it from `command.args`.
     if (leaf.asksForHelp?.(command.args) === true && !program.args.includes('--')) {
-      // `command.help()` would end with the exit code that the process has so far.
+      // `command.help()` is not used, because it would end with the current `process.exitCode`, which starts as 1.
       command.outputHelp();
       return onEnd(EXIT.done);
     }
@@ -85,7 +85,7 @@ function addChoices(option: Option, choices: readonly string[]): void {
 function toOption(syntax: string, flag: Flag): Option {
   const option = new Option(syntax, flag.repeatable ? `${flag.help} (repeatable)` : flag.help);
   if (flag.choices !== undefined) addChoices(option, flag.choices);
-  // Commander checks the choices in the parser that `argParser` replaces.
+  // Commander checks the choices in `option.parseArg`. `argParser` replaces that function, so it is saved and called.
   const parse = (flag.parse ?? option.parseArg) as ((text: string, previous?: unknown) => unknown) | undefined;
   if (flag.repeatable) option.argParser((text, previous?: unknown[]) => [...(previous ?? []), parse?.(text) ?? text]);
   else if (parse !== undefined) option.argParser(parse);

@@ -29,8 +29,8 @@ export function connect(
 ): QuorateClient {
   const urls = nodeAddresses({ env }, options);
   const onWarning = (message: string): void => {
-    // With --json, standard error contains nothing but an error in JSON. A failure of the stream is reported when it is
-    // flushed.
+    // With --json, warnings are omitted, because standard error may contain only an error in JSON. A write error can be
+    // ignored here, because the stream throws it again at the next write or flush.
     if (options.json !== true) stderr.line(`quorate: warning: ${message}`).catch(() => undefined);
   };
   try {

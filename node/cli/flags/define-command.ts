@@ -84,7 +84,7 @@ export interface LazyCommand {
 export interface LoadedAction {
   readonly action: LeafAction<ParsedValues, ParsedValues>;
   /**
-   * The name in the command's declaration, even if an alias was typed. It selects the general advice after an error.
+   * The name in the command's declaration, even if an alias was typed. It selects the `next:` hint after an error.
    */
   readonly name: string;
   readonly advice: Advice;
@@ -96,7 +96,7 @@ export type ParsedValues = Readonly<Record<string, unknown>>;
 /**
  * Combines a declaration with the module that implements it.
  * @param load imports the module that exports the action under the command's name, in camel case
- * @param advice the advice for errors after which the general advice would mislead
+ * @param advice the `next:` hints by error code, for errors whose default hint would mislead in this command
  */
 export function withAction<D extends Declaration>(
   declaration: D,

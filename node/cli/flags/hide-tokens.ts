@@ -49,6 +49,6 @@ function overwrite(file: keyof typeof ADDRESS_FIELDS, pattern: RegExp): void {
       closeSync(memory);
     }
   } catch {
-    // The command works even if the secret stays visible, and its help recommends safer ways to pass one.
+    // Hiding is best effort: the command works without it, and its help recommends safer ways to pass a secret.
   }
 }

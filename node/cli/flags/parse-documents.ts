@@ -28,7 +28,8 @@ const MISTAKES: Readonly<Partial<Record<ErrorCode, string>>> = {
  */
 export function parseDocuments(written: string, file: string, findText: FindText): readonly unknown[] {
   const text = written.replaceAll(/\r\n?/g, '\n');
-  // YAML would read a mistake in JSON, such as a missing quote or a comment, as a part of a key or value.
+  // Text that looks like JSON must be valid JSON, because YAML would read a mistake, such as a missing quote or a
+  // comment, as a part of a key or value.
   if (/^\s*(?:\{\s*["“”„«]|\/[/*])/.test(text)) checkJson(text, file);
   const lineCounter = new LineCounter();
   const options = { merge: true, stringKeys: true, prettyErrors: false, lineCounter, logLevel: 'error' } as const;
@@ -46,7 +47,7 @@ export function parseDocuments(written: string, file: string, findText: FindText
     if (error instanceof ReferenceError) {
       throw new UsageError(`${file}: an alias cannot be resolved`, 'put values that begin with * in quotes');
     }
-    // The `yaml` package reports this mistake with a plain `Error`.
+    // The `yaml` package throws a plain `Error` for an invalid merge key, so only the message identifies it.
     if (error instanceof Error && error.message.startsWith('Merge sources')) {
       throw new UsageError(`${file}: the value of << must be a mapping`);
     }
@@ -86,7 +87,7 @@ function valueOf(document: Document, findText: FindText, file: string): unknown 
     const key = path.at(-1);
     if (typeof text === 'string' && key !== undefined) (valueAt(value, path.slice(0, -1)) as Collection)[key] = text;
   }
-  // JSON has no infinity or NaN, so such a number would be sent as null.
+  // Infinity and NaN are refused, because JSON would send them as null.
   if (hasNonFiniteNumber(value)) throw new UsageError(`${file} has a number that is not finite`);
   return value;
 }

@@ -7,7 +7,7 @@ const REPLACEMENT = '\uFFFD';
 
 /**
  * Checks that the arguments are UTF-8.
- * @throws UsageError for an argument that is not, and that Node.js has therefore changed
+ * @throws UsageError if an argument has invalid bytes, because Node.js has replaced them
  */
 export function expectUtf8Arguments(args: readonly string[]): void {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return;
@@ -17,7 +17,7 @@ export function expectUtf8Arguments(args: readonly string[]): void {
 
 /**
  * Checks that a variable is UTF-8.
- * @throws UsageError if it is not, so that Node.js has changed its value
+ * @throws UsageError if the value has invalid bytes, because Node.js has replaced them
  */
 export function expectUtf8Variable(name: string, value: string | undefined): void {
   if (value?.includes(REPLACEMENT) !== true) return;

@@ -23,7 +23,7 @@ export async function readSpec(context: CommandContext, file: string): Promise<o
 /**
  * Parses a file of JSON or YAML, or standard input if `file` is `-`. The YAML parser is loaded only if the text is not
  * JSON, so that commands start quickly.
- * @param loadSchema returns the schema that says which values of YAML are text
+ * @param loadSchema returns the schema. YAML scalars in its string fields stay strings, so `1.10` is not a number.
  * @throws UsageError if the file is neither JSON nor YAML
  */
 export async function readDocuments(

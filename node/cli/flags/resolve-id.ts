@@ -34,7 +34,8 @@ export async function resolveJobId(client: QuorateClient, text: string): Promise
 export async function resolveGroupId(client: QuorateClient, text: string): Promise<string> {
   if (isGroupId(text)) return text;
   const named = await findObjects(client, 'group', text);
-  // Scripts name groups after their build, so digits alone must not select a pipeline.
+  // A pipeline number needs its `#` here, because scripts use build numbers as group names, and digits alone must not
+  // select an unrelated pipeline.
   const found = named.length === 0 && text.includes('#') ? await findPipelinesByNumber(client, text) : named;
   return atMostOne('group', text, found)?.id ?? throwNoMatch('group', text);
 }
@@ -69,9 +70,9 @@ export async function resolveId(
   const all = await findObjects(client, kind, text).catch(noneIfUnlisted);
   const found = all
     .filter((one) => project === undefined || one.project === project)
-    // Users may choose the ids of builds, and `nightly-1` does not stand for `nightly-12`.
+    // A build id that a user has chosen must match exactly, so that `nightly-1` does not select `nightly-12`.
     .filter(({ id }) => kind !== 'build' || id === text || isGeneratedId(id));
-  // If several builds have the same id, the node chooses among them.
+  // Builds of several projects may have the same id. They count as one match, because the node chooses among them.
   return atMostOne(kind, text, [...new Map(found.map((one) => [one.id, one])).values()])?.id ?? text;
 }
 

@@ -19,7 +19,7 @@ export async function specFromFlags(
 ): Promise<Partial<JobSpec>> {
   const { name, project, queue, workdir, priority, timeout, queueTimeout, notBefore, retry, constraint } = options;
   const { image, isolation, network, cpu, gpu, idleTimeout, cancelGracePeriod, retention } = options;
-  // Nodes of earlier releases refuse the short units.
+  // Short units such as `2G` are expanded here, because nodes of earlier releases refuse them.
   const memory = options.memory === undefined ? undefined : expandSizeUnit(options.memory);
   const resources = omitUndefined({ cpu, memory, gpu, custom: options.resource });
   const { maxMemory, maxCpu, maxProcesses } = options;

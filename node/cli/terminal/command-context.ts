@@ -3,8 +3,8 @@ import type { MemberLayer } from '../../server/layer.ts';
 import { ProgramOutput } from './program-output.ts';
 
 /**
- * The layers of this program, and the entry files of the threads that load them too. Actions need only the parts that a
- * member runs, whereas the parser also needs the commands.
+ * The layers of this program, and the entry files of the threads that also load the layers. The type is generic because
+ * actions need only a layer's `MemberLayer` part, whereas the parser also needs its commands.
  */
 export interface Program<Layer = MemberLayer> {
   readonly layers: readonly Layer[];

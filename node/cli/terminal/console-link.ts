@@ -12,6 +12,6 @@ export function printConsoleLink(
   page: Page,
 ): void {
   if (format === 'json' || !stderr.isTerminal || env['QUORATE_JOB_ID'] !== undefined) return;
-  // A failure of the stream is found when it is flushed.
+  // A write error can be ignored here, because the stream throws it again at the next write or flush.
   stderr.line(stderr.paint('dim', `quorate: in the console: ${url}/ui/${page}`)).catch(() => undefined);
 }

@@ -4,7 +4,7 @@ import { type Fault, type FaultCode, Rejection, type RejectionCode } from '../..
 /** What to do next, by the code of the error that a node has reported. */
 export type Advice = Readonly<Partial<Record<string, string>>>;
 
-/** The guide with a wider key type, because a newer node may report a code that this version does not know. */
+/** `ERROR_GUIDE` with a wider key type, because a newer node may report a code that this version does not know. */
 const GUIDE: Readonly<Record<string, ErrorGuide>> = ERROR_GUIDE;
 
 /** The remedies for errors that the client itself detects. */
@@ -28,7 +28,7 @@ const ON_THIS_MACHINE: Partial<Record<RejectionCode | FaultCode, string | null>>
   diskFull: 'free space on the disk of the data folder',
 };
 
-/** The remedies, by command and code, that replace a general one that would mislead. */
+/** The remedies by command and error code, for cases in which the remedy of `ERROR_GUIDE` would mislead. */
 const FOR_COMMAND: Readonly<Record<string, Advice>> = {
   status: {
     notFound: 'list the existing ones: quorate job list; for a pipeline, group, test run or build, add --tree',
@@ -41,7 +41,7 @@ const FOR_COMMAND: Readonly<Record<string, Advice>> = {
   },
 };
 
-/** For each command, the one that lists its objects. */
+/** Maps a command to the list command that is suggested after `notFound`. */
 const LISTS: Readonly<Record<string, string>> = {
   drain: 'quorate runner list',
   undrain: 'quorate runner list',
@@ -90,7 +90,8 @@ export function nextAfterResponse(code: string, command: string | null, advice: 
 
 /** Returns what the user should do after an error that arose on this machine, or null if there is no advice. */
 export function nextOnThisMachine(error: Rejection | Fault, command: string | null): string | null {
-  // The full disk is not that of a data folder, which the general remedy assumes. The message names it.
+  // A backup gets its own remedy, because the general remedy assumes that the full disk holds a data folder. The
+  // error message says which disk is full.
   if (command === 'backup' && error.code === 'diskFull')
     return 'to make room in a target, see quorate backup prune --help';
   if (command === 'backup' && error.code === 'blobUnavailable')

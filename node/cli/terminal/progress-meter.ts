@@ -106,7 +106,7 @@ export class ProgressMeter implements Disposable {
     const { what } = this.#options;
     const state = typeof what === 'string' ? `${this.#done}/${this.#total} ${this.#detail}` : what();
     const atMs = this.#ticker.now();
-    // The rate needs a sample from each interval, even if no line is printed.
+    // `#describe` is called even if no line is printed, because it records the sample that the rate needs.
     const text = this.#describe();
     if (state === this.#logged?.state && atMs - this.#logged.atMs < UNCHANGED_LINE_MS) return;
     this.#logged = { state, atMs };

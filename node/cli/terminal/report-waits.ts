@@ -29,6 +29,6 @@ export function reportWaits(
  */
 export function printWaitNotice({ stderr, print }: ActionContext, notice: WaitNotice): void {
   const show = (line: string): string => plain(stderr.isTerminal ? withShortIds(line) : line);
-  // A failure of the stream is reported when it is flushed.
+  // A write error can be ignored here, because the stream throws it again at the next write or flush.
   print({ note: describeNotice(notice).map(show).join('\n') }).catch(() => undefined);
 }

@@ -12,8 +12,8 @@ const LISTS = ['LABELS', 'SCOPES', 'RULES', 'LIMITS', 'ADDRESSES', 'JOBS', 'CASE
 
 const IDS = ['ID', 'JOB', 'RUNNER', 'WORKER', 'MEMBER', 'BUILD', 'TEST RUN'];
 /**
- * The columns of ids that stay whole if the table also has the given other column. Beside a stage, a job is a name.
- * Beside the machine of a pool, an id is that of its engine.
+ * Maps an id column to another column whose presence means that the ids must not be shortened. In a table with STAGE,
+ * JOB holds the names of pipeline jobs. In a table with MACHINE, ID holds the ids that a pool's engine has assigned.
  */
 const WHOLE_BESIDE: Readonly<Record<string, string>> = { JOB: 'STAGE', ID: 'MACHINE' };
 const STATES = ['STATE', 'STATUS', 'RESULT'];
@@ -32,7 +32,7 @@ export function overflowOf(heading: string): Overflow {
   return EXPLANATIONS.includes(heading) || LISTS.includes(heading) ? 'wrap' : 'keep';
 }
 
-/** Converts a cell from the form that scripts read to that of the console. */
+/** Converts a cell from the form that scripts read to a form for people, such as a short id or a relative time. */
 export function readableCell(headings: readonly string[], column: number, cell: string, now: number): string {
   const heading = headings[column] ?? '';
   if (headings.some((other) => other === WHOLE_BESIDE[heading])) return cell;

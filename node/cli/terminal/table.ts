@@ -5,7 +5,7 @@ import { type Overflow, overflowOf, readableCell } from './table-columns.ts';
 import { truncateToWidth, padEnd, widthOf, wrap } from './text-width.ts';
 
 const GAP = '  ';
-/** Optional columns are omitted before another one becomes narrower than this. */
+/** Optional columns are omitted before any remaining column is shrunk below this width. */
 const SHRUNK_WIDTH = 24;
 
 interface Column {
@@ -54,7 +54,7 @@ export function layOutTable(
   const cells = rows.map((row) =>
     row.map((cell, at) => (columns === null ? plain(cell) : readableCell(heading, at, plain(cell), now))),
   );
-  // A terminal whose size was never set has 0 columns.
+  // A terminal whose size was never set reports 0 columns, so 0 counts as unlimited.
   const room = columns || Infinity;
   const all = heading.map((name, at): Column => ({
     name,
@@ -67,7 +67,7 @@ export function layOutTable(
   const spare = optional.flatMap((name) => all.filter((column) => column.name === name && !empty.includes(column)));
   let shown = all;
   for (const next of [...empty, ...spare]) if (!fits(shown, room)) shown = shown.filter((column) => column !== next);
-  // Prose is hard to read in a very narrow column, so it goes below its row.
+  // Prose is hard to read in a very narrow column, so a last column that does not fit is printed below its row.
   const below = shown
     .slice(-1)
     .filter(({ overflow, width }) => overflow === 'wrap' && width > SHRUNK_WIDTH && !fits(shown, room));
@@ -89,7 +89,7 @@ function fits(shown: readonly Column[], room: number): boolean {
   );
 }
 
-/** Narrows the widest columns first, and those whose cells are kept whole only if that is not enough. */
+/** Narrows the columns to fit, the widest first. Columns with the overflow `keep` are the last resort. */
 function shrink(shown: readonly Column[], room: number): void {
   const flexible = shown.filter(({ overflow }) => overflow !== 'keep');
   const steps = [

@@ -18,7 +18,10 @@ const CAPACITY_POLL_MS = 2000;
 const RELEASE_MS = 10_000;
 /** The pause between rounds, in which the scheduler can give the released devices to jobs that wait for them. */
 const GIVE_WAY_MS = 2000;
-/** How long some of the devices are kept while the others are busy. The time doubles each round, up to `last`. */
+/**
+ * How long a partial set of devices is held while the missing devices are busy. The time doubles each round, up to
+ * `last`, and each round adds up to 100% of random jitter.
+ */
 const PATIENCE_MS = { first: 10_000, last: 300_000 };
 
 export interface DevicesRequest {
@@ -74,7 +77,7 @@ function holderSpec({ spec }: DevicesRequest): JobSpec {
     ...spec,
     command: ['sh', '-c', 'while sleep 3600; do :; done'],
     resources: { cpu: 0, custom: { [ANDROID_KIND]: 1 } },
-    // Another attempt would get a device without the apps and files of the first.
+    // The job is never retried, because a retry would get another device, without the installed apps and files.
     retry: 'never',
   };
 }

@@ -33,8 +33,8 @@ interface Session {
 
 /**
  * An adb server on the loopback interface that shows the devices of several jobs, and passes each request to the job
- * that has its device. The transport ids of different machines overlap, so the id that is shown here also contains the
- * position of the device.
+ * that has its device. The transport ids of different machines overlap, so the id that clients see also encodes the
+ * device's index in the list of devices.
  */
 export class AdbRouter implements Disposable {
   readonly #server: Server;
@@ -60,7 +60,7 @@ export class AdbRouter implements Disposable {
     } catch (error) {
       throw new UsageError(`cannot listen on ${LOOPBACK}:${port} (${errorCode(error)}): choose another --local-port`);
     }
-    // A failure to accept affects only the connection concerned.
+    // An error in accepting a connection is ignored, because it affects only that connection.
     this.#server.on('error', () => {});
     return (this.#server.address() as AddressInfo).port;
   }

@@ -31,7 +31,7 @@ export async function findDevicePort({ jobs }: QuorateClient, job: string, signa
 
 /**
  * Returns the serial number under which a device is shown on this machine. It gets a prefix if another device has the
- * same number. An emulator always gets one, because tools would take `emulator-5554` for an emulator of their own
+ * same number. An emulator always gets a prefix, because tools would take `emulator-5554` for an emulator of their own
  * machine and connect to its console.
  */
 export function localSerial(device: DevicePort, all: readonly DevicePort[]): string {

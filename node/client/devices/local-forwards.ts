@@ -21,7 +21,8 @@ interface Forward {
 }
 
 /**
- * The ports of `adb forward`. They must listen on the machine of the tool, so the device's adb server never sees them.
+ * Implements `adb forward`. A forwarded port must listen on this machine, where the user's tool runs, so these requests
+ * are not passed on to the device's adb server.
  */
 export class LocalForwards {
   readonly #byPort = new Map<number, Forward>();
@@ -51,7 +52,7 @@ export class LocalForwards {
     } catch (error) {
       throw new AdbFailure(`cannot bind listener: ${errorCode(error)}`);
     }
-    // A failure to accept affects only the connection concerned.
+    // An error in accepting a connection is ignored, because it affects only that connection.
     server.on('error', () => {});
     const bound = (server.address() as AddressInfo).port;
     this.#byPort.set(bound, forward);

@@ -23,7 +23,7 @@ const ANSWER_BYTES_MAX = 64 * 1024;
 const DATE_STEP_MS = 1_000;
 
 export interface UrlOptions extends Omit<AddressOptions, 'urls'> {
-  /** The command that gives a certificate authority to the program that uses the address. */
+  /** The command to suggest if the node's certificate is not trusted, such as `export NODE_EXTRA_CA_CERTS=FILE`. */
   readonly trust: string;
 }
 
@@ -98,7 +98,7 @@ async function ask(url: string, path: string, options: UrlOptions, sent: Record<
       .catch(() => null);
     return { status, body, date: Date.parse(headers['date'] ?? ''), certificate };
   } catch (error) {
-    // The repair depends on the code of the system's error.
+    // The underlying system error is thrown, because its code decides which repair is suggested.
     throw (error as Error).cause ?? error;
   } finally {
     address.agent.destroy();

@@ -29,6 +29,7 @@ export interface ClusterViewer {
   readonly now: number;
 }
 
+/** Returns a `skipped` finding for each check of the cluster. */
 export function clusterSkipped(reason: string): readonly Finding[] {
   return CLUSTER_CHECKS.map((check) => skippedFinding(check, reason));
 }
@@ -36,7 +37,8 @@ export function clusterSkipped(reason: string): readonly Finding[] {
 export function clusterFindings({ view, runners, pools }: ClusterFacts, viewer: ClusterViewer): readonly Finding[] {
   if (view instanceof Error) return [unreadable(view), ...clusterSkipped('the state of the cluster could not be read')];
   const refused = view.nodeWarnings?.find(({ member, code }) => member === view.node && code === 'keyRefused');
-  // A node whose key is refused sees the others as lost, and the repairs for lost members would split the cluster.
+  // A node whose cluster key is refused sees the other members as lost. The other checks are skipped, because their
+  // repairs for lost members would split the cluster.
   if (refused !== undefined) {
     const others = CLUSTER_CHECKS.slice(1).map((check) =>
       skippedFinding(check, 'the state of this node may be outdated'),
@@ -159,7 +161,7 @@ function poolFindings(pools: readonly PoolView[]): readonly Finding[] {
 
 /**
  * Returns the flag that gives a member the engine of a pool. `--engine` suffices only for an engine that is named after
- * its kind and needs no settings, which `command` and `fleeting` do.
+ * its kind and needs no settings. The kinds `command` and `fleeting` always need settings.
  */
 function engineFlag({ kind, engine = kind }: PoolView['settings']['driver']): string {
   const needsSettings = kind === 'command' || kind === 'fleeting';

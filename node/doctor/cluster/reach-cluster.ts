@@ -22,15 +22,15 @@ import { checkUrl, type UrlOptions } from './check-url.ts';
 /** The number of members that are checked concurrently. The check of each may take `ANSWER_MS`. */
 const MEMBERS_AT_ONCE = 32;
 
-/** The timeout for reading the cluster. It is longer, because the node itself waits for members that do not answer. */
+/** The timeout for reading the cluster. It exceeds `ANSWER_MS`, because the node itself waits for silent members. */
 const READ_MS = 2 * ANSWER_MS;
 
 /** The addresses and the credentials with which the doctor reaches a cluster. */
 export interface ClusterAccess extends UrlOptions {
   readonly urls: readonly string[];
   /**
-   * Set if the user has named neither a cluster nor a token. A refusal is then no problem: most data folders have no
-   * admin token, and that of the first node may have been revoked.
+   * Set if the user has named neither a cluster nor a token. A refused token is then not reported as a problem: most
+   * data folders have no admin token, and the admin token of the first node may have been revoked.
    */
   readonly isTokenGuessed?: true;
   /** Returns a client with the user's token for some of these addresses. */
@@ -52,8 +52,8 @@ export interface ClusterFacts {
 }
 
 /**
- * Tries the given addresses and reads the cluster through them. It then tries the addresses of each member, without
- * sending the token to those.
+ * Tries the given addresses and reads the cluster through them. It then tries the addresses that each member
+ * advertises, but sends no token to them.
  */
 export async function reachCluster(access: ClusterAccess): Promise<ReachedCluster> {
   const results = await Promise.all(access.urls.map((url) => checkUrl(url, access)));

@@ -81,7 +81,7 @@ export async function checkUsedAddresses(config: Addresses): Promise<readonly Fi
     const wanted = config[service];
     if (used === null) return [];
     const current = checkListener(service, used, config.dataDir);
-    // The node may occupy that port at the new host too, so then only the host is tried.
+    // If the port is unchanged, the running node may occupy it at the new host too, so port 0 tests only the host.
     const port = wanted.port === used.port ? 0 : wanted.port;
     if (port === 0 && wanted.host === used.host) return [current];
     return [current, tryListen(service, wanted, listeners, port)];

@@ -23,7 +23,7 @@ export function checkCertificates(
     ...(httpTls === null ? [] : [certificateFinding('HTTPS', httpTls, host, now)]),
     ...(grpcTls === null ? [] : [certificateFinding('gRPC', grpcTls, null, now)]),
   ];
-  // If the node advertises an HTTPS address but has no certificate, a proxy encrypts the traffic.
+  // A node that advertises an HTTPS address without a certificate gets no warning, because a proxy then terminates TLS.
   if (httpTls === null && host === null && !isLoopback(http.host)) {
     const remedy = repair('serve HTTPS', 'quorate up … --http-tls-cert CERTIFICATE --http-tls-key KEY');
     found.push(

@@ -53,9 +53,13 @@ export interface CheckedMachine {
   readonly running: RunningRunner | null;
 }
 
+/** The checks that are skipped if the doctor cannot try to run jobs on this machine. */
 export const JOB_CHECKS: readonly CheckName[] = ['sandbox', 'image', 'limits', 'jobs'];
 
-/** How long to wait for the trials of the runner process. This is longer than that process itself waits for them. */
+/**
+ * How long to wait for the trials: the test jobs with which a starting runner process finds out which isolations work.
+ * This is longer than the runner process's own timeout for them.
+ */
 const TRIALS_MS = 200_000;
 /** If the doctor is killed, its runner process ends after this time. */
 const IDLE_EXIT_MS = 45_000;
@@ -127,7 +131,7 @@ async function checkJobs(machine: CheckedMachine, trial: string, signal: AbortSi
 }
 
 /**
- * Starts a runner process in a folder of its own, where it makes the same trials as that of a node.
+ * Starts a runner process in a folder of its own, where it makes the same trials as a node's runner process.
  * @returns the results; an isolation that is neither in `isolations` nor in `missing` was not decided in time
  * @throws Fault `runnerUnavailable`
  */

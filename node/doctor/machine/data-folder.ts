@@ -35,7 +35,7 @@ export function processUsing(dataDir: string): number | null {
     const pid = Number.parseInt(readFileSync(join(dataDir, 'lock.pid'), 'utf8'), 10);
     if (!(pid > 0)) return null;
     if (process.platform !== 'linux') return process.kill(pid, 0) ? pid : null;
-    // The file outlives a process that was killed, and its id may be in use again.
+    // The file outlives a killed process, whose id may have been reused, so the command line is checked too.
     const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
     return ['up', 'dev', 'worker'].some((command) => words.includes(command)) && !words.includes('doctor') ? pid : null;
   } catch {
@@ -50,7 +50,7 @@ export function processUsing(dataDir: string): number | null {
  */
 export function otherUserOf(dataDir: string): number | null {
   const marks = ['lock', 'format.json'].map((name) => join(dataDir, name));
-  // Root may start a node in an empty folder of another user.
+  // For root, the owner of the folder itself does not count, because root may start a node in any empty folder.
   const path = [...marks, ...(process.getuid?.() === 0 ? [] : [dataDir])].find((one) => existsSync(one));
   if (path === undefined) return null;
   const { uid, mode } = statSync(path);
@@ -90,7 +90,7 @@ export function unwritableFinding(dataDir: string, error: unknown, start: string
 export async function checkDataFolder(dataDir: string, start: string): Promise<readonly Finding[]> {
   const found = existsSync(dataDir) ? [...(await checkStoredData(dataDir, start)), ...exposedSecrets(dataDir)] : [];
   const unsuitable = UNSUITABLE[statfsSync(nearestExisting(dataDir)).type];
-  // A worker keeps nothing that it cannot fetch again.
+  // Only a node gets this warning, because a worker stores nothing that it cannot fetch again.
   if (unsuitable !== undefined && start === 'quorate up') {
     const remedy = moveData('a local disk or volume', start);
     found.push(warningFinding('data', `${dataDir} is ${unsuitable}`, remedy));

@@ -20,7 +20,10 @@ import {
 import { isolationRepair, limitsRepair, type RepairContext, REPORT } from '../report/job-repairs.ts';
 import { nearestExisting } from './data-folder.ts';
 
-/** What the cluster knows of the runner of this machine. A service may be able to do more or less than a terminal. */
+/**
+ * What the cluster reports about the runner that runs on this machine now. It may differ from the doctor's own results,
+ * because a service can have other rights than a shell.
+ */
 export interface RunningRunner {
   readonly labels: Readonly<Record<string, string>>;
   /** Why limits are not enforced, or null if all of them are. */
@@ -129,7 +132,7 @@ export async function checkJobSettings(
 
 /**
  * Returns why jobs could not reach a data folder whose parent does not exist yet, or null if they could. A node creates
- * the missing folders above its data folder for its own user only.
+ * missing parent folders with access for its own user only, which locks out the user of `--job-user`.
  */
 function whyParentCloses(dataDir: string, { jobUser }: RunnerConfig): string | null {
   const parent = dirname(dataDir);

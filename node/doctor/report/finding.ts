@@ -27,9 +27,9 @@ export type CheckName =
 /** What an operator can do about a finding. */
 export interface SuggestedRepair {
   readonly how: string;
-  /** The steps in a shell. The operator fills in words in capitals, and `…` for the other settings of a node. */
+  /** The shell commands to run. Words in capitals are placeholders, and `…` means the node's other settings. */
   readonly commands: readonly [string, ...string[]];
-  /** Repairs to use instead of the commands, never after them: one may remove the member that the commands start. */
+  /** Repairs to use instead of `commands`, never after them: an alternative may remove the member that they start. */
   readonly alternatives?: readonly SuggestedRepair[];
 }
 

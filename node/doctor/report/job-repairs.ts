@@ -24,6 +24,7 @@ const PACKAGES: readonly (readonly [reason: RegExp, debian: string, fedora: stri
 const APPARMOR_RESTRICTION = '/proc/sys/kernel/apparmor_restrict_unprivileged_userns';
 const IN_CONTAINER = ['/.dockerenv', '/run/.containerenv'];
 
+/** The repair for a failure that the operator cannot fix: to send a bug report with a diagnostic bundle. */
 export const REPORT = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
 
 /** Returns the repair for the reason why an isolation does not work, or null if none is known. */

@@ -14,19 +14,22 @@ const ASK_ITS_DOCTOR = repair('get the repair on its machine', DOCTOR_THERE);
 const SHOW_STORAGE = repair('see what is full', 'quorate storage show');
 const START_VOTERS = repair('start the missing voters', START);
 
+/** The repair for a member that is down. */
 export const START_MEMBER = repair('start it on its machine', START);
+/** The repair for an unreachable member whose machine may be lost. `forMember` fills in its id. */
 export const START_OR_REMOVE = withAlternatives(
   START_MEMBER,
   repair('remove the member, if its machine is lost; this needs a majority of the voters', 'quorate cluster remove ID'),
 );
 
+/** The repair for a node whose cluster key the other members refuse. */
 export const REJOIN = repair(
   'if the key was rotated without that node, get a join token at another member, stop the node, and let it rejoin',
   'quorate cluster add',
   'quorate rejoin --data FOLDER --join TOKEN',
 );
 
-/** The severity and the repair for each code. In a command, ID stands for the member that the warning names. */
+/** The severity and the repair for each code. In a command, ID is a placeholder for the warning's member. */
 const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   quorumLost: [
     'problem',
@@ -125,9 +128,10 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   staleImages: ['warning', repair('check that its machine reaches the registry', 'curl --head https://REGISTRY/v2/')],
 };
 
-/** The treatment of a code that this version does not know, which a member of a later version may report. */
+/** The severity and the repair for an unknown code, which a member of a later version may report. */
 const UNKNOWN: Treatment = ['warning', repair('run the doctor of its version on its machine', DOCTOR_THERE)];
 
+/** Returns the severity of a warning that the cluster reports, and the repair to suggest for it. */
 export function treatmentOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
   readonly status: Severity;
   readonly repair: SuggestedRepair;

@@ -40,7 +40,7 @@ export const audit: Action<typeof AUDIT> = {
       );
     }
     const found: AuditEntryView[] = [];
-    // If few entries match, a page may have fewer entries than requested, or none.
+    // A page may be short or empty if few entries match, so pages are read until enough entries are found.
     for await (const { items } of auditPages(client.audit, {
       ...filter,
       ...times,

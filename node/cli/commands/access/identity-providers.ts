@@ -12,7 +12,7 @@ import type { IDENTITY_PROVIDER, IDENTITY_TOKEN } from './access-commands.ts';
 
 export const identityProvider: Action<typeof IDENTITY_PROVIDER> = {
   async set(context, { name, file }, options) {
-    // The node validates the settings.
+    // The cast is safe, because the node validates the settings.
     const body = (await readSettings(context, file)) as never;
     const client = connect(context, options);
     const provider = await client.call('PUT /v1/identity-providers/:name', { params: { name }, body });

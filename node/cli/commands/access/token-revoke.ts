@@ -6,7 +6,7 @@ import { resolveId } from '../../flags/resolve-id.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import type { TOKEN } from './access-commands.ts';
 
-/** The most runners that are listed by name, because a pool may have thousands. `--json` lists all of them. */
+/** With more runners than this, only their number is shown, because a pool may have thousands. `--json` lists all. */
 const RUNNERS_NAMED = 10;
 
 export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id: text }, options) => {
@@ -20,7 +20,7 @@ export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id:
     const note = lines.length === 0 ? undefined : `to replace the token without that: quorate token rotate ${id}`;
     return { value: { id, revoked: false, stops }, text: lines.join('\n') || 'nothing would stop', note };
   }
-  // A revocation may be urgent, so it proceeds without this list, which nodes of earlier versions do not offer.
+  // A revocation may be urgent, so it proceeds even if the node cannot list the token's uses, as in earlier versions.
   const stops = await tokens.uses(id, which).catch((error: unknown) => {
     if (error instanceof ApiError) return undefined;
     throw error;

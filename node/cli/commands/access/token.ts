@@ -91,7 +91,7 @@ async function createPoolToken(context: CommandContext, options: CreateOptions):
   return { value: { ...created, command: `${start} ${created.token}` }, text: created.token, note: note.join('\n') };
 }
 
-/** Returns the terms of a token for gitlab-runner. A tag without a value becomes a label with the value `yes`. */
+/** Returns the runner settings of a gitlab-runner token. A tag without a value becomes a label with the value `yes`. */
 function readRunnerTerms({ tag = [], pool = [], maxJobs, wait }: CreateOptions) {
   if (pool.length > 1) throw new UsageError('a runner can be in only one pool', 'use --pool once');
   const labels = [...tag, ...pool.map((name) => `pool=${name}`)].map((text) => {

@@ -52,15 +52,15 @@ export async function readNewPassphrase(context: CommandContext, options: Passph
   throw new UsageError(`the passphrase must have at least ${SHORTEST_PASSPHRASE} characters`, next);
 }
 
-/** Removes the blank lines at the end of a text. Trailing spaces of the last other line stay, as in `$(cat FILE)`. */
+/** Removes the blank lines at the end of a text. The last non-blank line keeps trailing spaces, as in `$(cat FILE)`. */
 function withoutBlankLastLines(text: string): string {
   const visible = text.trimEnd();
   return visible + text.slice(visible.length).replace(/[\r\n].*/s, '');
 }
 
 /**
- * Decrypts the keys, trying the passphrase with each plausible ending. Up to version 0.3, blank last lines were part of
- * the passphrase, and the file may have lost such a line since.
+ * Decrypts the keys, trying the passphrase with and without trailing newlines. Up to version 0.3, blank last lines were
+ * part of the passphrase, and the passphrase file may have lost a blank line since the backup was made.
  */
 async function openWithAnyEnding(keys: string, given: string): Promise<readonly string[]> {
   const bare = withoutBlankLastLines(given);
@@ -93,12 +93,12 @@ export async function chooseBackups(
   target: StorageTarget,
   choice: BackupChoice,
 ): Promise<readonly [Backup, ...Backup[]]> {
-  // Another backup does not help if the target itself is damaged.
+  // The target is checked separately, because advice to use another backup does not help if the target is damaged.
   await expectRepository(target);
   return await findBackups(target, choice).catch(suggestOtherBackup);
 }
 
-/** Throws the error again, with advice if a complete backup is damaged. */
+/** Throws the error again, with advice if a full backup is damaged. */
 export function suggestOtherBackup(error: unknown): never {
   throw withAdvice(error, CHOOSE_OTHER);
 }

@@ -33,7 +33,7 @@ export async function withBackupReport<Made>(
     throw error;
   });
   await report(outcomeOf(made), REPORT_MS).catch(async (error: unknown) => {
-    // Clusters below level 3 do not record the results of backups.
+    // Clusters below level 3 do not record the results of backups, so their refusal needs no warning.
     if (error instanceof ApiError && (error.status === 404 || error.code === 'needsUpgrade')) return;
     const why = plain(errorMessage(error));
     await context.print({

@@ -32,7 +32,8 @@ export const cluster: Action<typeof CLUSTER> = {
     const client = connect(context, options);
     const id = await resolveId(client, 'member', text);
     const view = await client.cluster.remove(id, { force });
-    // A removed node no longer knows the leader, or the health of the others.
+    // If the contacted node was removed, no table is printed, because that node no longer knows the leader or the
+    // health of the other members.
     await context.print(view.node === id ? { value: view } : await clusterResult(context, client, view));
     const others = view.members.flatMap((member) => (member.id === id ? [] : (member.http ?? [])));
     if (view.node === id) {
@@ -198,7 +199,7 @@ function noteOf({ id, wish }: MemberView, leader: string | null): string {
   return [...(id === leader ? ['leader'] : []), ...(wish === null ? [] : [notes[wish]])].join(', ');
 }
 
-/** Formats a number that a member has not reported as `?`. */
+/** Formats a number, or returns `?` if the member has not reported it. */
 function numberOrUnknown(value: number | null): string {
   return value === null ? '?' : String(value);
 }

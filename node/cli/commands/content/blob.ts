@@ -16,7 +16,7 @@ import type { BLOB } from './content-commands.ts';
 export const blob: Action<typeof BLOB> = {
   async put(context, { file }, options) {
     const client = connect(context, options);
-    // A repeated request reads the bytes again, so standard input is copied to a file first.
+    // A retry of the upload reads the bytes again, so standard input is copied to a file first.
     const folder = file === '-' ? await mkdtemp(join(tmpdir(), 'quorate-blob-')) : null;
     try {
       const path = folder === null ? file : join(folder, 'stdin');

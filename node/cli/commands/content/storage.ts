@@ -26,9 +26,9 @@ import { plain } from '../../terminal/plain-text.ts';
 import { formatFields, table } from '../../terminal/table.ts';
 import type { STORAGE } from './content-commands.ts';
 
-/** The most rows in the tables of projects. Limits with a warning are shown in addition. */
+/** The maximum number of rows for projects, and for their limits. A limit with a warning is shown even beyond it. */
 const PROJECT_ROWS = 40;
-/** The most rows in the table of the other limits. Limits with a warning are shown in addition. */
+/** The maximum number of rows for limits that belong to no project. A limit with a warning is shown even beyond it. */
 const CLUSTER_ROWS = 6;
 
 const SHARED_WITH_BACKUPS =

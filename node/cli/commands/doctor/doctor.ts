@@ -169,8 +169,8 @@ function accessFromFlags(context: ActionContext, options: ConnectionFlagValues):
 }
 
 /**
- * Returns the access to the cluster that the user names, or else to that of the running node. The admin token in the
- * data folder is sent only to that node.
+ * Returns how to reach the cluster that the user names, or else the node that runs in the data folder. The admin token
+ * from the data folder is sent only to that local node.
  * @returns the access, or the reason why the cluster cannot be checked
  */
 async function accessFromNode(
@@ -201,7 +201,7 @@ async function awaitsFirstStart(
   config: NodeConfig,
 ): Promise<boolean> {
   if (options.url !== undefined || !context.env['QUORATE_URL']) return false;
-  // The checks of the machine report an unreadable data folder. Here it counts as one without a cluster.
+  // An unreadable data folder counts as having no cluster here, because the checks of the machine report the error.
   const format = await readStoredFormat(config.dataDir).catch(() => null);
   if ((format?.clusterId ?? null) !== null) return false;
   const isOwn = (url: URL): boolean =>

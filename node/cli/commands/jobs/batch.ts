@@ -24,11 +24,11 @@ import { interruptedWait, waitForAll } from './wait.ts';
 
 type BatchOptions = OptionsOf<typeof BATCH>;
 
-/** The longest line that is read, which is longer than any valid spec. */
+/** The maximum length of a line. No valid spec is this long. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
-/** The size above which a line is passed on before its end has arrived, so that its reader can refuse it. */
+/** The size above which `textLines` stops buffering an unfinished line, so that `readLines` can refuse it. */
 const LINE_MAX_BYTES = 64 * 1024 * 1024;
 /** How many errors and failures are printed one by one; the others are only counted. */
 const PRINTED_MAX = 20;
@@ -80,14 +80,14 @@ class BatchSubmission {
     const { quiet, idempotencyKey } = this.#options;
     let total = await checkTextFile(file);
     const input = await openInput(file, this.#context.stdin);
-    // An interrupt must also end a read that is blocked.
+    // An interrupt destroys the input, because a blocked read would otherwise never end.
     signal.addEventListener('abort', () => void input.destroy());
     using progress = new ProgressMeter(this.#context, { what: 'submitted', total, quiet });
     try {
       const written = readLines(textLines(input, file), LINE_MAX_CHARACTERS, 'ndjson');
       const given = batchLines(written, file, (specs) => (total = specs));
-      // With an idempotency key, another job may repeat the batch and must send identical lines, so they cannot name
-      // the waiting job.
+      // `awaitedBy` is not added if there is an idempotency key, because another job may resubmit the batch and must
+      // then send identical lines.
       const isAwaited = this.#options.wait && idempotencyKey === undefined;
       const { awaitedBy } = isAwaited ? await awaitedHere(this.#client, this.#context.env) : {};
       const lines = awaitedBy === undefined ? given : withAwaitedBy(given, awaitedBy);

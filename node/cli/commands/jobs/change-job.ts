@@ -9,7 +9,10 @@ import { reportError } from '../../terminal/report-error.ts';
 import { EXIT } from '../../terminal/result.ts';
 import type { CANCEL, DELETE, RETRY } from './job-commands.ts';
 
-/** Cancels jobs by id or by label. A refusal does not stop the others, and the first one decides the exit code. */
+/**
+ * Cancels jobs by id or by label. If one cancellation is refused, the remaining jobs are still cancelled, and the first
+ * refusal decides the exit code. An unreachable cluster ends the command at once.
+ */
 export const cancel: Action<typeof CANCEL> = async (context, { id: ids }, options) => {
   const { project } = options;
   const labels = wantedLabelsOf(options.label);

@@ -85,7 +85,7 @@ export async function execInJob(
       if (end.jobEnded !== true) return exitCode;
       if (jobEnded !== undefined) return await jobEnded();
       await context.print({ note: `quorate: job ${id} has ended, which also ended this command` });
-      // Machines before version 0.4 report 0 for a command that has handled TERM.
+      // Machines before version 0.4 report 0 for a command that has handled TERM, so 0 is turned into a failure.
       return exitCode === 0 ? EXIT.failed : exitCode;
     } catch (error) {
       restoreTerminal();
@@ -108,7 +108,7 @@ function sizeOf({ columns, rows }: Pick<ProgramOutput, 'columns' | 'rows'>): Ter
   return { columns, rows };
 }
 
-/** The end that a local program has when it writes to a pipe without a reader. */
+/** The result that is reported if standard output is closed: SIGPIPE, as for a local program. */
 const NO_READER: ExecEnd = { exitCode: null, signal: 'SIGPIPE' };
 
 /**
@@ -135,16 +135,16 @@ async function showOutput({ stdout, stderr }: CommandContext, session: ExecSessi
 }
 
 /**
- * Makes each key available as it is pressed. Returns a function that restores the terminal, which also happens when the
- * process exits.
+ * Puts the terminal into raw mode, in which each key is read as it is pressed. Returns a function that restores the
+ * terminal. The terminal is also restored when the process exits.
  */
 function enterRawMode({ stdin, stdout, onExit }: CommandContext, onResize: () => void): () => void {
   const leaveRaw = (): void => void (stdin.isTTY === true && stdin.setRawMode?.(false));
   const undo = [stdout.onResize(onResize), onExit(leaveRaw), leaveRaw];
   if (stdin.isTTY === true) {
     stdin.setRawMode?.(true);
-    // In the raw mode of Node.js, the terminal still turns each line feed into two characters, which programs such as
-    // editors do not expect.
+    // In the raw mode of Node.js, the terminal still turns LF into CRLF. Programs such as editors do not expect that,
+    // so output processing is turned off too.
     spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
   }
   return () => undo.splice(0).forEach((step) => step());

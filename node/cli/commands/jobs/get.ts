@@ -19,8 +19,8 @@ import { openFile, outputRow, printFile } from './output-files.ts';
 /** Lists the outputs of a job, prints one of its files, or downloads that file or all of them. */
 export const get: Action<typeof GET> = async (context, { id: text, path }, options) => {
   const { group, output } = options;
-  // With --group, the only operand is a path. An operand that looks like a job id is more likely a mistake than the
-  // name of a file.
+  // With --group, the only operand is a path. An operand that looks like a job id is refused below, because it is
+  // more likely a mistake than the name of a file.
   if (group !== undefined && path === undefined && !(text !== undefined && isJobId(text))) {
     if (text !== undefined) expectTextFormat(context);
     return getOfGroup(context, connect(context, options), { group, path: text, output });

@@ -89,6 +89,6 @@ async function releaseWhenLost(
 }
 
 function note({ print }: ActionContext, text: string): void {
-  // A failure of the stream is reported when it is flushed.
+  // A write error can be ignored here, because the stream throws it again at the next write or flush.
   print({ note: `quorate: ${plain(text)}` }).catch(() => undefined);
 }

@@ -34,7 +34,8 @@ export async function runLocalCommand(
     const hasTerminal = STANDARD_DESCRIPTORS.some((descriptor) => isatty(descriptor));
     cleanup.defer(
       context.onSignal((signal) => {
-        // A terminal sends Ctrl-C to the command too, and many programs skip their clean-up after a second one.
+        // A terminal already sends SIGINT to the command. It is not forwarded then, because many programs skip their
+        // clean-up after a second SIGINT.
         if (signal !== 'SIGINT' || !hasTerminal) child.kill(signal);
       }),
     );

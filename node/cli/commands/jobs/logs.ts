@@ -29,8 +29,8 @@ interface StartedJob {
 const NEWLINE = 0x0a;
 
 /**
- * The most jobs of a group that are followed at once. A further job is followed when one of them has ended. The cluster
- * keeps its output, so nothing is lost.
+ * The maximum number of jobs of a group that are followed at once. Further jobs wait for a free slot. No output is lost
+ * meanwhile, because the cluster stores it.
  */
 const FOLLOWED_AT_ONCE = 32;
 
@@ -146,7 +146,7 @@ async function printLog(
   options: ShowOptions,
   signal: AbortSignal,
 ): Promise<number> {
-  // This first request fails at once if no node is reachable, whereas those for the log are retried for a while.
+  // This first request fails at once if no node is reachable, whereas requests for the log are retried for a while.
   await client.jobs.get(id, { signal });
   const chunks = client.jobs.logs(id, {
     stream: options.stdout === true ? 'stdout' : options.stderr === true ? 'stderr' : 'both',

@@ -63,11 +63,11 @@ export async function runInteractive(
       };
       const exitCode = await execInJob(context, client, id, { command: wrapped, role: 'job', streams, jobEnded });
       const ended = await client.jobs.wait(id, { timeoutMs: END_MS, signal });
-      // The command never started, so the job would keep waiting for it.
+      // If the job has not ended, the command never started. The job is cancelled, because it would keep waiting.
       if (!isFinalView(ended)) await cancel();
       return exitCode;
     } catch (error) {
-      // The cluster has refused a request, so the job would hold its resources without being used.
+      // If the cluster has refused a request, the job is cancelled, because it would hold its resources unused.
       if (error instanceof ApiError) await cancel();
       throw error;
     }

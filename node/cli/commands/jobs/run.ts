@@ -100,7 +100,7 @@ class ForegroundJob {
     let hasWritten = false;
     let final: JobView | null = null;
     const follow = { follow: true, fromAttempt: 1, onFinal: (job: JobView) => void (final = job) };
-    // Like a local program, a job that writes nothing needs no reader.
+    // As with a local program, a closed standard output interrupts the job only if the job has written to it.
     const onClosed = (): void => {
       if (hasWritten && this.#interruptedBy === null) this.#interrupted('SIGPIPE');
     };
@@ -113,7 +113,7 @@ class ForegroundJob {
       }
     } catch (error) {
       if (this.#detach.signal.aborted || !(error instanceof ApiError)) throw error;
-      // Without a valid token or a leader, the job cannot be awaited either.
+      // These errors end the command, because waiting for the job also needs a valid token and a leader.
       if (error.status === 401 || error.code === 'noLeader') throw error;
       await reportError(stderr, error, { format: this.#context.format, command: 'run' });
     } finally {
@@ -143,7 +143,7 @@ class ForegroundJob {
         this.#detach.abort(new Error('the output was closed'));
     } catch (error) {
       if (this.#detach.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
-      // With --json, an error must end the command.
+      // The command detaches if the cluster is unavailable. It also does so with --json, where an error must end it.
       if (isTemporary(error) || format === 'json') return this.#detach.abort(error);
       await reportError(stderr, error, { format, command: 'run' });
     }
@@ -175,8 +175,8 @@ function nextFor(id: string): string {
 }
 
 /**
- * Returns a note on how the job ended. The command's own exit code needs none, unless the runner has given a reason,
- * for example that a limit was not enforced.
+ * Returns a note on how the job ended. There is no note if the command exited by itself, unless the runner has given a
+ * reason, for example that a limit was not enforced.
  */
 function noteOnEnd(job: JobView): string | undefined {
   if (!isFinalView(job)) return undefined;

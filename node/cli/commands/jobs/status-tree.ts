@@ -15,10 +15,11 @@ import { truncateToWidth } from '../../terminal/text-width.ts';
 
 const HEADING = ['WHAT', 'STATE', 'STARTED', 'TOOK', 'ID', 'DETAILS'];
 const OPTIONAL = ['STARTED', 'TOOK'];
-/** The least width of a name. Names are cut in this file, because a table never cuts its first column. */
+/** The minimum width to which a name is truncated. That is done here, because `table` never cuts its first column. */
 const NAME_COLUMNS_MIN = 50;
 const COLUMNS_BESIDE_NAME = 50;
 
+/** Implements `quorate status --tree`: loads the object with the id or name `text`, and all that it has started. */
 export async function statusTree(client: QuorateClient, text: string): Promise<Result> {
   const root = await client.jobTree.load(await resolveTreeNode(client, text));
   return { value: root, text: (columns) => describeTree(root, Date.now(), columns) };

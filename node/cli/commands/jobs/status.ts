@@ -58,7 +58,7 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ],
     ['ended', job.finalAt],
   ];
-  // Jobs of pipelines have empty lists and objects in their specs.
+  // A terminal does not show empty values, because the specs of pipeline jobs contain empty lists and objects.
   const head = formatFields(columns === null ? facts : facts.filter(([, value]) => value !== '' && value !== '{}'));
   if (job.attempts.length === 0) return head;
   return `${head}\n\n${table(
@@ -92,7 +92,7 @@ function whyNotEnded(job: JobView): string | null {
 }
 
 const HEADING = ['TRY', 'STATE', 'EXIT', 'STARTED', 'RAN', 'CPU', 'MEMORY', 'READ', 'WRITTEN', 'RUNNER', 'REASON'];
-/** The columns that a narrow terminal may omit. REASON is among them, because the job's state repeats the last one. */
+/** The columns that a narrow terminal may omit. REASON is among them, because `state` shows the last reason too. */
 const OPTIONAL = ['READ', 'WRITTEN', 'CPU', 'MEMORY', 'STARTED', 'REASON', 'RAN'];
 
 function attemptRow(attempt: AttemptView, now: number): readonly string[] {

@@ -17,7 +17,7 @@ import { reportWaits } from '../../terminal/report-waits.ts';
 import { type ActionContext, EXIT } from '../../terminal/result.ts';
 import type { WAIT } from './job-commands.ts';
 
-/** The most ids that a suggested command lists. With more, it contains a placeholder instead. */
+/** The maximum number of ids in a suggested command. If there are more, the command has a placeholder instead. */
 const NAMED_MAX = 5;
 
 /** The number of concurrent long polls. */

@@ -43,7 +43,7 @@ function formatField([name, value]: Field): string {
     if (name.endsWith('Ms')) return `${name.slice(0, -'Ms'.length)}=${formatShortDuration(value)}`;
     if (name.endsWith('Bytes')) return `${name.slice(0, -'Bytes'.length)}=${formatSize(value)}`;
   }
-  // Only Quorate's own ids are shortened. The ids of an engine must stay whole.
+  // Only Quorate's own ids are shortened. The ids from a pool's engine, such as Kubernetes, must stay whole.
   const shorten = (one: unknown): unknown =>
     OWN_IDS.test(name) && typeof one === 'string' && isGeneratedId(one) ? shortId(one) : one;
   return `${name}=${[value].flat().map(shorten).map(quoteUnlessWord).join(',')}`;

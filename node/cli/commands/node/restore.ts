@@ -43,7 +43,7 @@ type Options = OptionsOf<typeof RESTORE>;
 interface Outcome extends Restored {
   /** The id of the full backup, or null for a backup file. */
   readonly backup: string | null;
-  /** The newest backups of the other clusters in the target. The list is empty if the user has chosen one. */
+  /** The newest backups of the other clusters in the target. It is empty if the user has chosen a backup. */
   readonly others: readonly Backup[];
   /** What was restored besides the state. */
   readonly summary: string;

@@ -73,7 +73,7 @@ export async function runNode(
     const logger = createLogger(config.logLevel, context.stderr.isTerminal ? textLog(stderr) : stderr);
     const { startNodeWithLayers } = await import('./start-node.ts');
     const node = await startNodeWithLayers(context.program, config, logger, start.signal);
-    // Node.js would write the compile cache only at the exit, which a killed process never reaches.
+    // The compile cache is written now, because Node.js would write it only on exit, and not if the node is killed.
     flushCompileCache();
     countBuffersWithHeap();
     returnMemoryWhenIdle();

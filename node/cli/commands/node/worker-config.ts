@@ -32,7 +32,7 @@ import type { WorkerFlagValues } from './node-commands.ts';
 const HELP = 'quorate worker --help';
 const FILE_BYTES_MAX = 1024 * 1024;
 const UNREACHABLE_MS = 5 * 60_000;
-/** The address at which all three providers serve metadata. */
+/** The address of the instance metadata service on AWS, GCP and Azure, which `--spot` polls. */
 const METADATA_URL = 'http://169.254.169.254';
 
 /** The settings that a worker shares with a node. */

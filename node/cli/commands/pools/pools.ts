@@ -68,7 +68,7 @@ export async function withManager(pools: Pick<PoolsClient, 'get'>, created: Pool
       view = await pools.get(view.name);
     }
   } catch {
-    // The pool has been set, so the command has succeeded.
+    // A failed poll is ignored, because the pool has been set and the command has therefore succeeded.
   }
   return view;
 }

@@ -200,8 +200,8 @@ function line(text: string): FrameLine {
 }
 
 /**
- * Stacks blocks in the available rows. Each gets an equal share, and what one does not need goes to the others. The
- * last line of a truncated block says how many rows were omitted.
+ * Stacks blocks in the available rows. Each block gets an equal share, and rows that a block does not need go to the
+ * other blocks. The last line of a truncated block says how many rows were omitted.
  */
 function fitBlocks(blocks: readonly Block[], rows: number | null): FrameLine[] {
   const wanted = blocks.map((tableBlock) => Math.max(1, tableBlock.rows.length) + BLOCK_OVERHEAD);
