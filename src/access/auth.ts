@@ -8,7 +8,7 @@ export const SYSTEM: Principal = { id: 'system', token: null, kind: 'system' };
 /** Any client on the loopback interface in `dev` mode. */
 export const LOCAL: Principal = { id: 'local', token: null, kind: 'local' };
 
-/** The scopes of the token in a job's environment. They apply only to its own children and groups. */
+/** The scopes of the token in a job's environment. They apply only to the job's own children and groups. */
 export const JOB_SCOPES = ['jobs:read', 'jobs:write'] as const satisfies readonly Scope[];
 
 /**
@@ -52,8 +52,8 @@ export interface Identity {
   /** The state of the job's access, if the token belongs to a job that has asked for access to its project. */
   readonly access?: JobAccess;
   /**
-   * The scopes that a job has for its own children and groups in all projects. Only a job that has asked for access to
-   * its project and has no limits has this field.
+   * The scopes that a job has for its own children and groups in all projects. Present only if the job has asked for
+   * access to its project and has no `JobLimits`.
    */
   readonly ownScopes?: readonly Scope[];
   /**
@@ -78,8 +78,8 @@ export function jobOfPrincipal(id: string): JobId | null {
 }
 
 /**
- * Returns the system principal with the address of a client that has no token yet, and has proved its identity in
- * another way.
+ * Returns the system principal with a client's address. It acts for a client that has no token yet, but has proved its
+ * identity in another way.
  */
 export function systemFor({ address }: Principal): Principal {
   return address === undefined ? SYSTEM : { ...SYSTEM, address };

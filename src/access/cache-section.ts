@@ -2,9 +2,9 @@
 export type CacheSection = 'protected' | 'unprotected';
 
 /**
- * The sections that a caller reads, in this order, by the section that it writes. Builds run the content of entries, so
- * protected callers never read unprotected ones. Unprotected callers prefer protected entries, because other branches
- * cannot change those.
+ * Maps the section that a caller writes to the sections that it reads, in order. Builds execute cached content, so
+ * protected callers never read unprotected entries. Unprotected callers prefer protected entries, because other
+ * branches cannot change them.
  */
 export const READ_SECTIONS: Readonly<Record<CacheSection, readonly CacheSection[]>> = {
   protected: ['protected'],

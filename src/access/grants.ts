@@ -36,8 +36,8 @@ export interface Grant extends JobLimits {
   readonly projects: readonly string[];
   readonly scopes: readonly ProjectScope[];
   /**
-   * Allows jobs with privileged services. This right is not among the `JobLimits`, because jobs pass those on to their
-   * children.
+   * Allows jobs with privileged services. This right is not among the `JobLimits`, because a job passes its limits on
+   * to its children.
    */
   readonly privileged?: true;
 }
@@ -51,7 +51,8 @@ export interface JobLimits {
   /** Names of queues; `ci/*` stands for all that begin with `ci/`. Absent: all. */
   readonly queues?: readonly string[];
   /**
-   * The highest allowed priority. If absent, any is allowed, but one above the default counts only within the project.
+   * The highest allowed priority. If absent, any priority is allowed, but a priority above the default counts only
+   * within the project.
    */
   readonly priority?: number;
   /**
@@ -59,7 +60,7 @@ export interface JobLimits {
    * the data of the node.
    */
   readonly isolation?: readonly ('process' | 'sandbox' | 'image')[];
-  /** Names of images without tags, and with their registry unless they are of this cluster. Absent: all. */
+  /** The allowed images, without tags. A name includes its registry, unless that is the cluster's own. Absent: all. */
   readonly images?: readonly string[];
   /** Names of secrets; `CI_*` stands for all that begin with `CI_`. Absent: all of the project. */
   readonly secrets?: readonly string[];
@@ -118,16 +119,18 @@ export type Sees = (project: string) => boolean;
 
 /** Whether a name equals one of the patterns, or begins with the prefix of a pattern that ends with `*`. */
 export function isAmong(patterns: readonly string[], name: string): boolean {
-  // A malformed command in the log may have a value of any type as the name.
+  // A malformed command in the log may have a name of any type, so check the type before calling `startsWith`.
   return patterns.some((pattern) =>
     pattern.endsWith('*') && typeof name === 'string' ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
   );
 }
 
+/** Whether the scopes include the needed scope. `admin` includes every scope. */
 export function allows(scopes: readonly Scope[], needed: Scope): boolean {
   return scopes.includes('admin') || scopes.includes(needed);
 }
 
+/** Whether the caller has the scope in this project, through its cluster-wide scopes or through a grant. */
 export function allowsIn({ scopes, grants = [] }: Rights, needed: Scope, project: string): boolean {
   return allows(scopes, needed) || grants.some((grant) => hasScope(grant, needed) && isAmong(grant.projects, project));
 }
@@ -189,7 +192,7 @@ function covers(held: Grant, given: Grant): boolean {
   return isNarrower(held.projects, given.projects) && areWithin(held, given);
 }
 
-/** Whether jobs with the limits `given` may do nothing that those with the limits `held` may not. */
+/** Whether the `given` limits are at least as strict as the `held` limits in every field. */
 export function areWithin(held: JobLimits, given: JobLimits): boolean {
   return Object.entries(COVERS).every(([name, covers]) =>
     (covers as Covers<unknown>)(held[name as keyof JobLimits], given[name as keyof JobLimits]),

@@ -14,7 +14,7 @@ export interface IdentityProvider {
   readonly keys?: string;
   /** The certificates that its server is checked with, in PEM. Absent: those of the system. */
   readonly ca?: string;
-  /** How long the cluster's tokens are valid. A token is valid for longer if the exchanged identity token is. */
+  /** The lifetime of a token that the cluster issues in an exchange, unless the identity token expires later. */
   readonly ttlMs: number;
   readonly rules: readonly IdentityRule[];
   /** The log index of the entry that last changed it. */
@@ -42,7 +42,7 @@ export interface LoginSettings {
   readonly redirectUri?: string;
 }
 
-/** Identities with these claims get these rights. */
+/** A rule that gives its `scopes` and `grants` to every identity that matches its `claims`. */
 export interface IdentityRule {
   /**
    * The claims that must all match. A key is the name of a claim or its JSON pointer. A value is a pattern, in which
@@ -134,7 +134,7 @@ export function matchesPattern(pattern: string, value: string): boolean {
 }
 
 /**
- * The record that an identity token was exchanged, which is allowed only once. The record is kept as long as the
+ * Records that an identity token was exchanged, so that the token cannot be replayed. The record is kept as long as the
  * provider's signature is accepted.
  */
 export interface TokenExchange {

@@ -4,6 +4,7 @@ import { type Refusal, refuse } from '../base/refusal.ts';
 import type { Identity, JobAccess } from './auth.ts';
 import type { Grant, ProjectScope } from './grants.ts';
 
+/** Returns the `FEATURES` that the cluster's level must have for a token with these grants. */
 export function featuresOfGrants(grants: readonly Grant[]): UsedFeatures {
   return [
     'grants',
@@ -13,8 +14,8 @@ export function featuresOfGrants(grants: readonly Grant[]): UsedFeatures {
 }
 
 /**
- * The scopes that a token needs in a project to submit jobs with access to it. Clients in such jobs rely on all of
- * them.
+ * The scopes that a token needs in a project to submit jobs with `"access": "project"`. Clients that run inside these
+ * jobs rely on all four scopes.
  */
 export const ACCESS_SCOPES = [
   'jobs:read',

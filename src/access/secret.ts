@@ -13,8 +13,8 @@ export interface Secret {
    */
   readonly sealed: string | null;
   /**
-   * Set if the secret holds private variables of one pipeline, or a variable of the pipeline settings. It then changes
-   * only together with them.
+   * Set if the secret holds private variables of one pipeline, or a variable of the pipeline settings. The secret then
+   * changes only together with that pipeline or those settings.
    */
   readonly partOf?: 'pipeline' | 'settings';
   /**
@@ -33,7 +33,7 @@ export interface Secret {
 export const MASKED_BYTES_MIN = 8;
 
 export const secretName = variableName
-  // The name is used in paths and lists.
+  // The name is used in paths and lists, so it allows fewer characters than other variable names.
   .regex(/^[A-Za-z_][A-Za-z0-9_.-]*$/, 'must be a name of letters, digits and ._-')
   .max(LIMITS.secretNameLength)
   .refine(

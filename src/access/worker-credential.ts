@@ -28,8 +28,8 @@ export function parseWorkerCredential(token: string): WorkerCredential | null {
 }
 
 /**
- * Derives a worker's id from the hash of its token. No machine can therefore act under the id of another, even after
- * the other has left.
+ * Derives a worker's id from the hash of its token. A machine therefore cannot impersonate another worker, even after
+ * that worker has left.
  */
 export function workerIdOf(hash: string): NodeId {
   return `w-${hash.slice(0, ID_DIGITS)}` as NodeId;

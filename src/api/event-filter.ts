@@ -27,8 +27,9 @@ type LayerFilters = {
 /**
  * Returns whether a change passes a reader's filter.
  *
- * A filter on fields of jobs excludes events of other kinds, except those of groups, which also have a project, labels
- * and an id. A deleted job or group is known only by its id, so it matches no filter on another field.
+ * A filter on fields of jobs excludes the events of queues, runners, members, pools and machines. Groups can match,
+ * because they also have a project, labels and an id. Layers decide for their own events. A deleted job or group is
+ * known only by its id, so it matches no filter on another field.
  */
 export function matchesEvent(change: KeptChange, filter: EventFilter, layers: LayerFilters): boolean {
   if (!filter.kinds.has(eventKindOf(change))) return false;

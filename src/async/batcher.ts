@@ -1,3 +1,4 @@
+/** An item that waits for its batch. The wrapper gives each call of `add` its own identity, even for equal items. */
 export interface Waiting<Item> {
   readonly item: Item;
 }

@@ -1,6 +1,6 @@
 /**
  * Works on up to `atOnce` items at a time, and takes the next item only when there is room for it. After a failure no
- * further item is started, and the first error is thrown once the others have ended.
+ * further item is started, and the first error is thrown once the running items have ended.
  */
 export async function forEachAtOnce<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,

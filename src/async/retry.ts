@@ -26,12 +26,14 @@ export async function retry<Result>(step: () => Promise<Result>, { delayMs, sign
 }
 
 /**
- * One try uses up at most this fraction of the time, even if it hangs, because the next try may reach another member.
+ * The largest fraction of the time budget of `patience` that one try uses up. A try that hangs must not exhaust the
+ * budget, because the next try may reach another member.
  */
 const TRY_PART = 1 / 8;
 
 /**
- * Limits how long a step is repeated, counted from its first failure.
+ * Creates a time budget for the retries of a step, counted from its first failure. Each try is charged at most
+ * `TRY_PART` of the budget, so slow tries can take longer than `ms` in total.
  * @returns a function to call after each failure, which returns false once the time is over
  */
 export function patience(ms: number, clock: () => number): () => boolean {

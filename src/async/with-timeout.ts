@@ -6,7 +6,7 @@ export const TIMED_OUT: unique symbol = Symbol('timed out');
 /**
  * Waits for a promise for at most this time. The work behind the promise is not cancelled, and a later rejection is
  * ignored.
- * @param signal ends the time early
+ * @param signal makes the call return `TIMED_OUT` as soon as it aborts
  * @throws what the promise rejects with in time
  */
 export async function withTimeout<Value>(

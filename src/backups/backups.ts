@@ -6,7 +6,7 @@ import type { StoredCredentials } from './s3-address.ts';
 export const BACKUP_ERROR_LENGTH = 1000;
 /** For this long after a full backup has succeeded or failed, backups without content are not recorded. */
 export const COMPLETE_BACKUP_MS = 31 * 24 * 60 * 60 * 1000;
-/** The key of the only record in the table of the last backups, and in that of the schedule. */
+/** The tables of `LastBackups` and of `BackupSchedule` each hold a single record, which has this key. */
 export const ONLY_RECORD_KEY = 'cluster';
 /** The name under which the secrets of the schedule are encrypted. No real project begins with a blank. */
 export const BACKUP_SECRETS_NAME = { project: ' backups', name: 'schedule' } as const;
@@ -63,8 +63,8 @@ export interface BackupSchedule extends BackupSettings {
   /** The log index at which the schedule was set. */
   readonly revision: number;
   /**
-   * When the next backup is due, or null if the cron expression has no more times. The time does not change until a
-   * backup has ended, so that the next leader finds it.
+   * When the next backup is due, or null if the cron expression has no more times. The time does not advance until
+   * the backup has ended, so that a new leader sees that the backup is still due.
    */
   readonly dueAt: Timestamp | null;
   readonly run: ScheduledRun | null;

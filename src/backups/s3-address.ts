@@ -2,7 +2,7 @@ import { Rejection } from '../base/errors.ts';
 
 const OPTIONS = {
   addressing: /^(path|virtual)$/,
-  /** The pattern is open, because services other than AWS have algorithms of their own. */
+  /** Any algorithm name is accepted, because services other than AWS have algorithms of their own. */
   sse: /^[\w:/]+$/,
   'sse-kms-key-id': /^[\w:/.-]+$/,
 };
@@ -26,8 +26,8 @@ export interface StoredCredentials {
 
 const START = 's3://';
 /**
- * The form of a bucket or of a part of a prefix. It avoids characters that URLs escape, because services disagree on
- * how to do that.
+ * A valid bucket name or component of a prefix. Characters that need escaping in URLs are excluded, because S3
+ * services disagree on how to escape them.
  */
 const NAME = /^\w[\w.-]*$/;
 
@@ -50,7 +50,8 @@ export function parseS3Address(target: string): S3Address | null {
 }
 
 /**
- * Returns `s3://BUCKET/PREFIX` without options or a final slash, which is equal for two addresses of the same objects.
+ * Returns `s3://BUCKET/PREFIX` without options or a final slash, so that two addresses of the same objects compare
+ * equal.
  */
 export function locationOf(address: string): string {
   return address.replace(/\/?(\?.*)?$/, '');

@@ -2,11 +2,12 @@ import { type GroupId, type Incarnation, isGroupId, isJobId, type JobId, type No
 import { LIMITS } from './limits.ts';
 
 /**
- * Checks the form of a value from the log or from another process, and is the declaration of its type. Unlike the
- * schemas of the API, a check neither copies the value nor says what is wrong with it.
+ * A type guard for a value from the log or from another process. The value's static type is derived from its check.
+ * Unlike the schemas of the API, a check neither copies the value nor says what is wrong with it.
  *
  * Commands are checked although the API has validated them: their bytes come from disks and other members, and `apply`
- * must be total. Every replica has to refuse the same ones, so what an existing check accepts must never change.
+ * must handle any input. Every replica has to refuse the same commands, so what an existing check accepts must never
+ * change.
  *
  * Without `& object`, TypeScript infers the checks of a definition only after the callbacks that need their types.
  */
@@ -16,7 +17,10 @@ export type Checked<One> = One extends Check<infer Value> ? Value : never;
 
 /** The checks of an object's fields, by their names. */
 export type Fields = Readonly<Record<string, Check>>;
-/** The object that has these fields, with their comments. A field whose check accepts `undefined` is optional. */
+/**
+ * The type of an object whose fields pass these checks. Each field keeps the doc comment of its check, and is optional
+ * if the check accepts `undefined`.
+ */
 export type Shape<All extends Fields> = Flat<
   { [Name in keyof All as undefined extends Checked<All[Name]> ? never : Name]: Checked<All[Name]> } & {
     [Name in keyof All as undefined extends Checked<All[Name]> ? Name : never]?: Exclude<Checked<All[Name]>, undefined>;
@@ -50,7 +54,7 @@ export const isTokenId = isId as Check<TokenId>;
 /** Accepts a job id of any form, which is enough for an id that is only looked up. */
 export const isAnyJobId = isId as Check<JobId>;
 export const isAnyGroupId = isId as Check<GroupId>;
-/** Accepts only a well-formed job id, as is required of an id under which something is stored. */
+/** Accepts only a well-formed job id, which is required if a record will be stored under the id. */
 export const isNewJobId = (value: unknown): value is JobId => isString(value) && isJobId(value);
 export const isNewGroupId = (value: unknown): value is GroupId => isString(value) && isGroupId(value);
 

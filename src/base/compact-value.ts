@@ -1,5 +1,5 @@
 /**
- * The length up to which strings are shared. Longer ones are rarely equal, and V8 hashes very long ones only by length.
+ * The longest string that is interned. Longer strings are rarely equal, and V8 hashes very long ones only by length.
  */
 const SHARED_TEXT_LENGTH = 1024;
 

@@ -91,7 +91,7 @@ export function findInvalidUtf8(bytes: Uint8Array): InvalidUtf8Byte | null {
     if (isValid(bytes.subarray(0, middle), 'unfinished')) valid = middle;
     else invalid = middle;
   }
-  // The search has found the byte that breaks a character. That character began up to three bytes earlier.
+  // The search has found the byte that breaks a character. Step back up to three bytes, to the character's start.
   let offset = valid;
   while (!isValid(bytes.subarray(0, offset))) offset -= 1;
   const before = bytes.subarray(0, offset);

@@ -3,7 +3,7 @@
  * or a process failed. A bug is an `AssertionError`, and ends the process.
  */
 
-/** All codes that a caller may receive. The meaning of a code never changes. */
+/** The codes of a `Rejection`. The meaning of a code never changes. */
 export type RejectionCode =
   | 'invalidRequest'
   | 'unknownField'

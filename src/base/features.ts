@@ -5,7 +5,8 @@ export const FIRST_LEVEL = 1;
  * Everything that an earlier version would not understand or would compute differently, with the level that introduces
  * it (`cluster-level.ts`): commands, fields, tables, formats, and changes to what `apply` computes.
  *
- * Old logs must replay alike, so the level and the meaning of a released feature never change. Its name is not stored.
+ * Old logs must replay with the same results, so the level and the meaning of a released feature never change. Its name
+ * may change, because names are not stored.
  */
 export const FEATURES = {
   // Jobs
@@ -26,7 +27,7 @@ export const FEATURES = {
   idleGroupExpiry: 2,
   /** A final job can be deleted, and a retry says when its record was read. */
   jobDeletion: 3,
-  /** A job keeps the span that it was submitted in. */
+  /** A job records the tracing span in which it was submitted. */
   traces: 3,
   /** The texts of `stored-text.ts` are stored in their current wording. */
   rewordedTexts: 3,
@@ -83,7 +84,7 @@ export const FEATURES = {
   'spec.buildsFolder': 5,
   /** A job gets a folder of its input tree at another path. */
   'spec.inputs.subtree': 5,
-  /** A service is root on its machine, which tokens, pools and connections to GitLab can allow. */
+  /** A service can have root privileges on its machine. Tokens, pools and connections to GitLab can allow that. */
   'spec.services.privileged': 4,
   /** A job runs although a service has ended before it listened. */
   'spec.services.optional': 5,
@@ -104,7 +105,7 @@ export const FEATURES = {
   roundedUpDemand: 3,
   /** A priority can be confined, so that it does not count against all projects. */
   priorityScopes: 3,
-  /** Limits have a reserve, and those that remove records begin with the project that has most. */
+  /** Shared limits have a reserve (see `Shares`). A limit that removes records begins with the largest project. */
   sharedLimits: 3,
   /** The limits in `limit-of.ts` are large enough for a month of pipelines. */
   raisedLimits: 5,
@@ -177,11 +178,11 @@ export const FEATURES = {
   lifetimeMargin: 4,
   /** A machine that lacks what its pool declares gets no job. */
   drainingOfLackingMachines: 4,
-  /** A worker with a limit of jobs is sent how many are left. */
+  /** A worker with a limit of jobs is told how many more jobs it may run. */
   jobsLeftAtWorkers: 4,
   /** A pool is refused if it has the address of a member with the wrong scheme. */
   memberSchemeCheck: 4,
-  /** Outdated machines are current again when their settings return. */
+  /** Outdated machines count as current again if their pool's settings are changed back. */
   revertedPoolSettings: 4,
   /** A pool keeps its settings as they were written. */
   writtenPoolSettings: 4,
@@ -231,7 +232,7 @@ export const FEATURES = {
   contentNames: 2,
   /** The cluster runs the jobs of GitLab servers. */
   gitlabConnections: 2,
-  /** The cluster replaces the token of a GitLab runner before it expires, and stores it with the time for that. */
+  /** The cluster replaces the token of a GitLab runner before it expires, and stores when that renewal is due. */
   gitlabTokenRenewal: 5,
   /** A connection to GitLab has an image for the jobs that name none. */
   gitlabDefaultImage: 5,

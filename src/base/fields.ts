@@ -4,7 +4,7 @@ import { isGroupId, isJobId } from './ids.ts';
 import { LIMITS } from './limits.ts';
 import { normalizeTime } from './normalize-time.ts';
 
-/** Schemas for the fields of a job spec, which every other entrance uses for the same kind of value. */
+/** Schemas for the fields of a job spec, which all other kinds of input reuse for the same kinds of values. */
 
 /**
  * Returns the schema of a string that is validated by a parser, whose error message is reported.
@@ -36,8 +36,8 @@ export const labelValue = wellFormed.max(LIMITS.nameLength);
 export const commandWords = z.array(text).max(LIMITS.commandArguments);
 
 /**
- * The name of an environment variable, as Kubernetes allows it. Shells cannot read a variable such as `discovery.type`,
- * but the programs that define it can.
+ * The name of an environment variable, as Kubernetes allows it. Names such as `discovery.type` are valid, because
+ * some programs read them although shells cannot.
  */
 export const variableName = z
   .string()

@@ -2,7 +2,7 @@
 export type JobId = string & { readonly __brand: 'JobId' };
 /** The libp2p peer id of a node. Its runner has the same id; hosted runners have others. */
 export type NodeId = string & { readonly __brand: 'NodeId' };
-/** Identifies one start of a runner process. Results contain it, so that those of an earlier process are refused. */
+/** Identifies one start of a runner process. Results contain it, so that an earlier process's results are refused. */
 export type Incarnation = string & { readonly __brand: 'Incarnation' };
 /** Identifies a group of jobs. */
 export type GroupId = string & { readonly __brand: 'GroupId' };
@@ -26,7 +26,7 @@ const COUNTED_DIGITS = 12;
 
 /**
  * Returns the job id of a line of a batch, by adding the line number to the last twelve digits of the base. `batchBase`
- * makes sure that they do not overflow.
+ * makes sure that these digits do not overflow.
  */
 export function lineId(base: JobId, line: number): JobId {
   const count = Number.parseInt(base.slice(-COUNTED_DIGITS), 16) + line;

@@ -24,7 +24,7 @@ export interface LimitRemedy {
 }
 
 const EXPIRE_IMAGES = { how: 'let unused images expire', command: 'quorate project set NAME --image-ttl DURATION' };
-/** A team can delete its images without an administrator. */
+/** The remedy that a team can apply without an administrator. */
 const DELETE_IMAGES = { how: 'delete images', command: 'skopeo delete docker://HOST/IMAGE:TAG' };
 const CANCEL_JOBS = { how: 'cancel waiting jobs', command: 'quorate job cancel ID' };
 const DELETE_JOBS = { how: 'delete jobs that have ended', command: 'quorate job delete ID' };
@@ -165,8 +165,8 @@ export function isFillingLimit(name: string): name is FillingLimit {
 }
 
 /**
- * Returns the limit that a message names, or null. Refusals and warnings name their limit in parentheses, even those
- * that have no field for it.
+ * Returns the last `FillingLimit` that a message names in parentheses, or null. Refusals and warnings name their limit
+ * in this way even if they have no `limit` field.
  */
 export function limitNamedIn(text: string): FillingLimit | null {
   const names = Array.from(text.matchAll(/(?<=\()\w+(?=\))/g), ([name]) => name);

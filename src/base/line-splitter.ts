@@ -16,8 +16,8 @@ export interface LineOptions {
  */
 export class LineSplitter {
   readonly #options: LineOptions;
-  // The decoder keeps the mark, because Node's own removal also drops a U+FEFF that follows a first character that was
-  // split between chunks.
+  // We remove the byte-order mark ourselves. If the first character is split between chunks, Node's decoder would also
+  // drop a U+FEFF that follows it.
   readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   #unfinished = '';
   /** The character to drop if the next text begins with it: the byte-order mark, or the LF of a CRLF that was split. */

@@ -22,8 +22,8 @@ export function isGeneratedId(text: string): boolean {
 }
 
 /**
- * Returns the short form of an id. That is its end, because ids from the same time begin alike, as do those of all
- * members. Ids of tokens, and ids that users or engines have chosen, stay whole.
+ * Returns the short form of an id, which is a suffix. A prefix would be ambiguous: ids from the same time share one,
+ * and so do the ids of all members. Ids of tokens, and ids that users or engines have chosen, stay whole.
  */
 export function shortId(id: string): string {
   return isGeneratedId(id) ? id.slice(-SHORT_ID_LENGTH) : id.replace(HOSTED_BEGINNING, '');
@@ -44,7 +44,7 @@ export function beginsId(id: string, text: string): boolean {
   return text.length >= PREFIX_MIN && id.startsWith(text);
 }
 
-/** Returns whether `endsId` may hold for this text and some UUID. */
+/** Returns whether the text could be the short id of a UUID, or a longer suffix of one. */
 export function isUuidEnd(text: string): boolean {
   return /^[0-9a-f-]{0,28}[0-9a-f]{8}$/.test(text);
 }

@@ -35,8 +35,8 @@ export function toRejection(refusal: Refusal): Rejection {
 }
 
 /**
- * Returns the message with remedies, if it reports a full limit. They are added here and not in `apply`, whose texts
- * cannot change without a new level of the cluster.
+ * Returns the message with remedies, if it reports a full limit. The remedies are added here, because the texts of
+ * `apply` cannot change without a new level of the cluster.
  */
 function messageForCaller({ code, message, limit }: Refusal): string {
   if (code !== 'storageFull' && code !== 'queueFull' && code !== 'tooManyRequests') return message;

@@ -16,7 +16,7 @@ export class ReplaySender<Piece extends { readonly data: Uint8Array }> {
     this.#windowBytes = windowBytes;
   }
 
-  /** The number of bytes before `unacknowledged`. */
+  /** The number of bytes that the receiver has acknowledged since the start of the stream. */
   get acknowledged(): number {
     return this.#acknowledged;
   }

@@ -3,7 +3,7 @@ import { LIMITS } from './limits.ts';
 /** How much a project holds, or how much more it wants. */
 export type ProjectAmount = readonly [project: string, amount: number];
 
-/** The holder of what belongs to no project, such as the requests of administrators. No project has this name. */
+/** The placeholder for usage that belongs to no project, such as administrators' requests. No project has this name. */
 export const NO_PROJECT = '*';
 
 /** The reserve on top of a shared limit, as a fraction of the limit. */
@@ -21,9 +21,10 @@ interface Account {
 /**
  * Counts what each project holds of something that all projects share, and divides its limit among them.
  *
- * Up to the limit, every project gets what it asks for. Above it there is a reserve, and a project may hold four fifths
- * of what the others leave of both together: exactly the limit if it is alone. The same holds at each level of names with
- * a smaller reserve, so that `team-a/1`, `team-a/2` and so on leave room for `team-b`, however many they are.
+ * While the total is within the limit, every project gets what it asks for. Above the limit there is a reserve of a
+ * quarter. A project may then hold four fifths of (limit + reserve - what the other projects hold), which is exactly
+ * the limit if the project is alone. The same rule applies at each level of project names, with a smaller reserve, so
+ * that any number of projects `team-a/1`, `team-a/2` and so on leave room for `team-b`.
  */
 export class Shares {
   readonly #all = newAccount();
@@ -60,7 +61,7 @@ export class Shares {
 
   /**
    * Returns how much each project must lose to get within a limit that removes records instead of refusing them. At
-   * each level of names, the projects that hold the most lose first. The time is proportional to the number of
+   * each level of names, the projects that hold the most lose first. The running time grows with the number of
    * projects.
    */
   surplus(limit: number): Surplus {
@@ -126,7 +127,10 @@ export class Surplus {
   }
 }
 
-/** Returns the most that all projects may hold together, or all projects within one name of `depth` levels. */
+/**
+ * Returns the limit plus its reserve, which is the most that a set of projects may hold together.
+ * @param depth 0 for all projects, 1 for the projects within a name such as `team-a`, 2 within `team-a/web`, and so on
+ */
 export function withReserve(limit: number, depth = 0): number {
   return limit + Math.ceil((limit * RESERVE) / (depth + 1));
 }
@@ -144,7 +148,7 @@ function newAccount(): Account {
 }
 
 function levelsOf(project: string): readonly string[] {
-  // A malformed command in the log may have a value of any type in place of the project.
+  // A malformed command in the log may have a value of any type as the project, which must not throw here.
   if (typeof project !== 'string') return [];
   return project.includes('/') ? project.split('/', LIMITS.projectLevels) : [project];
 }

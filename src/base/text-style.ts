@@ -44,7 +44,7 @@ export function styleAfter(before: string, text: string): string {
   const style: TextStyle = new Map();
   applyStyleCode(style, before);
   const codes = text.slice(Math.max(0, text.lastIndexOf(RESET))).match(STYLE_CODE) ?? [];
-  // A log repeats a few codes, and only the last use of each has an effect.
+  // A log repeats a few codes many times. Only the last use of each code matters, so skip the earlier ones.
   for (const code of [...new Set(codes.toReversed())].toReversed()) applyStyleCode(style, code.slice(2, -1));
   return [...style.values()].join(';');
 }

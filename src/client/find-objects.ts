@@ -58,7 +58,7 @@ export async function findObjects(
   }
   const all = [...found.values()];
   if (all.some(({ id }) => id === text)) return all.filter(({ id }) => id === text);
-  // A dead member without a runner may have had the same name as its replacement.
+  // A dead member without a runner may have had the same name as its replacement, so it is a candidate too.
   return all.some(({ name }) => name === text) ? [...all, ...nameless] : all;
 }
 
@@ -73,7 +73,7 @@ export async function findNumbered(
   try {
     return (await pipelines.list(query, call)).items;
   } catch (error) {
-    // Nodes of version 0.3 have no numbers.
+    // Nodes of version 0.3 do not number pipelines and refuse the query, so nothing matches.
     return error instanceof ApiError && error.problem.status === 400 ? [] : noneIfUnlisted(error);
   }
 }
@@ -153,8 +153,8 @@ export function noneIfUnlisted(error: unknown): readonly never[] {
 }
 
 /**
- * Yields a superset of the matching objects. The node selects them if it can, because a month of history has hundreds
- * of pages.
+ * Yields a superset of the matching objects. The node filters the list if it can, because a month of history has
+ * hundreds of pages.
  */
 async function* likelyObjects(
   client: QuorateClient,
@@ -165,7 +165,7 @@ async function* likelyObjects(
   try {
     return yield* listObjects(client, kind, call, LIMITS.listMax, text);
   } catch (error) {
-    // Nodes before version 0.5 cannot search these lists.
+    // Nodes before version 0.5 refuse to search these lists, so fall back to listing everything.
     if (!(error instanceof ApiError && error.problem.status === 400)) throw error;
   }
   yield* listObjects(client, kind, call);
@@ -182,7 +182,8 @@ async function* likelyJobs(client: QuorateClient, text: string, call: CallOption
   }
   const limit = LIMITS.listMax;
   if (isUuidEnd(text) && !(yield* listIfKnown(client, { shortId: text, limit }, call))) {
-    // Nodes before version 0.5 can only search, which also finds names. Those of version 0.2 cannot do that either.
+    // Nodes before version 0.5 lack the filter `shortId`, so use `search`, which also finds names. Nodes of version 0.2
+    // lack `search` too, and are only asked for the name.
     if (yield* listIfKnown(client, { search: text, limit }, call)) return;
   }
   yield* listJobs(client, { name: text, limit }, call);

@@ -52,7 +52,7 @@ export const CACHE_TTL = '30d';
 export const PIPELINE_SPACE = 'pipeline';
 /** The space of the results of test runs. Clients cannot use a space with a slash. */
 export const TEST_RUN_SPACE = 'test/run';
-/** Spaces whose names only the image registry sets, because they depend on each other. */
+/** The space of images. Only the image registry sets names here and in `UPLOAD_SPACE`, as they depend on each other. */
 export const IMAGE_SPACE = 'image';
 export const UPLOAD_SPACE = 'upload';
 export const REGISTRY_SPACES: readonly string[] = [IMAGE_SPACE, UPLOAD_SPACE];
@@ -68,7 +68,7 @@ export const contentName = z
 
 export const nameSpace = identifier.refine((space) => !space.includes('/'), 'must be a name without "/"');
 
-/** Each use would cost a write to the log, so a use is recorded only when a tenth of the lifetime has passed. */
+/** The fraction of a name's `ttlMs` after which a use is recorded again. Recording every use would flood the log. */
 const RENEWED_EVERY = 0.1;
 /** How often the use of a name that never expires is recorded. If space runs out, the most recently used names stay. */
 const RECORDED_EVERY_MS = 24 * 60 * 60 * 1000;
@@ -100,7 +100,7 @@ export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
 export const PROTECTED_SUFFIX = ' (protected)';
 
 /**
- * Whether the key is that of a protected cache. The second suffix is that of keys which a GitLab server has marked. A
+ * Whether the key is that of a protected cache. The second suffix marks the protected keys of a GitLab server. A
  * malformed command may have a value of any type as the key.
  */
 export function isProtectedKey(key: unknown): boolean {

@@ -1,4 +1,4 @@
-// Trees have no times and no modes of folders, so artifacts and caches come with a list of these.
+// Trees store neither modification times nor the modes of folders, so artifacts and caches carry them in a list.
 import { LIMITS } from '../base/limits.ts';
 import { LineSplitter } from '../base/line-splitter.ts';
 

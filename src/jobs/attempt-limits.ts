@@ -47,7 +47,8 @@ export function attemptLimits(
   return {
     cpuShareMilli: plan.demand.cpuMilli,
     cpuQuotaMilli: limits.cpu === undefined ? null : toMilli(limits.cpu),
-    // Jobs of earlier versions may request less than any program needs, because that had no effect.
+    // Raise the limit to the minimum: in earlier versions a request had no effect, so old jobs may ask for less than
+    // any program needs.
     memoryBytes: memoryBytes === null ? null : Math.max(memoryBytes, LIMITS.memoryLimitMinBytes),
     processes: limits.processes ?? null,
   };

@@ -79,7 +79,7 @@ export function resolveLine(
   return spec;
 }
 
-/** @param idOf returns null for a line that this one does not depend on */
+/** @param idOf returns the job id for a `ref`, or null if the `ref` is not in the line's `dependsOn` */
 function inputsOfLine(
   { outputsOf, ...rest }: z.infer<typeof lineInputsSchema>,
   idOf: (name: string) => JobId | null,

@@ -5,7 +5,7 @@ import { parseDuration } from '../base/units.ts';
 import { CACHE_TTL, contentName } from '../content/content-name.ts';
 import { relativePath } from './files.ts';
 
-/** Folders that a job finds as earlier jobs of its project left them. */
+/** The caches of a job: folders that are saved when a job ends, and restored for later jobs of its project. */
 
 /** The label whose value `true` marks a job of a protected ref. Only a job that has the label can give it to others. */
 export const PROTECTED_LABEL = 'ref.protected';
@@ -14,7 +14,7 @@ export function isOfProtectedRef(spec: { readonly labels?: Readonly<Record<strin
   return spec.labels?.[PROTECTED_LABEL] === 'true';
 }
 
-/** The minimum time for which the blobs of a cache are kept before it has a name. */
+/** The minimum time for which a cache's uploaded blobs are kept while no `ContentName` refers to them yet. */
 export const UNNAMED_MS = 10 * 60_000;
 
 const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
@@ -60,7 +60,8 @@ export const cachesSchema = z
     (all) => new Set(all.map(({ path }) => namesOfPath(path).join('/'))).size === all.length,
     'must not list a path twice',
   )
-  // A job could replace a parent folder by a link, and the machine would then move a folder of its own.
+  // A resident cache must not be nested: a job could replace its parent folder by a symlink, and the machine would then
+  // move a folder outside the work folder.
   .refine(
     (all) => all.every(({ mode, path }) => mode !== 'resident' || namesOfPath(path).length === 1),
     'must have resident caches directly in the work folder',

@@ -50,7 +50,7 @@ export function checkBatchLine(input: unknown): BatchLineSpec {
 function explain(issues: readonly z.core.$ZodIssue[]): Rejection | null {
   for (const issue of issues) {
     if (issue.code !== 'unrecognized_keys' || !issue.keys.includes('ref')) continue;
-    // This helps more than reporting that the job id is missing.
+    // Report the misplaced `ref`, which helps more than reporting that the job id is missing.
     const field = fieldPath([...issue.path, 'ref']);
     const message = `${field}: only lines of a batch can be named by ref; use the id of a job`;
     return new Rejection('unknownField', message, { field });

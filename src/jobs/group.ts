@@ -8,14 +8,14 @@ import { type Job, JOB_STATES, type JobState } from './job.ts';
 import type { isolationOf } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
-/** What the spec of a job allows its children. */
+/** The isolation, network and secrets of a job, which bound what its children may ask for. */
 export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'>, Pick<Job, 'inCi'> {
   readonly isolation: ReturnType<typeof isolationOf>;
 }
 
 /** The rights with which the jobs of a group were written. */
 export interface Author extends Rights {
-  /** The job that wrote them. Absent unless the author is a job with access to its project. */
+  /** The job that wrote the group's jobs. Absent unless the author is a job with access to its project. */
   readonly job?: Enclosure & { readonly depth: number; readonly ofProtectedRef?: true };
 }
 
@@ -35,7 +35,7 @@ export interface GroupSpec {
 export interface GroupCancellation {
   readonly at: Timestamp;
   readonly by: string;
-  /** The highest job sequence that is cancelled. A job that a client retries later has a higher one, and runs. */
+  /** The highest job sequence that is cancelled. A job that a client retries later gets a higher sequence, and runs. */
   readonly through?: number;
 }
 
@@ -117,8 +117,8 @@ export function expiryOfGroup(group: Group): Timestamp | null {
 }
 
 /**
- * Closes the group and marks its jobs for cancelling. A repeated call also covers jobs that were retried since the last
- * one.
+ * Closes the group and marks its jobs for cancelling. A repeated call also covers jobs that were retried since the
+ * previous call.
  */
 export function cancelGroup(group: Group, by: string, through: number, now: Moment): Group {
   const { at, by: first } = group.cancelled ?? { at: now.at, by };
@@ -161,6 +161,7 @@ export function countJob(group: Group, before: Job['state'] | null, after: Job['
   return settle({ ...group, counts, index: now.index }, now);
 }
 
+/** Returns the number of the group's jobs that are not final. */
 export function unfinishedOf({ counts }: Group): number {
   return counts.waiting + counts.queued + counts.assigned + counts.running;
 }

@@ -22,9 +22,9 @@ export function isInterrupted(attempt: EndedAttempt): boolean {
 }
 
 /**
- * Which planned ends count against a job's limit. With `byCause`, only those count that the job may have caused: on the
- * machine of a pool, which a job can get evicted, and at the end of a lifetime, which a job can outlast. Other runners
- * are stopped by their operators.
+ * Which planned ends count against a job's limit. With `byCause`, an end counts only if the job may have caused it: a
+ * job can cause the eviction of a pool's machine, and can run longer than a worker's lifetime. Other runners are
+ * stopped by their operators.
  */
 export type PlannedEndRules = 'everywhere' | 'byCause';
 
@@ -51,7 +51,7 @@ export function afterInterruption(
   const hint = machine === undefined || isDeadline ? '' : `. The pool's manager logs why the machine ${machine} ended`;
   const earlier = explained === undefined ? hint : `. Attempt ${explained.attempt}: ${explained.reason}`;
   if (isFinal(next)) return { ...next, reason: `${isDeadline ? reason : next.reason}${earlier}` };
-  // A job cannot cause the removal of its runner.
+  // A job cannot cause the removal of its runner, so neither a limit nor a precaution applies.
   if (last.lostWith === 'removedRunner') return next;
   if (rules === 'byCause' && machine === undefined && !isDeadline) return next;
   const limit = limitReached(job);

@@ -7,7 +7,8 @@ import type { Constraint } from '../resources/constraint.ts';
 
 /**
  * How a job is separated from its machine and from other jobs, from the weakest to the strongest. `process`: it sees
- * the machine as any process does. `sandbox`: the machine's system, read-only. `image`: a system of its own.
+ * the machine as any process does. `sandbox`: it sees the machine's system files, read-only. `image`: it has its own
+ * root file system.
  */
 export const ISOLATIONS = ['process', 'sandbox', 'image'] as const;
 export type Isolation = (typeof ISOLATIONS)[number];
@@ -136,7 +137,7 @@ export function isolationOf({ isolation, image }: Pick<Isolated, 'isolation' | '
   return image === undefined ? (isolation ?? null) : 'image';
 }
 
-/** Whether a job is root on its machine through a service. A malformed spec in the log may have anything there. */
+/** Whether a job has a privileged service, which is root on its machine. It tolerates malformed specs from the log. */
 export function isPrivileged({ services }: Pick<Isolated, 'services'>): boolean {
   return Array.isArray(services) && services.some((service) => service?.privileged !== undefined);
 }

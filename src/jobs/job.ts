@@ -69,19 +69,19 @@ interface AttemptBase extends RunnerNames {
 }
 
 /**
- * The attempt that has to end first on the same runner. This attempt then takes over its resources, and has none until
- * then.
+ * The attempt that a successor waits for on the same runner. The successor has no resources until the predecessor ends,
+ * and then takes over the predecessor's resources.
  */
 export interface Predecessor {
   readonly job: JobId;
-  /** When this job was queued. It keeps its place in the queue if the runner hands it back. */
+  /** When the successor's job was queued. That job keeps its place in the queue if the runner hands it back. */
   readonly queuedAt: Timestamp;
 }
 
 type LiveBase = AttemptBase & {
   /** The attempt's predecessor. Absent if the attempt has resources of its own. */
   readonly takesOverFrom?: Predecessor;
-  /** The attempt started with the resources that the jobs above this depth lend. Absent if it needed no loan. */
+  /** The attempt borrows resources from waiting jobs whose nesting `depth` is less than this. Absent: no loan. */
   readonly borrowsAt?: number;
   /** The outputs that a hosted runner has stored before the end of the attempt, if any. */
   readonly outputs?: AttemptOutputTree;
@@ -224,7 +224,7 @@ export interface JobBase {
    * the priority of the spec counts everywhere.
    */
   readonly priorityScope?: 'project';
-  /** The span that it was submitted in, in the format of W3C Trace Context. Absent: none, or traces were off. */
+  /** The tracing span of the submission, in the format of W3C Trace Context. Absent: none, or traces were off. */
   readonly traceparent?: string;
   /** The job's precaution, if it has one. The scheduler reads the copy in the plan, but plans are not stored. */
   readonly precaution?: Precaution;
@@ -237,7 +237,7 @@ export type Wait =
   /** The jobs that have to be final first and are not yet. */
   | { readonly why: 'dependencies'; readonly missing: readonly JobId[] }
   | { readonly why: 'notBefore' | 'backoff'; readonly until: Timestamp }
-  /** Another job of its resource group is queued or running, or the maximum number of jobs of its group is. */
+  /** Another job of its resource group is queued or running, or its group has reached `maxRunning`. */
   | { readonly why: 'resourceGroup' | 'group' };
 
 /**

@@ -162,7 +162,7 @@ export function handBackJob(job: Job, index: number, now: Moment): Job | Refusal
   if (job.state !== 'assigned' || job.current.takesOverFrom === undefined)
     return refuse('wrongState', `the job is ${job.state} and does not wait for a predecessor`);
   if (job.cancel !== null) return finishJobAs(job, 'cancelled', `cancelled by ${job.cancel.by}`, now);
-  // The time of the log may have been set back since the job was queued.
+  // The time of the log may have been set back since the job was queued, so keep `queuedAt` out of the future.
   const queuedAt = Math.min(job.current.takesOverFrom.queuedAt, now.at);
   return { ...baseOf(job, now), state: 'queued', queuedAt };
 }
@@ -201,7 +201,7 @@ export function startJob(job: Job, report: AttemptStartReport, now: Moment): Liv
   return { ...baseOf(job, now), state: 'running', current, cancel, ...(preempt === undefined ? {} : { preempt }) };
 }
 
-/** Requests that the runner stops the attempt to make room for another job. This job is then queued again. */
+/** Requests that the runner stops the attempt to make room for another job. The preempted job is queued again. */
 export function preemptJob(job: LiveJob, by: Pick<QueuedJob, 'id' | 'plan'>, now: Moment): LiveJob {
   return { ...job, index: now.index, preempt: { at: now.at, by: by.id, priority: ownPriority(by.plan) } };
 }
@@ -329,7 +329,7 @@ export function reviveJob(
   if (job.state === 'succeeded') return refuse('wrongState', 'the job has succeeded, so it cannot be retried');
   if (job.past.length >= LIMITS.attempts)
     return refuse('wrongState', `the job had ${LIMITS.attempts} attempts (attempts)`);
-  // Another job may have been submitted with the same key since.
+  // Drop `shared`, because another job may have been submitted with the same key since.
   const { shared: _, ...base } = baseOf(job, now);
   const revived = { ...base, sequence, revivals: (job.revivals ?? 0) + 1 };
   return missing === null ? { ...revived, state: 'queued', queuedAt: now.at } : waitForOthers(revived, missing, now);

@@ -2,7 +2,7 @@ import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Job } from './job.ts';
 
-/** A job that borrows at this depth is deeper than all others, so every lender lends to it. */
+/** A nesting depth greater than that of any job. A job that borrows at this depth can borrow from every waiting job. */
 export const BELOW_ALL = LIMITS.childDepth + 1;
 
 const NOBODY: readonly JobId[] = [];
@@ -12,7 +12,8 @@ export function depthOf({ depth = 0 }: Pick<Job, 'depth'>): number {
 }
 
 /**
- * Returns the jobs that are assumed to wait for this one. A parent does not wait for a child that depends on its end.
+ * Returns the jobs that are assumed to wait for a nested job: its `awaitedBy` and its parent. The parent is left out if
+ * the job depends on the parent's end.
  */
 export function waitersOf(job: Pick<Job, 'plan' | 'depth'>): readonly JobId[] {
   if (depthOf(job) === 0) return NOBODY;

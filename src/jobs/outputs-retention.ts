@@ -4,8 +4,8 @@ import type { Job } from './job.ts';
 
 /**
  * Returns the time until which the blob store should keep outputs that are stored now. The outputs of a shared job get
- * a time in the past, which makes them a part of the build cache. With the short retention of actions, they would give
- * way before any artifact.
+ * a time in the past, which makes them a part of the build cache. If they got the short retention of build actions
+ * instead, they would give way before any artifact.
  */
 export function keepOutputsUntil(
   { spec, plan, shared }: Pick<Job, 'spec' | 'plan' | 'shared'>,

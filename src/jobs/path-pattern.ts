@@ -28,7 +28,7 @@ export function pathPattern(pattern: string): PathPattern | null {
  */
 export function expandBraces(pattern: string): readonly string[] | null {
   const groups = groupsIn(pattern);
-  // Each group adds at least one alternative.
+  // Each group adds at least one alternative, so this many groups exceed the limit.
   if (groups.length >= LIMITS.patternAlternatives) return null;
   const [first] = groups.toSorted((a, b) => a.open - b.open);
   if (first === undefined) return [pattern];
@@ -128,7 +128,7 @@ interface Rules<Pattern> {
   readonly isAny: (pattern: Pattern) => boolean;
   readonly matches: (pattern: Pattern, item: string) => boolean;
   readonly mayPass: (item: string) => boolean;
-  /** The minimum number of items that such a pattern matches at the end. */
+  /** The minimum number of items that a trailing wildcard must match. */
   readonly least: 0 | 1;
 }
 

@@ -42,9 +42,9 @@ export interface JobPlan {
   readonly precaution?: Precaution;
 }
 
-/** Restricts the machines of pools for a job that has ended together with one. */
+/** A restriction on where a job may run in pools, after one of its attempts ended together with a pool's machine. */
 export type Precaution =
-  /** The job may have caused the end, so it shares a machine with no other project and no other such job. */
+  /** The job may have caused the end, so it shares a machine with no other project and no other `apart` job. */
   | { readonly kind: 'apart' }
   /** The job's machine had too little time left, so the job waits for a machine that has just joined. */
   | { readonly kind: 'newMachine' };
@@ -136,7 +136,7 @@ const sharedPlans = new Memo<JobPlan>(1024);
 
 /**
  * Returns one shared object for equal plans: most of a million jobs have the same demands.
- * @param plan a valid one, which JSON represents without loss
+ * @param plan a valid plan, which JSON represents without loss
  */
 export function sharePlan(plan: JobPlan): JobPlan {
   return sharedPlans.get(JSON.stringify(plan), () => plan);

@@ -26,7 +26,7 @@ export function restartWait(job: UnfinishedJob, now: Moment): UnfinishedJob | nu
 /** Returns how long the job had to wait after its last attempt. */
 function waitMsOf({ plan, past, id, until }: Extract<WaitingJob, { why: 'notBefore' | 'backoff' }>): number {
   const last = past.at(-1);
-  // The pace at which the jobs of a lost runner were queued again is no longer known. But such an attempt ended at a
-  // time of the log, so the wait is the difference between the two times.
+  // The delay after the loss of a runner cannot be recomputed. But both `until` and `endedAt` are then times of the
+  // log, so their difference is the delay.
   return last?.lostWith === undefined ? retryDelayMs(plan.retry, past, id) : Math.max(0, until - last.endedAt);
 }

@@ -55,9 +55,9 @@ export function allowsAnotherAttempt(
 }
 
 /**
- * Returns how long to wait before the next attempt. The backoff grows with each attempt that failed, and with each that
- * was lost while its runner was not. It is reduced by up to half, so that jobs that failed together are not retried
- * together. The random part is derived from the job and its attempt, so that every replica computes the same.
+ * Returns how long to wait before the next attempt. The backoff grows with each attempt that failed, and with each lost
+ * attempt whose runner stayed alive. Jitter reduces it by up to half, so that jobs that failed together are not retried
+ * together. The jitter is derived from the job and its attempt, so that every replica computes the same delay.
  */
 export function retryDelayMs(
   retry: RetryPlan,
@@ -103,7 +103,7 @@ function isLost({ outcome }: EndedAttempt): boolean {
 }
 
 /**
- * Whether the attempt could not be started. An attempt that ran counts as lost, whatever the cause: running it again
+ * Whether the attempt could not be started. An attempt that ran counts against `lostMax` instead: running it again
  * costs as much as the first time, and may not be allowed at all.
  */
 function failedToStart({ outcome, causedBy, startedAt }: EndedAttempt): boolean {

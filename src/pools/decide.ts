@@ -3,7 +3,7 @@ import { add, amountOf, fits, mapAmounts, type Resources, subtract } from '../re
 import type { ScalingDecision, GrowthObstacle, ClassOutlook, PoolInput, WaitingClass } from './decision.ts';
 import { type Bin, PoolPlan } from './pool-plan.ts';
 
-/** Durations are trusted until the first job of a class has waited for this many starts of a machine. */
+/** A class's `pace` is ignored once its oldest job has waited this many times as long as a machine takes to start. */
 const PATIENCE_STARTS = 2;
 
 /**
@@ -90,7 +90,8 @@ function pack(packing: Packing, waiting: WaitingClass): ClassOutlook {
     if (left === 0 || bin.runner === null) break;
     if (fits(waiting.demand, bin.free) && waiting.runsOn(bin.runner)) fill(bin, left);
   }
-  // Late machines keep their jobs, and so their place in the engine's queue. Other pools get these jobs as well.
+  // Book jobs on late machines too, so that these machines are not stopped and keep their place in the engine's queue.
+  // The jobs still count as waiting for the other pools.
   const shares = suitable.map((plan) => ({
     plan,
     late: plan.late.values().reduce((jobs, bin) => jobs + book(bin, waiting, left - jobs), 0),
@@ -141,8 +142,8 @@ function book(bin: Bin, { demand, isApart }: WaitingClass, most: number): number
 }
 
 /**
- * Returns for how many of the jobs room is needed. Jobs that are shorter than the start of a machine use a place in
- * turns.
+ * Returns how many of the waiting jobs need room at the same time. Jobs that take less time than the start of a machine
+ * can run one after another in the same room.
  */
 function placesFor(packing: Packing, { jobs, since, pace }: WaitingClass, suitable: readonly PoolPlan[]): number {
   const pool = suitable[0]?.pool;

@@ -3,7 +3,7 @@ import type { Resources } from '../resources/resources.ts';
 import type { PoolMachine } from './machine.ts';
 import type { Pool, PoolProblem } from './pool.ts';
 
-/** All that `decide` knows. `buildPoolInput` builds it from the state. */
+/** The input of `decideScaling`. `buildPoolInput` builds it from the state. */
 export interface PoolInput {
   readonly now: Timestamp;
   readonly pools: readonly Pool[];
@@ -50,7 +50,7 @@ export interface MachineRunner extends RunnerRoom {
   readonly condition: 'usable' | 'unusable' | 'usedUp';
 }
 
-/** Equal queued jobs. Those that wait for a time, another job or a semaphore are not queued. */
+/** A class: queued jobs with equal requirements. Jobs that wait for a time, a job or a semaphore are not queued. */
 export interface WaitingClass {
   readonly key: string;
   readonly demand: Resources;
@@ -60,7 +60,7 @@ export interface WaitingClass {
   readonly since: Timestamp;
   /** The pools whose new machines would take such a job. */
   readonly pools: readonly string[];
-  /** The pools that declare a suitable machine, but whose real machines are not. */
+  /** The pools that declare a suitable machine, but whose real machines do not suit these jobs. */
   readonly mismatches: readonly { readonly pool: string; readonly message: string }[];
   /** Whether this runner would accept such a job if it had room and were not draining. */
   readonly runsOn: (runner: string) => boolean;
@@ -70,7 +70,7 @@ export interface WaitingClass {
   readonly pace?: { readonly durationMs: number; readonly running: number };
 }
 
-/** The result of `decide`. */
+/** The result of `decideScaling`. */
 export interface ScalingDecision {
   /** The decision for each pool, by its name. */
   readonly pools: ReadonlyMap<string, PoolDecision>;

@@ -306,7 +306,7 @@ export function toDriverSettings({
   ...options
 }: z.output<typeof driverSchema>): DriverSettings {
   const place = Object.entries(options).filter(([key]) => PLACES[kind].includes(key));
-  // A template has the fields of its engine, whose secrets are not ours.
+  // Skip the Pod template: its fields that end in `Secret` name secrets of Kubernetes, not of this cluster.
   const secrets = [...new Set(secretsIn({ ...options, template: null }))];
   return {
     kind,

@@ -21,7 +21,7 @@ export interface VariableSources {
 const IMAGE = '@image';
 /**
  * Matches `NAME=VALUE` for the variables of installed software. An engine or a command of `setup` may add credentials,
- * so only these of their variables are passed to jobs.
+ * so their variables are passed to jobs only if they match.
  */
 const OF_SOFTWARE =
   /^(?:(?:TZ|LANG|LANGUAGE|LC_\w+|CC|CXX|FC|(?:C|CPP|CXX|F|LD)FLAGS|\w*_VERSION)=|(?:VIRTUAL_ENV|\w*(?:PATH|HOME|ROOT|_PREFIX))=[.:]*(?:\/|$))/;

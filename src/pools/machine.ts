@@ -66,7 +66,7 @@ export function isStarting({ state }: Pick<PoolMachine, 'state'>): boolean {
   return state === 'requested' || state === 'starting';
 }
 
-/** A machine that lasts this long after joining has proved that its pool works. So has one that `hasWorked`. */
+/** A machine proves that its pool works by lasting this long after it has joined, or earlier by `hasWorked`. */
 export const PROVEN_MS = 60_000;
 
 export const MACHINE_NAME = /^[a-z][a-z0-9-]{0,61}[a-z0-9]$/;
@@ -84,6 +84,7 @@ export function machineName(pool: string, random: Uint8Array): string {
 }
 
 /**
- * If a driver sets this variable to `true`, a worker whose jobs a signal has stopped exits as if TERM had killed it.
+ * A variable that drivers can set to `true`. If a signal then interrupts the worker's jobs, the worker exits as if TERM
+ * had killed it.
  */
 export const FAIL_IF_INTERRUPTED_VARIABLE = 'QUORATE_FAIL_IF_INTERRUPTED';

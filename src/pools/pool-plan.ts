@@ -91,7 +91,8 @@ export class PoolPlan {
 
   /** Decides on each machine, once the waiting jobs are packed. */
   conclude(): PoolDecision {
-    // Replacing outdated machines makes room by itself, without giving up all machines that work.
+    // Ignore `jobsWaitAtMax` while there are outdated machines. Replacing them makes room gradually, without giving up
+    // all machines that work.
     this.jobsWaitAtMax &&= !this.bins.some(({ machine }) => this.#isOutdated(machine));
     const kept = this.#chooseKept();
     const removed = new Map(this.#retired);
@@ -120,7 +121,7 @@ export class PoolPlan {
     const { runner, requestedAt, state } = machine;
     if (reason !== null) this.#retired.set(machine, reason);
     else if (runner?.condition === 'usable') {
-      // Only a manager can cancel a drain.
+      // Only a manager can cancel a drain, so without one the machine does not count as capacity.
       if (state === 'draining' && this.pool.manager === null) return;
       const { id, free, attemptsLeft } = runner;
       this.bins.push({ plan: this, machine, runner: id, free, attemptsLeft, isNeeded: false });
@@ -184,7 +185,8 @@ export class PoolPlan {
   #chooseKept(): ReadonlySet<Bin> {
     const { settings, state } = this.pool;
     const kept = new Set(this.bins.filter(({ isNeeded, machine }) => isNeeded || isWorking(machine)));
-    // Idle machines that the waiting jobs cannot use must make way for new ones.
+    // Keep no spare machines if jobs wait at the maximum: idle machines that the jobs cannot use must make way for
+    // new ones.
     if (state === 'deleting' || this.jobsWaitAtMax) return kept;
     if (settings.periods.length > 0) this.#decideAgainAt(this.#now - (this.#now % MINUTE_MS) + MINUTE_MS);
     const least = Math.max(settings.min, this.#sizeFor(kept));
@@ -205,8 +207,8 @@ export class PoolPlan {
   }
 
   /**
-   * Returns the number of machines for the load of these bins plus spare room. Random load varies by about its square
-   * root.
+   * Returns the number of machines for the load of these bins plus spare room. The spare room grows with the square
+   * root of the load, because random load fluctuates by about that much.
    */
   #sizeFor(bins: ReadonlySet<Bin>): number {
     const { machine, spareFactor } = this.pool.settings;

@@ -31,7 +31,7 @@ export interface Pool {
   readonly manager: { readonly node: NodeId; readonly epoch: number } | null;
   /**
    * The pool's last failure, or null once a machine has proved that the pool works. Users see the result of
-   * `problemOf`.
+   * `currentPoolProblem`.
    */
   readonly problem: PoolProblem | null;
   /** How its machines differ from its settings, while that keeps a job waiting. Other jobs can still use the pool. */
@@ -138,8 +138,8 @@ export interface PoolUse {
 }
 
 /**
- * Returns the log index of the last change of a pool's settings, which no later pool of that name repeats. A pool that
- * was set without `conditionalChanges` has only its revision, which is below every later index.
+ * Returns the log index of the last change of a pool's settings, which is unique even if the pool is recreated. A pool
+ * that was set without the feature `conditionalChanges` has only its revision, which is below every later index.
  */
 export function indexOfPool({ index, revision }: Pool): number {
   return index ?? revision;

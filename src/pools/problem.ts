@@ -8,7 +8,7 @@ const LATE = {
   starts: 2,
   leastStartMs: 3 * 60_000,
   mostStartMs: 15 * 60_000,
-  /** A stopping machine must be gone within this time, or within the next one if its stop has failed. */
+  /** A stopping machine must be gone within this time, or within `failedStopMs` if its stop has failed. */
   stopMs: 5 * 60_000,
   failedStopMs: 60_000,
 } as const;
@@ -18,7 +18,7 @@ export const NOT_STOPPED = 'not stopped yet';
 
 /**
  * Returns the last failure that the manager has recorded, or else a problem for the machine that has been late for
- * longest. The latter follows from the time alone, so it covers every cause, even a manager that does nothing.
+ * longest. Lateness follows from the time alone, so it covers every cause, even a manager that does nothing.
  * @param machines all machines of the pool
  */
 export function currentPoolProblem(pool: Pool, machines: readonly PoolMachine[], now: Timestamp): PoolProblem | null {

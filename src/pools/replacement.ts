@@ -9,7 +9,10 @@ const REPLACED_SHARE = 0.25;
 const STEP_MS = 10_000;
 /** The least time for which an outdated machine drains, even if jobs wait for its room. */
 const LEAST_DRAIN_MS = 5 * 60_000;
-/** This long after an edit, one machine at a time is replaced even if many are starting, as they always do in some pools. */
+/**
+ * This long after an edit, at least one machine at a time is replaced even if many are starting. Otherwise a pool that
+ * is always starting machines would never replace any.
+ */
 const OVERDUE_MS = 30 * 60_000;
 
 export interface ReplacementInput {
@@ -32,7 +35,8 @@ export interface ReplacementInput {
  */
 export function nextReplacement(input: ReplacementInput): readonly MachineInput[] | 'try' {
   const { pool, edit, machines, serving, planned, obstacle, hasPassed } = input;
-  // Draining beside a long job would only leave the rest of the machine unused.
+  // Skip machines with a job that began before the edit or their last change of state. Draining a machine during a long
+  // job would only leave the rest of it unused.
   const due = serving
     .filter(({ runner, changedAt = 0 }) => (runner?.busySince ?? Infinity) > Math.max(edit.at, changedAt))
     .toReversed();

@@ -205,7 +205,8 @@ const DEPTH_MAX = 16;
 
 /** @throws Rejection `invalidRequest`, `unknownField` */
 export function checkPoolFile(value: unknown): PoolFile {
-  // Templates are free in form, and all text may become an argument of a program.
+  // The schema does not look into templates, and any text may become an argument of a program. So check the depth and
+  // the text of every value here.
   expectEach(value, [], 'is nested too deeply', (_, depth) => depth <= DEPTH_MAX);
   const file = checkInput(poolFileSchema, value, (issues) => misspeltField(poolFileSchema, issues));
   const isText = (part: unknown): boolean => typeof part !== 'string' || text.safeParse(part).success;
@@ -246,7 +247,7 @@ export function toPoolSettings(file: PoolFile): PoolSettings {
     spare,
     periods: file.periods.map(toPeriod),
     spareFactor: file.spareFactor,
-    // A job that leaves Slurm's queue loses its place in it.
+    // The defaults for Slurm are longer, because a machine that is given up loses its place in Slurm's queue.
     idleMs: parseDuration(file.idleTime ?? (driver.kind === 'slurm' ? '5m' : '1m')),
     startTimeoutMs: parseDuration(file.startTimeout ?? (driver.kind === 'slurm' ? '1d' : '10m')),
     ...(lifetime !== undefined && { lifetimeMs: parseDuration(lifetime) }),
@@ -279,7 +280,7 @@ export function toPoolFile(settings: PoolSettings): PoolFile {
     ...(projects && { projects: [...projects] }),
     min,
     max,
-    // The default must follow a `max` that is raised in a copy of this file.
+    // Omit a default `maxStarting`, so that it follows `max` if a user raises `max` in a copy of this file.
     ...(maxStarting !== defaultStarting(max) && { maxStarting }),
     spare,
     periods: settings.periods.map(({ days, from, to, ...rest }) => ({

@@ -2,7 +2,10 @@ import type { Identity } from '../access/auth.ts';
 import { allows, onlyNamedProject, type Scope } from '../access/grants.ts';
 import { DEFAULT_NAME } from '../jobs/plan.ts';
 
-/** The scopes of requests that may leave out their project. Lists that name none show all that the caller may read. */
+/**
+ * The scopes of the requests that use the default project if they name none. The scopes for lists are not included,
+ * because a list without a project shows everything that the caller may read.
+ */
 const NAMING_SCOPES: readonly Scope[] = ['jobs:write', 'blobs:read', 'blobs:write', 'secrets:write'];
 
 /** The name of something that belongs to a project. Other projects may use the same name. */
@@ -13,7 +16,8 @@ export interface ScopedName {
 }
 
 /**
- * Returns the project of a request that names none: that of the calling job, or the only one that the token names. It
+ * Returns the project of a request that names none. A job gets its own project. A token gets the only project that it
+ * names, or `default` if it names none or several, or has one of the `NAMING_SCOPES` in the whole cluster. The result
  * is the same for all requests of a token, so that the token finds what it has stored.
  */
 export function defaultProject(identity: Identity): string {
@@ -22,7 +26,7 @@ export function defaultProject(identity: Identity): string {
   return onlyNamedProject(identity) ?? DEFAULT_NAME;
 }
 
-/** Adds the default project of the caller to a spec or request that names none. `default` remains implied. */
+/** Adds the default project of the caller to a spec or request that names none. The project `default` is not added. */
 export function withDefaultProject<Given extends { readonly project?: string | undefined }>(
   identity: Identity,
   given: Given,

@@ -7,10 +7,10 @@ export interface Constraint {
   readonly values: readonly string[];
 }
 
-/** The label in which the runner of a member has its id. */
+/** The label that holds the id of a member's runner. */
 export const RUNNER_LABEL = 'runner.id';
 
-/** The label in which a worker of an earlier version has the highest cluster level that it supports. */
+/** The label that holds the highest cluster level that a worker of an earlier version supports. */
 export const LEVEL_LABEL = 'quorate.level';
 
 /** The labels that say what a machine is, with other common names for their values. */

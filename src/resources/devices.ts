@@ -14,7 +14,7 @@ export interface Device {
   readonly cdi?: string | number;
   /** Identifies a device of `--adb-server` instead of `env`, because a phone may be connected in several ways. */
   readonly hardware?: string;
-  /** Why the devices of its adb server cannot be guarded, so that isolated jobs get none of them. */
+  /** Why other jobs cannot be kept away from the devices of its adb server. If set, isolated jobs get none of them. */
   readonly exposure?: string;
 }
 
@@ -22,7 +22,7 @@ export interface Device {
 export type AssignedDevice = Pick<Device, 'kind' | 'labels'>;
 
 export interface OfferedDevice extends AssignedDevice {
-  /** The project whose apps or files may be left on it, so that it refuses the isolated jobs of all others. */
+  /** The project whose apps or files may be left on the device. Isolated jobs of other projects do not get it. */
   readonly keptFor?: string;
 }
 
@@ -32,12 +32,13 @@ export const ASSIGNED_LABEL = 'device/assigned';
 export const GPU_KIND = '';
 /** The kind of the devices of `--adb-server`. */
 export const ANDROID_KIND = 'android';
-/** A runner has this label, with the value `yes`, while these devices have an `exposure`. */
+/** A runner has this label, with the value `yes`, while its Android devices have an `exposure`. */
 export const EXPOSED_LABEL = 'android.exposed';
-/** The text by which an explanation says that a runner's devices are exposed. */
+/** The constraint that an explanation shows as unmet if a runner's devices are exposed. */
 export const NOT_EXPOSED = `${EXPOSED_LABEL} != yes`;
 /** How an explanation names the devices that are not kept for another project. */
 export const WITHOUT_LEFTOVERS = 'without apps or files of another project';
+/** The section of the manual on connecting devices so that other jobs cannot reach them. */
 export const DEVICE_SET_UP = 'docs/guides/isolation.md#keep-teams-apart';
 export const DEVICES_WITHHELD = `isolated jobs get no Android devices of a machine where an emulator, a device or the adb server is open to other jobs: connect them as in ${DEVICE_SET_UP}`;
 
@@ -46,7 +47,10 @@ export interface DeviceRequest {
   readonly kind: string;
   readonly count: number;
   readonly among: readonly Device[];
-  /** These devices come and go, so `among` is only valid now. Runner processes know it from `runnerAdbRelay` on. */
+  /**
+   * Set if the devices can connect and disconnect at any time, so that `among` is only a snapshot. Runner processes
+   * know this field from the feature `runnerAdbRelay` on.
+   */
   readonly transient?: true;
   /**
    * The devices that the cluster has chosen. If absent, any will do. Runner processes know this field from
@@ -59,6 +63,7 @@ export function deviceId({ env }: Device): string {
   return JSON.stringify(Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+/** Returns a key for the physical device: its `hardware`, else its Android serial number, else its `deviceId`. */
 export function hardwareOf(device: Device): string {
   return device.hardware ?? device.env['ANDROID_SERIAL'] ?? deviceId(device);
 }
@@ -133,6 +138,7 @@ export function keptLabelName(kind: string, index: number): string {
   return `${labelName(kind, index)}/kept-for`;
 }
 
+/** Returns the custom resources that these devices provide: one unit of its kind for each device. */
 export function deviceAmounts(devices: readonly Device[]): Resources['custom'] {
   const byKind = Map.groupBy(devices, ({ kind }) => kind);
   return Object.fromEntries(byKind.entries().map(([kind, { length }]) => [kind, toMilli(length)]));

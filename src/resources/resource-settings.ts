@@ -16,6 +16,7 @@ const device = text
     return parsed ?? z.NEVER;
   });
 
+/** The schema of a machine's declared devices. Each is written as `KIND,LABEL=VALUE,env.VARIABLE=VALUE`. */
 export const devices = z
   .array(device)
   .max(LIMITS.devices, `must be at most ${LIMITS.devices} devices (devices)`)
@@ -24,7 +25,7 @@ export const devices = z
     when: ({ issues }) => issues.length === 0,
   });
 
-/** Custom resources that are only counted. */
+/** The schema of a machine's custom resources that are plain amounts, without devices behind them. */
 export const resources = z
   .record(identifier, z.coerce.number<string | number>(AMOUNT).positive(AMOUNT).max(1_000_000_000))
   .refine(

@@ -9,14 +9,16 @@ export interface Resources {
   readonly custom: Readonly<Record<string, number>>;
 }
 
+/** An empty set of custom resources. `fits`, `add` and `subtract` have a fast path for this object. */
 export const NO_CUSTOM: Resources['custom'] = Object.freeze({});
 
+/** No resources at all. */
 export const ZERO: Resources = { cpuMilli: 0, memoryBytes: 0, gpu: 0, diskBytes: 0, custom: NO_CUSTOM };
 
 /** Enough of every custom resource, whatever its name. */
 const PLENTY_OF_CUSTOM: Resources['custom'] = Object.freeze({});
 
-/** More than any job demands. */
+/** Unlimited resources, into which every job fits. */
 export const PLENTY: Resources = {
   cpuMilli: Number.MAX_SAFE_INTEGER,
   memoryBytes: Number.MAX_SAFE_INTEGER,

@@ -4,20 +4,20 @@ import type { Resources } from './resources.ts';
 /** What a worker needs of its machine besides what it offers to jobs. */
 
 /**
- * The variable with the disk usage, as a size, above which a worker's machine is ended although its file system has
- * more space.
+ * The environment variable that tells a worker its disk limit, as a size. A machine that uses more is terminated, even
+ * if its file system has space left.
  */
 export const DISK_LIMIT_VARIABLE = 'QUORATE_DISK_LIMIT';
 
-/** The cache gets one byte for this many that jobs get. */
+/** The ratio of the disk space for jobs to the disk space for the worker's cache. */
 const JOB_BYTES_PER_CACHED = 4;
 
-/** A small machine reserves at most this part of itself. */
+/** The largest fraction of a machine's memory or disk that its worker reserves. It matters only on small machines. */
 const RESERVE_PART_MAX = 1 / 3;
 
 /**
- * Returns what to request from an engine so that the worker can offer this much. An amount of 0 is not declared, and
- * stays 0.
+ * Returns what to request from an engine so that the worker can offer `offered` to jobs. An amount of 0 means
+ * unspecified, and stays 0.
  */
 export function withWorkerReserve(offered: Resources): Resources {
   const { memoryBytes, diskBytes } = offered;

@@ -11,7 +11,7 @@ import type { JobSpec } from '../jobs/spec.ts';
  * leader computes the times and sends them in commands; this code does not interpret cron expressions.
  */
 
-/** What a firing does while a job of an earlier one is not final. The names are those of Temporal. */
+/** What a firing does while the job of an earlier firing is not final. The names follow Temporal's overlap policies. */
 export const OVERLAPS = ['skip', 'bufferOne', 'cancelOther', 'allowAll'] as const;
 export type Overlap = (typeof OVERLAPS)[number];
 
@@ -30,7 +30,7 @@ export interface ScheduleSettings {
 /** When a schedule fires next. */
 export type Timing =
   | { readonly state: 'paused' }
-  /** The leader still has to compute the first time after this one. */
+  /** The leader still has to compute the first firing time that follows `after`. */
   | { readonly state: 'unplanned'; readonly after: Timestamp }
   | { readonly state: 'planned'; readonly at: Timestamp }
   /** The cron expression has no further time, or is no longer valid. */
@@ -86,8 +86,8 @@ export interface Schedule extends ScheduleSettings {
   /** The latest firings, the newest last. */
   readonly firings: readonly Firing[];
   /**
-   * The times for which the schedule had already fired when the time of the log was set back to before them. They are
-   * not fired again.
+   * The due times that have already fired, but lie in the future again because the cluster's clock was set back. They
+   * are not fired a second time.
    */
   readonly firedEarly?: readonly Timestamp[];
   readonly lastError: { readonly at: Timestamp; readonly code: RejectionCode; readonly message: string } | null;
@@ -151,6 +151,7 @@ export function planNext(schedule: Schedule, next: Timestamp | null, now: Moment
   return { ...schedule, timing, index: now.index };
 }
 
+/** Records why the next time cannot be computed, and stops the schedule by setting its timing to `over`. */
 export function failToPlan(schedule: Schedule, code: RejectionCode, message: string, now: Moment): Schedule {
   return { ...planNext(schedule, null, now), lastError: { at: now.at, code, message } };
 }

@@ -1,5 +1,5 @@
 // What the replicated state knows about the cluster's bucket (docs/internals/formats.md#the-bucket). The state does not
-// list blobs. It orders the objects that describe the catalog, so that every member can build the same one.
+// list blobs. It orders the objects that describe the catalog, so that every member builds the same catalog.
 import type { Timestamp } from '../base/time.ts';
 
 /** The project and name under which the bucket's credentials are encrypted. No real project begins with a blank. */
@@ -22,9 +22,9 @@ export interface BucketRecord {
   readonly spaceBytes: number;
   /** The id of the cluster that was first given the bucket. */
   readonly origin: string;
-  /** The cluster that may write. A recovered one has another id, and only reads until the bucket is set again. */
+  /** The cluster that may write. A recovered cluster has another id, and only reads until the bucket is set again. */
   readonly clusterId: string;
-  /** When the latest round of collection began: see `JournalView`. The value never decreases. */
+  /** When the latest round of garbage collection began: see `JournalView`. The value never decreases. */
   readonly round: Timestamp;
   /** The position of the latest segment, or 0. */
   readonly position: number;
@@ -57,9 +57,9 @@ export interface Checkpoint {
 /** The journal as a member reads it from the state. */
 export interface JournalView {
   /**
-   * When the latest round of collection began. Each object has the round in which its upload began as a part of its id.
-   * The state refuses to refer to an object whose round is more than `bucketUploadMs` before the latest one, so such an
-   * object can be deleted if nothing refers to it yet.
+   * When the latest round of garbage collection began. The id of each object contains the round in which its upload
+   * began. The state refuses new references to an object whose round is more than `bucketUploadMs` before the latest
+   * round. An unreferenced object of that age can therefore be deleted safely.
    */
   readonly round: Timestamp;
   readonly checkpoint: Checkpoint | null;

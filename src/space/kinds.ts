@@ -5,7 +5,7 @@ import { CACHE_SPACE, type ContentName, IMAGE_SPACE, PIPELINE_SPACE, TEST_RUN_SP
  * Blobs of these kinds are evicted one by one.
  * - `outputs`: the output files of jobs, until their retention ends.
  * - `logs`: the logs of jobs, the events of builds and the plans of pipelines.
- * - `buildCache`: blobs without a time to keep them, such as those of Bazel and the inputs of earlier jobs.
+ * - `buildCache`: blobs without a retention, such as Bazel's blobs and the inputs of earlier jobs.
  */
 export const BLOB_KINDS = ['outputs', 'logs', 'buildCache'] as const;
 export type BlobKind = (typeof BLOB_KINDS)[number];
@@ -14,11 +14,13 @@ export type BlobKind = (typeof BLOB_KINDS)[number];
 export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 
-/** The kinds of names that unfinished work can hold: a job holds its image, and a test run its results. */
+/** The `NAME_KINDS` that unfinished work protects from deletion: a job holds its image, and a test run its results. */
 export const HOLDABLE_KINDS: readonly string[] = ['testResults', 'replacedImages'] satisfies NameKind[];
 
+/** A kind of content that gives way when a store is full. */
 export type SpaceKind = BlobKind | NameKind;
 
+/** The namespace (`ContentName.space`) that holds the names of each kind. */
 export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {
   caches: CACHE_SPACE,
   sources: PIPELINE_SPACE,
@@ -29,11 +31,13 @@ export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {
 type KindOfNameFields = Pick<ContentName, 'space' | 'name' | 'digest' | 'replaced'>;
 
 /**
- * Returns the kind by which a name gives way, or null for a lasting name, which stays until it expires or is deleted.
+ * Classifies named content for eviction. Returns null for lasting content, which stays until its name expires or is
+ * deleted.
  */
 export function kindOfName({ space, name, digest, replaced }: KindOfNameFields): NameKind | null {
   if (space === IMAGE_SPACE && replaced !== true) return null;
-  // Pipelines name their content by its digest. Any other name in their space was chosen by a tool, which relies on it.
+  // Pipelines name their content by its digest. Any other name in their space was chosen by a tool that relies on it,
+  // so that name must not give way.
   if (space === PIPELINE_SPACE && name !== digest) return null;
   return NAME_KINDS.find((kind) => SPACE_OF_KIND[kind] === space) ?? null;
 }
@@ -45,8 +49,8 @@ export function isNameKind(kind: string): kind is NameKind {
 /**
  * What the space of a member is used for, besides the kinds that give way.
  * - `work`: what unfinished jobs, schedules and running pipelines need.
- * - `lasting`: images and other content with a lasting name.
- * - `expired`: outputs and logs whose time is over.
+ * - `lasting`: lasting content, such as images with a tag.
+ * - `expired`: outputs and logs whose retention has ended.
  */
 export type UsageKind = SpaceKind | 'work' | 'lasting' | 'expired';
 
@@ -58,7 +62,7 @@ export interface SpaceUsage {
   /** When the blobs were counted, in milliseconds since the epoch. */
   readonly countedAt: number;
   /**
-   * The parts of `bytes`. `work`, `lasting` and the kinds of names are estimates: their content may overlap, and is
+   * The parts of `bytes`. `work`, `lasting` and the `NAME_KINDS` are estimates: their content may overlap, and is
    * counted for the whole cluster. The project `NO_PROJECT` has what tokens for the whole cluster have uploaded.
    */
   readonly parts: readonly { readonly project: string; readonly kind: UsageKind; readonly bytes: number }[];

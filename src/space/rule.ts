@@ -1,5 +1,5 @@
 // The rule for space: what gives way when a store is full. The manual states it in docs/guides/files.md#space.
-// What unfinished work needs and what has a lasting name is never offered to this rule.
+// Lasting content, and content that unfinished work needs, are never candidates.
 import { Shares } from '../base/shares.ts';
 import { isInProject } from '../projects/project-settings.ts';
 import type { SpaceKind } from './kinds.ts';
@@ -11,7 +11,7 @@ import type { SpaceKind } from './kinds.ts';
  */
 export type Age = 'expired' | 'usual' | 'recent' | 'arriving';
 
-/** What a project has of one kind and age. When a holding loses bytes, its oldest content goes. */
+/** A holding: all of a project's content of one kind and age. Within a holding, the oldest content is evicted first. */
 export interface SpaceHolding {
   readonly project: string;
   readonly kind: SpaceKind;
@@ -29,14 +29,17 @@ export interface SpaceLoss<Held extends SpaceHolding = SpaceHolding> {
 export interface Pressure {
   /** The number of bytes to free. */
   readonly bytes: number;
-  /** The part of `bytes` that is needed now. Recent content within its protected part gives way only for this. */
+  /**
+   * The part of `bytes` that must be freed now. As long as recent content stays within `RECENT_PART` of the store, it
+   * gives way only to free this amount.
+   */
   readonly least: number;
   readonly capacityBytes: number;
   /** The limit `storage` in bytes, for each project that has one. */
   readonly quotas: ReadonlyMap<string, number>;
 }
 
-/** Recent content may take this part of a store. Otherwise a flood of uploads would displace everything else. */
+/** The fraction of a store up to which recent content is protected. Without a cap, uploads could displace all else. */
 const RECENT_PART = 1 / 2;
 
 /**

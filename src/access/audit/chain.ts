@@ -34,8 +34,8 @@ export function hashAuditEntry(entry: Omit<AuditEntry, 'hash'>): string {
 }
 
 /**
- * Checks all chains from their ends to their beginnings, so that entries which are added or removed meanwhile do not
- * matter.
+ * Verifies the hashes of the audit log. Each chain is checked from its newest entry to its oldest, so that entries
+ * which are added or removed during the check do not matter.
  */
 export class AuditCheck {
   readonly #chains: Readonly<Record<AuditChain, ChainCheck>>;

@@ -3,8 +3,8 @@ import type { TokenId } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 
 /**
- * Entries are in several chains, each with its own limit, so that nobody can remove the important ones by causing many
- * others.
+ * The hash chains of the audit log. Each chain has its own limit, so that nobody can push out important entries by
+ * causing many unimportant ones.
  * - `settings`: changes that need rights in the whole cluster, such as those of tokens, members and queues.
  * - `access`: commands in running jobs, exchanged identity tokens, backups and the like.
  * - `secrets`: changes of secrets, and the jobs that received them.
@@ -17,9 +17,13 @@ export type AuditChain = (typeof AUDIT_CHAINS)[number];
 export const AUDIT_OBJECTS_MAX = 64;
 
 const NONE: AuditEnd = { number: 0, hash: '' };
+/** The ends of the chains of an empty audit log. */
 export const NO_AUDIT: AuditEnds = ofEachChain(() => NONE);
 
-/** The entry of a refused request has a word of its path as its kind. These words differ from the kind itself. */
+/**
+ * The entry of a refused request records a word of the request's path as its `kind`. This table translates the words
+ * that are not an `AuditKind` themselves.
+ */
 const KINDS_OF_WORDS: ReadonlyMap<string, AuditKind> = new Map([
   ['*', 'name'],
   ['_catalog', 'name'],
@@ -51,7 +55,7 @@ const DENIALS: readonly RejectionCode[] = [
 
 const NUMBER = /^\d{1,15}$/;
 
-/** The kinds of objects that entries of the audit log concern. `service` is one of gRPC. */
+/** The kinds of objects that entries of the audit log concern. `service` means a gRPC service. */
 export const AUDIT_KINDS = [
   'audience',
   'audit',
@@ -151,7 +155,7 @@ export function compareEntries(a: AuditEntry, b: AuditEntry): number {
   return a.index - b.index || AUDIT_CHAINS.indexOf(a.chain) - AUDIT_CHAINS.indexOf(b.chain) || a.number - b.number;
 }
 
-/** Returns the name of a kind of object that is the same for allowed and for refused requests. */
+/** Normalises the `kind` of an entry, so that allowed and refused requests for an object have the same kind. */
 export function canonicalKind(kind: string): string {
   return KINDS_OF_WORDS.get(kind) ?? kind;
 }

@@ -61,7 +61,7 @@ export interface EndpointCommandContext {
   /** A new UUID, which sorts by its creation time. */
   readonly newId: () => string;
   /**
-   * Returns null unless the client sent an Idempotency-Key. `request` distinguishes a repetition from another request
+   * Returns null unless the client sent an Idempotency-Key. `request` distinguishes a retry from a different request
    * with the same key.
    */
   readonly idempotencyOf: (request: unknown) => Idempotency | null;
@@ -69,7 +69,7 @@ export interface EndpointCommandContext {
   readonly seal: (secret: Pick<Secret, 'project' | 'name'>, value: string) => string;
 }
 
-/** What an answer may show besides the replicated records. */
+/** The context in which an endpoint's `answer` reads the state: the log index, the command's result and the caller. */
 export interface StateMoment {
   /** The log index of the state. */
   readonly index: number;

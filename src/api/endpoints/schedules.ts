@@ -149,6 +149,7 @@ export function toSettings({
   };
 }
 
+/** The settings that a new schedule gets for the fields that its request omits. */
 export const DEFAULT_SETTINGS = {
   timeZone: DEFAULT_TIME_ZONE,
   overlap: 'skip',

@@ -62,6 +62,7 @@ export function numberIn<Schema extends z.ZodType<unknown, number>>(schema: Sche
   return z.coerce.number<string | number>().pipe(schema);
 }
 
+/** The query of a conditional change (compare-and-set) of an object's settings. */
 export const changeQuery = z.strictObject({
   ifIndex: numberIn(count)
     .optional()
@@ -168,10 +169,10 @@ export const idempotencyKey = z
   .regex(/^[\x21-\x7e]+$/, 'must be visible ASCII')
   .optional();
 
-/** The header of requests that a client may repeat. */
+/** The header `Idempotency-Key`, which lets a client retry a request safely. */
 export const keyHeaders = z.object({ 'idempotency-key': idempotencyKey });
 
-/** The field `project` of a query or body that is about one project. Filters are optional fields instead. */
+/** The field `project` of a query or body that is about one project. It has a default, unlike a filter by project. */
 export const projectField = identifier
   .default(DEFAULT_NAME)
   .describe(

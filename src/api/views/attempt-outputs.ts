@@ -14,8 +14,8 @@ export type AttemptOutputs = { readonly outputs: AttemptView['outputs'] } & (
 );
 
 /**
- * Returns the outputs of an attempt, together with a rejection if they are not its result. The view of a job alone does
- * not distinguish these cases.
+ * Returns the outputs of an attempt, with a rejection if the attempt has not ended or its outputs were not kept. The
+ * field `outputs` alone does not distinguish these cases from an attempt without outputs.
  * @param wanted the number of the attempt; default: the last, which is the result only once the job has ended
  */
 export function attemptOutputs({ id, attempts, finalAt }: JobView, wanted?: number): AttemptOutputs {
@@ -30,7 +30,7 @@ export function attemptOutputs({ id, attempts, finalAt }: JobView, wanted?: numb
 }
 
 function mayHaveLostOutputs({ state, reason, startedAt, exitCode, signal }: AttemptView): boolean {
-  // The reason of a preempted attempt replaces the one that its runner reported.
+  // A preemption replaces the reason that the runner reported, so it may hide `OUTPUTS_NOT_KEPT`.
   if (state === 'lost' || state === 'preempted' || reason?.includes(OUTPUTS_NOT_KEPT)) return true;
   const isStopped = state === 'cancelled' || state === 'timedOut';
   // Without an exit code or a signal, no runner has seen the end of the command and collected its files.

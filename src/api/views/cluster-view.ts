@@ -53,7 +53,7 @@ export const warningView = z.object({
 export type WarningView = Wire<typeof warningView>;
 
 export const adviceView = warningView.extend({ code: z.enum(['rootJobs']) });
-/** How the cluster could be set up more safely. Clients of version 0.1 do not expect these codes among the warnings. */
+/** Advice for a safer set-up. It is not among the warnings, where clients of version 0.1 do not expect its codes. */
 export type AdviceView = Wire<typeof adviceView>;
 
 export const nodeWarningView = z.object({
@@ -61,7 +61,7 @@ export const nodeWarningView = z.object({
   detail: z.string(),
   member: z.string().describe('The member that reports the warning.'),
 });
-/** A warning that a member omits something that it was configured to do, or does it less safely. */
+/** A warning that a member cannot follow its configuration fully or safely, such as a limit that it cannot enforce. */
 export type NodeWarningView = Wire<typeof nodeWarningView>;
 
 export const clusterView = z

@@ -3,7 +3,7 @@ import type { PipelineView, TestRunView } from './generated-layer-types.ts';
 import type { MachineStatusView, PoolStatusView } from './pool-view.ts';
 import type { GroupView, MemberView, QueueView, RunnerView } from './views.ts';
 
-/** The kinds of events that are sent by default. Others are sent only on request, because programs rely on that. */
+/** The kinds of events that are sent by default. Programs rely on this list, so other kinds must be requested. */
 export const DEFAULT_EVENT_KINDS = ['job', 'group', 'queue', 'runner', 'member'] as const;
 /** The kinds of events that a layer filters and converts to views. */
 export const LAYER_EVENT_KINDS = ['pipeline', 'testRun'] as const;

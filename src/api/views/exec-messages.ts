@@ -63,7 +63,7 @@ const connectToPort = z.strictObject({ type: z.literal('connect'), port: tcpPort
 /** The first message of the client. */
 export const execStart = z.discriminatedUnion('type', [startCommand, connectToPort]);
 
-/** The other messages of the client. */
+/** The text messages that the client may send after `execStart`. */
 export const execControl = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('resize'), ...terminalSize }),
   z.strictObject({ type: z.literal('endOfInput') }),

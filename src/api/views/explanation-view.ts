@@ -195,7 +195,7 @@ export const explanationView = z
     forTurn.extend(waiting),
     queued,
   ])
-  // Readers of the OpenAPI document find the state, which all forms have, without looking into each.
+  // Declare `state` on the union itself, so that readers of the OpenAPI document need not look into each variant.
   .meta({
     id: 'Explanation',
     type: 'object',

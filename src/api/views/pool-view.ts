@@ -114,7 +114,7 @@ export function seesPool(rights: Rights, { settings: { projects } }: Pool): bool
   return projects === undefined || visibleOf(rights, projects).length > 0;
 }
 
-/** Returns those of a pool's projects, or the parts of its patterns, in which the caller may read jobs. */
+/** Returns the intersection of a pool's project patterns with the projects in which the caller may read jobs. */
 function visibleOf(rights: Rights, projects: readonly string[]): string[] {
   if (allows(rights.scopes, 'jobs:read')) return [...projects];
   const own = (rights.grants ?? []).flatMap((grant) => (grant.scopes.includes('jobs:read') ? grant.projects : []));

@@ -125,7 +125,7 @@ export const platformView = z.object({
       'The pools that can add machines for the job. Pools that are paused or backing off count only if nothing else can run it.',
     ),
 });
-/** How many jobs of one kind the machines of one platform hold. */
+/** How many jobs with one spec can run at once on the machines of one operating system and architecture. */
 export type PlatformView = Wire<typeof platformView>;
 
 export function toPlatformView({ pools, ...platform }: PlatformCapacity): PlatformView {

@@ -80,7 +80,7 @@ export const grant = z
   })
   .meta({ title: 'Grant' });
 
-/** The terms of a token for hosted runners, which are not members of the cluster. */
+/** The settings of a token for hosted runners, which are not members of the cluster. */
 export const runnerTerms = z.strictObject({
   protocol: z.literal('gitlab').describe('The protocol of gitlab-runner.'),
   labels: z
@@ -106,7 +106,7 @@ export const runnerTerms = z.strictObject({
     .describe('How long a request for a job waits for one, in milliseconds.'),
 });
 
-/** The terms of a token with which the workers of a pool register. */
+/** The settings of a token with which the workers of a pool register. */
 export const workerTerms = z.strictObject({
   pool: pool.describe("The value of the workers' label `pool`."),
   projects: z
@@ -183,7 +183,7 @@ export const invitation = z
     command: z.string().describe('The command to run on the new machine.'),
   })
   .meta({ id: 'Invitation' });
-/** How another machine becomes a member. */
+/** A join token, and the command with which another machine uses it to become a member. */
 export type InvitationView = Wire<typeof invitation>;
 
 export function toTokenUsesView({ schedules, ofLayers, runners }: TokenUses): TokenUsesView {

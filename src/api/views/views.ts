@@ -31,7 +31,7 @@ export interface LogEvent {
   readonly data: Uint8Array;
   /** The position at which the log continues after this event. */
   readonly next?: LogReadPosition;
-  /** Marks an event without data, which follows the whole attempt if this stream was longer than what is kept. */
+  /** Marks an event without data that says that this stream was truncated. It follows all output of the attempt. */
   readonly truncated?: true;
 }
 
@@ -44,7 +44,7 @@ export interface LogReadPosition {
 
 /**
  * Returns whether a job is in a final state. This function is not beside the schemas, because the client uses it and
- * its bundle must not contain them.
+ * the client's bundle must not contain the schemas.
  */
 export function isFinalView(job: JobView): job is JobView & { readonly state: FinalState } {
   return job.finalAt !== null;

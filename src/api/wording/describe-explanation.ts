@@ -183,7 +183,7 @@ function describeOtherUnmet(queued: Queued): readonly string[] {
   return others.flatMap((unmet) => describeUnmet(unmet, 'ready runner') ?? []);
 }
 
-/** Describes the jobs that compete with this one. They matter only if this job is able to start. */
+/** Describes the jobs that compete with a queued job. They matter only if the queued job is able to start. */
 function describeCompetition({ ahead, lower, turn }: Queued): readonly string[] {
   return [
     ...(ahead === 0 ? [] : [`  ${formatCount(ahead, 'job')} ahead of it`]),
@@ -226,7 +226,7 @@ function describeLower({ preemptible, spared }: Queued['lower']): readonly strin
 }
 
 function describeShares({ queue, weight, queueShare, project, projectWeight, projectShare }: Queued['turn']): string {
-  // Earlier versions do not report the weight of the project.
+  // Earlier versions do not report the weight of the project, so assume the default of 1.
   const weightNote = (projectWeight ?? 1) === 1 ? '' : ` (weight ${projectWeight})`;
   return `queue ${queue} (weight ${weight}) uses ${formatShare(queueShare)} of the cluster, and project ${project} in it uses ${formatShare(projectShare)}${weightNote}`;
 }

@@ -127,7 +127,7 @@ export function formatAmount(resource: string, amount: number, rounding: 'up' | 
   if (amount < 1024) return formatSize(amount);
   const unit = 1024 ** Math.floor(Math.log2(amount) / 10);
   const sizeAt = (round: (tenths: number) => number): number => (round((10 * amount) / unit) * unit) / 10;
-  // A size such as 1.1GiB was rounded to whole bytes.
+  // A size such as 1.1GiB was rounded to whole bytes, so allow a difference of less than one byte.
   const isExact = Math.abs(sizeAt(Math.round) - amount) < 1;
   return formatSize(isExact ? amount : sizeAt(rounding === 'up' ? Math.ceil : Math.floor));
 }

@@ -9,7 +9,7 @@ export type JobForm = Readonly<
   Record<'command' | 'name' | 'project' | 'cpu' | 'memory' | 'image' | 'env' | 'more', string>
 >;
 
-/** Matches a word that a shell would only unquote, without expanding anything. */
+/** Matches a shell word without expansions, so that a shell would only remove its quotes. */
 const WORD = /(?:[\w@%+=:,./-]|'[^']*'|\\')+/g;
 /** Matches a command that begins with an assignment or a built-in command, and therefore needs a shell. */
 const NEEDS_SHELL = /^(\w+=|(\.|:|cd|eval|exec|exit|export|set|source|type|ulimit|umask)( |$))/;

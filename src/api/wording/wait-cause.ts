@@ -91,7 +91,7 @@ function isLasting(hold: QueueHold): boolean {
   return hold.kind === 'paused' || hold.wanted > hold.most;
 }
 
-/** Returns whether a pool starts machines for the job, or would if they were needed. */
+/** Returns whether a pool starts machines for the job, or would start them if they were needed. */
 export function isProviding({ outlook, starting, problem }: QueuedPoolView): boolean {
   if (outlook === 'unsuitable' || problem !== undefined) return false;
   return outlook === 'open' || outlook === 'notNeeded' || starting !== undefined;

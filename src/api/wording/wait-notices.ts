@@ -3,12 +3,13 @@ import { describeExplanation, withoutState } from './describe-explanation.ts';
 import { describeRemedy, remedyFor } from './remedy.ts';
 import { isBlocked } from './wait-cause.ts';
 
-/** The interval between two checks. A shorter wait causes no request. */
+/** The interval between two calls of `WaitNotices.check`. A job that starts sooner costs no request. */
 export const CHECK_EVERY_MS = 5_000;
 /** How long a delay must last before it is reported in a log, where ordinary queueing would be noise. */
 export const LOG_PATIENCE_MS = 30_000;
 /**
- * The interval between two explanations of one job grows to this many checks, because many clients may wait at once.
+ * The maximum backoff between two requests to explain one job, counted in checks. The backoff limits the load, because
+ * many clients may wait at once.
  */
 const INTERVAL_MAX_CHECKS = 3;
 /** The number of jobs that one check explains. The other jobs get their turn in later checks. */
@@ -122,7 +123,7 @@ export function describeNotice({ lines: [summary, ...details], next }: WaitNotic
 function reasonOf(explanation: ExplanationView): string | null {
   if (isBlocked(explanation)) return remedyFor(explanation)?.text.replaceAll(/ \d\S*|s\b/g, '') ?? 'blocked';
   if (explanation.state === 'waiting') return explanation.why;
-  // An assigned job starts within milliseconds, unless it needs something first, such as its image.
+  // An assigned job starts within milliseconds, so it counts as waiting only if it needs something, such as its image.
   return explanation.state === 'queued' || 'waitsFor' in explanation ? explanation.state : null;
 }
 

@@ -60,7 +60,7 @@ export interface RequestOptions {
   readonly idempotencyKey?: string | undefined;
   /**
    * When the request may be sent again. `always`: it is safe to repeat. `unsent`: only if it is certain that no node
-   * has received it. By default, POST and DELETE without an idempotency key are `unsent`.
+   * has received it. By default, POST, PATCH and DELETE without an idempotency key are `unsent`.
    */
   readonly repeat?: ApiRequest['repeat'];
   /** How long the node may take to respond, in addition to the usual timeout. */
@@ -131,7 +131,7 @@ export class Calls {
     const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
     const nextPoll = (longestMs: number): ApiRequest => {
       const waitsMs = Math.round(Math.min(longestMs, Math.max(0, endsAt - performance.now())));
-      // Both endpoints have the same parameters.
+      // The cast is safe, because both endpoints have the same parameters.
       return toRequest(name as 'GET /v1/jobs/:id/wait', {
         params: { id },
         query: { timeout: `${waitsMs}ms` },
@@ -176,7 +176,8 @@ export class Calls {
   /** Works like `bytes`, but skips the bytes before the offset. */
   async bytesFrom<Name extends BytesEndpoint>(offset: number, name: Name, ...request: RequestOf<Name>): Promise<Bytes> {
     const sent = toRequest(name, ...request);
-    // The range begins one byte earlier, because an empty range is refused. A proxy may ignore the range.
+    // The range begins one byte earlier, because an empty range is refused. If a proxy ignores the range, the status is
+    // not 206, and we skip the bytes ourselves.
     const range = offset > 0 && { range: `bytes=${offset - 1}-` };
     const headers = { ...sent.headers, accept: 'application/octet-stream', ...range };
     const response = await this.transport.send({ ...sent, headers }, (answer) => answer);
@@ -199,8 +200,8 @@ export class Calls {
   }
 
   /**
-   * Finds out whether a download broke because of its token. A node cuts a download whose token has ended, because a
-   * stream of bytes has no place for an error.
+   * Finds out whether a download broke because of its token. When a token expires or is revoked, the node just closes
+   * the connection, because a stream of bytes cannot carry an error.
    * @throws ApiError if the token is no longer valid
    */
   async #expectValidToken(signal: AbortSignal | undefined): Promise<void> {
@@ -242,7 +243,7 @@ function fillPath(path: string, params: AnyRequest['params'] = {}): string {
   return path.replaceAll(/:(\w+)|\*/g, (part, name?: string) => {
     // An undefined id becomes the text "undefined", because an empty one would address the whole list.
     if (name !== undefined) return encodeURIComponent(checkedForUrl(name, String(params[name])));
-    // The rest of the path keeps its slashes.
+    // The wildcard `*` stands for a whole path, so encode each component and keep the slashes.
     return checkedForUrl('path', params[part] ?? '')
       .split('/')
       .map(encodeURIComponent)
@@ -263,8 +264,9 @@ function formatQuery(fields: Query = {}): string {
 }
 
 /**
- * Returns the value unless it has an unpaired surrogate, which a URL would turn into another character before the node
- * could refuse it.
+ * Returns the value unchanged if it can be encoded in a URL.
+ * @throws TypeError for an unpaired surrogate, which a URL would turn into another character before the node could
+ * refuse it
  */
 function checkedForUrl(name: string, value: string): string {
   if (/\p{Cs}/u.test(value)) throw new TypeError(`${name} must not contain an unpaired surrogate`);

@@ -48,7 +48,7 @@ export function foreignAnswer(host: string, status: number): string {
   return `a proxy or another server at ${host} answered with ${status} instead of a node: ${cause}`;
 }
 
-/** Returns whether a proxy has answered as an ingress does while its routes are being replaced. */
+/** Returns whether a proxy has answered with 403 or 404, as an ingress does while its routes are being replaced. */
 export function isMisrouted(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'badAnswer' && [403, 404].includes(error.status);
 }

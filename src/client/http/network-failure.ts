@@ -44,6 +44,7 @@ const HANDSHAKE: Readonly<Record<string, { readonly reason: string; readonly nex
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_HTTPS,
 };
 
+/** The `reason` of a request that has timed out. */
 export const TIMED_OUT = 'timed out waiting for a response';
 
 const LOST: Readonly<Record<string, string>> = {

@@ -74,13 +74,13 @@ export interface ApiRequest {
 }
 
 /**
- * The answer timeout exceeds the 30 s after which a node reports that it found no leader, which says more than a
- * timeout.
+ * The default timeouts. A node reports after 30 s that it found no leader. That error is more helpful than a timeout,
+ * so `answerTimeoutMs` is longer.
  */
 const DEFAULTS = { answerTimeoutMs: 40_000, busyMs: 15_000, unreachableMs: 2_000 } as const;
 /**
  * The minimum number of tries, because behind a load balancer several tries may hang at the same dead member. It does
- * not apply if the caller shortens `unreachableMs`.
+ * not apply if a node has answered that it is busy, or if the caller shortens `unreachableMs`.
  */
 const TRIES_MIN = 5;
 /**
@@ -121,7 +121,7 @@ export class Transport {
     };
   }
 
-  /** The node that answered last. A WebSocket needs its address. */
+  /** The URL at which the next request starts, and the token, for callers that open a WebSocket themselves. */
   get address(): { readonly url: string; readonly token: string | null } {
     return { url: this.#urls[this.#current] ?? '', token: this.#token };
   }
@@ -146,7 +146,8 @@ export class Transport {
     let givesUpAt: number | undefined;
     let busy: ApiError | null = null;
     let outage: { readonly error: ApiError; readonly tries: number; readonly until: number } | null = null;
-    // Each request has its own order, so that concurrent failures make none of them skip an address.
+    // Each request keeps its own position in the list, so that failures of concurrent requests do not make it skip an
+    // address.
     const first = this.#current;
     for (let tries = 1; ; tries += 1) {
       const position = (first + tries - 1) % this.#urls.length;
@@ -306,7 +307,7 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
   503: 'overloaded',
 };
 
-/** Returns whether the response is HTML, with which a node answers only when such a file is downloaded. */
+/** Returns whether the response is HTML. A node's API sends HTML only as the content of a downloaded file. */
 function isPage({ headers }: FetchedResponse): boolean {
   return headers.get('content-type')?.startsWith('text/html') === true;
 }

@@ -1,6 +1,6 @@
 /**
- * Programs pass one object of options to several methods, for example to `submit` and then to `wait`. These options say
- * only how a call is made, so a method that has no use for one still does what it is asked to do.
+ * The options that every method tolerates, because programs pass one object to several methods, such as `submit` and
+ * `wait`. These options only say how a call is made, so ignoring one does not change what a method does.
  */
 const SHARED: ReadonlySet<string> = new Set([
   'signal',
@@ -15,7 +15,8 @@ const SHARED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * These options change nothing for a method that is given an id or concerns the whole cluster, so it may ignore them.
+ * The options that a method without a query or body may ignore. They change nothing for a method that is given an id or
+ * concerns the whole cluster.
  */
 const SELECTING: ReadonlySet<string> = new Set(['project', 'attempt']);
 
@@ -34,7 +35,8 @@ export function refuseUnknownOptions(others: object, request?: object): void {
 }
 
 /**
- * Removes the shared options from a query whose remaining fields are all sent, so that the node refuses unknown ones.
+ * Removes the `SHARED` options, except `consistency`, from a query. All other fields are sent, so that the node can
+ * refuse unknown fields.
  */
 export function withoutSharedOptions<Query extends object>(query: Query): Query {
   const fields = Object.entries(query).filter(([name]) => name === 'consistency' || !SHARED.has(name));

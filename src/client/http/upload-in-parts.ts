@@ -11,7 +11,8 @@ export interface PartedUpload<Answer> {
   /** Sends the bytes from the offset to `end`, which is exclusive, with one try. */
   readonly send: (from: UploadPosition, end: number) => Promise<Answer>;
   /**
-   * Returns a function that pauses after a failure, or throws it to give up. A new one is created after each success.
+   * Creates a retry handler, which waits after a failure, or rethrows the error to give up. A new handler is created
+   * after each success.
    */
   readonly retries: () => (error: unknown) => Promise<void>;
   /** Why the blob could not be sent in one request. */
@@ -24,8 +25,8 @@ const QUICK_PART_MS = 2_000;
 const RESTARTS_MAX = 3;
 
 /**
- * Sends a blob in parts that take a few seconds each, because a proxy may pass on nothing of a request that is cut.
- * After the last byte, it sends empty parts until the cluster has made the copies.
+ * Sends a blob in parts that take a few seconds each, because a proxy may discard all of an interrupted request.
+ * After the last byte, it polls with empty parts until the cluster has replicated the blob.
  * @param begun the answer to the empty part that began the upload
  * @returns the answer that says `stored`
  */

@@ -194,7 +194,8 @@ export class JobTreeClient {
   }
 
   /**
-   * Lists the newest jobs, and if there are more, also older ones that have failed or are running. The oldest is first.
+   * Lists the newest jobs, oldest first. If there are more than `limit`, it adds older jobs that have failed or are
+   * running.
    */
   async #listJobs(filter: JobQuery, call: CallOptions, limit: number = countedItems): Promise<Page<JobView>> {
     const { jobs } = this.#clients;
@@ -214,8 +215,8 @@ function nodeKey({ kind, id }: TreeNode): string {
 }
 
 /**
- * Returns the answer, or null if the node does not know the object. That includes the endpoints and filters that a node
- * of version 0.2 lacks.
+ * Returns the answer, or null if the server does not know the object. It also returns null for the endpoints and
+ * filters that version 0.2 lacks.
  */
 async function ifKnown<Answer>(answer: Promise<Answer>): Promise<Answer | null> {
   try {

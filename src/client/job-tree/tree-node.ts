@@ -3,7 +3,7 @@ import type { InvocationView, PipelineView, TestRunView } from '../../api/views/
 import type { GroupView, JobView } from '../../api/views/views.ts';
 import { pipelineLabel } from '../../api/wording/pipeline-number.ts';
 
-/** One line of the job tree, as plain data. Its texts come from users. */
+/** One line of the job tree, as plain data. Its texts come from users, and are not escaped. */
 export interface TreeNode {
   readonly kind: 'pipeline' | 'stage' | 'trigger' | 'job' | 'group' | 'testRun' | 'build';
   /** The id of the object. It is null for a stage, and for a job of a pipeline that was not submitted. */
@@ -38,6 +38,7 @@ export interface TreeLevel {
   readonly folded: Folded | null;
 }
 
+/** A summary of the nodes that are omitted from a level of the job tree because the level is too large. */
 export interface Folded {
   /** The number of omitted nodes in each state. */
   readonly counts: Counts;
@@ -72,7 +73,7 @@ export const RUNNING_JOB_STATES = ['assigned', 'running'] as const;
 const FAILED: readonly string[] = [...FAILED_JOB_STATES, 'incomplete'];
 const RUNNING: readonly string[] = RUNNING_JOB_STATES;
 
-/** What is known of the nodes that were not read: there are none, there are some, or the counts of all by state. */
+/** Whether a level has nodes that were not fetched: `none`, `some`, or the counts by state of the whole level. */
 export type Unread = 'none' | 'some' | Counts;
 
 export function jobNode(job: JobView): TreeNode {

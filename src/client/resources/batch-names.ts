@@ -10,15 +10,15 @@ type KnownLine =
   | { readonly kind: 'refused'; readonly code: string };
 
 /**
- * The names of lines in a batch that is sent in several requests. A node knows only the names of one request, so the
- * name of a line from an earlier request is replaced by the id of its job. A line that depends on a refused one is not
- * sent.
+ * Resolves the `ref` names of a batch that is sent in several requests. A node knows only the refs of one request, so a
+ * ref to a line of an earlier request is replaced by the id of that line's job. A line that depends on a refused line
+ * is not sent.
  */
 export class BatchNames {
   readonly #known = new Map<string, KnownLine>();
 
   prepare(text: string): PreparedLine {
-    // The node reports what is wrong with a line that is not JSON.
+    // A line without refs, or one that is not JSON, is sent unchanged. The node reports what is wrong with it.
     const line = text.includes('"ref"') ? parse(text) : null;
     if (line === null) return { kind: 'send', text, ref: null };
     const ref = typeof line.ref === 'string' ? line.ref : null;

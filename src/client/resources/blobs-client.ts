@@ -8,8 +8,8 @@ import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
 /**
- * The timeouts of an upload whose stalls are noticed. With the answer timeout, one that hangs is repeated after a
- * minute.
+ * The timeouts of an upload that is small or reports its progress. Together with the default `answerTimeoutMs`, they
+ * retry a stalled upload after a minute.
  */
 const WATCHED = { waitsMs: 0, sendsMs: 20_000 } as const;
 const BYTES = { 'content-type': 'application/octet-stream' };
@@ -127,7 +127,7 @@ export class BlobsClient {
         size: Number(headers.get('content-length')),
       }));
     } catch (error) {
-      // An answer to HEAD has no body, and so no message. GET fails in the same way, and names the cause.
+      // An answer to HEAD has no body, and so no message. Repeat the request as GET, whose error names the cause.
       if (error instanceof ApiError && error.status === 503) {
         const request = toRequest('GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
         const once = { ...request, unreachableMs: 0, busyMs: 0 };

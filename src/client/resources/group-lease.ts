@@ -6,11 +6,11 @@ import { ApiError } from '../http/client-error.ts';
 type GroupRequest = BodyOf<'POST /v1/groups'>;
 
 /**
- * The lease of a group that a program has not chosen itself. It is long, because a program cannot renew it while it is
- * suspended or blocks its thread.
+ * The lease of a group if the program does not choose one. The lease is long, because a program cannot renew it while
+ * the program is suspended or blocks its thread.
  */
 const DEFAULT_LEASE = '5m';
-/** Renewals are this frequent so that there is time for two more after one at a node that hangs. */
+/** If one renewal hangs at a node, this frequency leaves time for two more tries before the lease expires. */
 const RENEWALS_PER_LEASE = 4;
 const RETRY_MS = 1000;
 
@@ -42,8 +42,8 @@ export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: Ab
       await sleepOrAbort(intervalMs, { signal: stop });
     } catch (error) {
       if (isRefusal(error)) throw error;
-      // The renewal is retried without a deadline. Only the cluster knows whether the lease is over, because its own
-      // outages do not count.
+      // The renewal is retried without a deadline. Only the cluster knows whether the lease is over, because outages
+      // of the cluster do not count against the lease.
       if (timeout.aborted) calls.transport.leave(url);
       await sleepOrAbort(RETRY_MS, { signal: stop });
     }

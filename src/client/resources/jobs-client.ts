@@ -108,7 +108,7 @@ export class JobsClient {
    */
   submit(spec: JobSpec, { idempotencyKey, keyScope, signal, ...others }: JobSubmitOptions = {}): Promise<JobView> {
     refuseUnknownOptions(others, spec);
-    // A generated key would be of no use to the other clients of a group.
+    // No key is generated for the scope `group`, because the group's other clients would not know it.
     const key =
       keyScope === 'group'
         ? { query: { keyScope }, idempotencyKey }
@@ -138,7 +138,8 @@ export class JobsClient {
       const job = await this.wait(id, follow);
       return { job, stdout: output.stdout.end(), stderr: output.stderr.end() };
     } catch (error) {
-      // Nothing waits for the job any more. Cancelling fails when it is final or no node is reachable.
+      // Cancel the job, because nothing waits for it any more. That fails if the job is final or no node is reachable,
+      // and the original error matters more.
       await this.cancel(id).catch(() => undefined);
       throw error;
     }
@@ -153,7 +154,8 @@ export class JobsClient {
   submitAll(specs: AsyncIterable<BatchJobSpec>, options?: BatchOptions): BatchAnswers;
   submitAll(specs: readonly BatchJobSpec[] | AsyncIterable<BatchJobSpec>, options: BatchOptions = {}): BatchAnswers {
     const work = this.#startBatch(toLines(specs), options);
-    // Returning from an async function awaits too, and must not hang if the source is endless.
+    // Only the result for an array is awaitable. Returning a thenable from an async function awaits it, which would
+    // hang if the source is endless.
     return Array.isArray(specs) ? work.awaitable() : work.results;
   }
 

@@ -30,7 +30,7 @@ export interface MapGroup extends KeyedGroup {
 
 /**
  * Returns the group that receives the jobs of a map. An exception in the caller's loop looks like a `break`, and so
- * cancels the group. A later start with the same key then continues in a successor of that group.
+ * cancels the group. A later start with the same key then continues in a new group.
  */
 export async function openMapGroup(
   { groups, jobs }: MapGroupDependencies,
@@ -47,8 +47,8 @@ export async function openMapGroup(
     const results = new Map<string, EndedJob>();
     for await (const job of endedJobsOf(jobs, group.id, call)) if (job.state !== 'cancelled') results.set(job.id, job);
     interrupted.push({ group, key, results });
-    // The next key derives from the group. One derived from the caller's key would outlive that key, and return old
-    // results to a run on another day.
+    // Derive the next key from the group's id. A key derived from the caller's key would expire later than the caller's
+    // key, and return old results to a run on another day.
     key = `${group.id}.next`;
   }
 }

@@ -40,7 +40,7 @@ export interface MapDependencies extends MapGroupDependencies {
     keepLease(group: GroupView, options: CallOptions): Promise<void>;
   };
   readonly events: EventsClient;
-  /** How long a submission is repeated that nodes cannot accept now. */
+  /** How long a submission is retried after temporary errors. */
   readonly retryForMs: number;
 }
 
@@ -106,7 +106,8 @@ export async function* mapJobs<Item>(
       yield result;
     }
     done = true;
-    // After a suspension, the ends of the jobs can arrive before the next renewal would report the expiry.
+    // If this program was suspended, the lease may have expired and cancelled the jobs before any renewal noticed.
+    // Renew once more, so that the caller gets the error `leaseExpired`.
     if (hasCancelledJobs && group.lease !== undefined) await groups.renew(group.id, { ...(signal && { signal }) });
   } finally {
     mapping.stop();
@@ -170,7 +171,7 @@ class MapRun<Item> {
   async follow(): Promise<void> {
     const { events } = this.#dependencies;
     const { group, signal } = this.#options;
-    // A group from an earlier start of the program may have jobs that have already ended.
+    // A group from an earlier start of the program may have jobs that have already ended, so list those first.
     if (Object.values(group.counts).some((count) => count > 0)) await this.#readAgain();
     const wanted = {
       group: group.id,
@@ -194,8 +195,8 @@ class MapRun<Item> {
   }
 
   /**
-   * Reports the results that interrupted groups have, and returns the other lines. Sending a line to such a group
-   * creates no job, because the group is closed, but it returns the id of the job that the line became earlier.
+   * Reuses the results of interrupted groups, and returns the lines that still have to run. An interrupted group is
+   * closed, so resending a line to it creates no job, but returns the id of the line's earlier job.
    */
   async #takeEarlierResults(lines: readonly MapLine<Item>[], first: number): Promise<ReadonlySet<MapLine<Item>>> {
     const open = new Set(lines);

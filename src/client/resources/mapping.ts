@@ -37,7 +37,8 @@ export interface MapLine<Item> {
 }
 
 /**
- * The state of a map. It is shared by the tasks that read items, submit jobs, receive their ends and consume results.
+ * The state of one call of `GroupsClient.map`. It is shared by the tasks that read items, submit jobs, follow the jobs
+ * until they end, and consume results.
  */
 export class Mapping<Item> {
   readonly #options: MappingOptions;

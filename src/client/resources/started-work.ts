@@ -12,8 +12,8 @@ export interface WorkReports<Result> {
 const UNREAD_RESULTS_MAX = LIMITS.batchJobs;
 
 /**
- * Runs a generator that submits jobs, which by itself would do nothing until it is iterated. Its results are kept until
- * a reader arrives. From then on, the reader sets the pace.
+ * Eagerly runs a generator that submits jobs, because a generator by itself does nothing until it is iterated. Its
+ * results are buffered until a reader arrives. From then on, the reader sets the pace.
  */
 export class StartedWork<Result> {
   /** The generator for the reader. */
@@ -39,7 +39,7 @@ export class StartedWork<Result> {
     const fail = generator.throw.bind(generator);
     this.#next = generator.next.bind(generator);
     this.#reports = reports;
-    // A caller that iterates at once arrives before this timer.
+    // Start on a timer, so that a caller that iterates at once becomes the reader first and nothing is buffered.
     this.#timer = setTimeout(() => void this.#finish().catch((error: unknown) => this.#warn(String(error))), 0);
     this.results = Object.assign(generator, {
       next: () => this.#read(),
@@ -58,7 +58,7 @@ export class StartedWork<Result> {
   awaitable(): AsyncGenerator<Result, void> & PromiseLike<AsyncGenerator<Result, void>> {
     const then: PromiseLike<AsyncGenerator<Result, void>>['then'] = (resolve, reject) => {
       this.#isAwaited = true;
-      // A promise cannot resolve to an object that has this method.
+      // Remove `then`, because a promise cannot resolve to a thenable.
       Reflect.deleteProperty(this.results, 'then');
       return this.#finish()
         .then(() => this.results)
@@ -117,7 +117,7 @@ export class StartedWork<Result> {
     const warnUnlessRead = (): void => {
       if (!this.#hasReader) this.#reports.warn(`nothing reads the results of ${this.#reports.name}: ${problem}`);
     };
-    // A caller that awaits the work can begin to read only after its end.
+    // A caller that awaits the work can read only after the work has ended, so delay the warning until then.
     const readable = this.#isAwaited ? this.#finish() : Promise.resolve();
     // An error of the work is ignored here, because it reaches the caller that awaits the work.
     void readable.catch(() => undefined).then(() => setTimeout(warnUnlessRead, 0));

@@ -66,7 +66,7 @@ interface BatchRequest {
   readonly signal: AbortSignal | undefined;
 }
 
-/** A line that a node refuses. It replaces a line that must not become a job, so that the others keep their numbers. */
+/** A placeholder that nodes refuse. It replaces a line that must not become a job, to keep the line numbers. */
 export const NO_JOB = 'null';
 
 async function* submitNamed(
@@ -77,7 +77,7 @@ async function* submitNamed(
 ): AsyncGenerator<BatchLine, void> {
   let prepared = texts.map((text) => names.prepare(text));
   const linesAfter = (answered: number): string[] => {
-    // The node that gets the rest does not know the names of the lines that were already answered.
+    // The node that gets the rest does not know the refs of the answered lines, so replace those refs by job ids.
     if (answered > 0) prepared = prepared.map((line, i) => (i < answered ? line : names.prepareAgain(line)));
     return prepared.slice(answered).map((line) => (line.kind === 'send' ? line.text : NO_JOB));
   };
@@ -218,7 +218,7 @@ class LineQueue {
         const next = await this.#source.next();
         if (next.done === true) break;
         if (next.value.trim() === '') continue;
-        // JSON has line ends only between its tokens, where a space means the same.
+        // Each job must be on one line. JSON allows newlines only between tokens, so a space can replace them.
         this.#lines.push(next.value.replaceAll('\n', ' '));
         this.#characters += next.value.length + 1;
         this.#changed.notify();

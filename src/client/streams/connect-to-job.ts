@@ -33,7 +33,7 @@ export async function connectToJob(
 ): Promise<JobConnection> {
   const command = await startRemoteCommand(transport, id, { type: 'connect', port }, signal).catch(explainOldNode);
   const closed = command.ended.then(() => {});
-  // A caller that uses only the streams gets the error from them.
+  // Avoid an unhandled rejection: a caller that uses only the streams gets the error from them.
   closed.catch(() => {});
   return { readable: outputOf(command), writable: inputOf(command), closed, close: () => command.close() };
 }

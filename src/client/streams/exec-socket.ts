@@ -16,7 +16,8 @@ const SILENT_TIMES_MAX = 3;
 const HANDSHAKE_MS = 15_000;
 
 /**
- * The close code of RFC 6455 for a message that is too large. Input is sent in parts, so that message is the command.
+ * The close code of RFC 6455 for a message that is too large. Input is sent in small parts, so only the message with
+ * the command can be too large.
  */
 const TOO_LARGE = 1009;
 const TOO_LONG = {
@@ -72,7 +73,7 @@ export class ExecSocket {
     }
   }
 
-  /** Sends the first message, and passes on those of the node. Resolves with the reason why the connection has ended. */
+  /** Sends `start`, and passes the node's messages to `receive`. Resolves with the reason why the connection ended. */
   run(start: object, receive: (message: ExecMessage) => void, signal: AbortSignal): Promise<Error> {
     const socket = this.#socket;
     const { promise, resolve } = withResolvers<Error>();

@@ -45,7 +45,7 @@ export async function* followLogs(source: LogSource, id: string, options: LogOpt
       yield* followAttempt(source, id, attempt, { ...options, tail });
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // The job ended without this further attempt.
+      // `notFound` for a later attempt means that the job ended without that attempt, so there is nothing more to read.
       const isOver = attempt > first && error.code === 'notFound';
       if (isOver && missing?.attempt === attempt - 1) throw missing.error;
       if (isOver) return;
@@ -73,7 +73,7 @@ async function* followAttempt(
   let lastId = '';
   let idleTries = 0;
   for (;;) {
-    // A server that sends no ids starts from the beginning again.
+    // A server that sends no event ids starts from the beginning again, so skip the bytes that were already yielded.
     const skip = lastId === '' ? { ...seen } : { stdout: 0, stderr: 0 };
     let progressed = false;
     try {

@@ -74,8 +74,8 @@ export class RemoteCommand {
   /** The last control message of each type. They are safe to repeat, so each new connection sends them again. */
   readonly #controls = new Map<Control['type'], Control>();
   /**
-   * The field `resumable` of the next first message. It has no `id` until the command has started, and is undefined if
-   * the command ends with its connection.
+   * The field `resumable` of the message that opens the next connection. It has no `id` until the command has started,
+   * and is undefined if the command cannot be resumed.
    */
   #resumable: { readonly id?: string } | undefined = {};
   /** The current connection, or null until the machine has answered on it. */
@@ -91,7 +91,7 @@ export class RemoteCommand {
 
   constructor(transport: Transport, path: string, start: Start, signal: AbortSignal | undefined) {
     this.#transport = transport;
-    // Nobody has to await `ended`, because its error also reaches those who wait for the start or read the output.
+    // Avoid an unhandled rejection: the error of `ended` also reaches callers that await the start or read the output.
     this.ended.catch(() => {});
     signal?.addEventListener('abort', () => this.close(), { signal: this.#over.signal });
     this.#stayConnected(path, start).catch((error: unknown) =>
@@ -196,7 +196,7 @@ export class RemoteCommand {
     const isNew = this.#resumable.id === undefined;
     if (!(error instanceof ApiError) || CUT_CODES.includes(error.code))
       return isNew && tries >= START_TRIES ? 'fail' : 'reconnect';
-    // Every version that connects to ports can also resume.
+    // Only `start` falls back to a command without resumption, because every version with `connect` can resume.
     if (isNew) return type === 'start' && TOO_OLD_CODES.includes(error.code) ? 'fallBack' : 'fail';
     return (error.retryable || isMisrouted(error)) && this.#socket === null ? 'reconnect' : 'fail';
   }

@@ -43,7 +43,7 @@ const EMPTY_HASH: Readonly<Record<DigestFunction, string>> = {
     'cf83e1357eefb8bdf1542850d66d8007d620e4050b5715dc83f4a921d36ce9ce47d0d13c5d85f2b0ff8318d2877eec2f63b931bd47417a81a538327af927da3e',
 };
 
-/** The blob without bytes. It is also the empty folder. */
+/** The empty blob, which is also the encoding of an empty folder. */
 export const EMPTY_BLOB: BlobName = { function: 'sha256', hash: EMPTY_HASH.sha256 };
 
 /** Whether this is the empty blob, which always exists and need not be uploaded. */

@@ -99,12 +99,12 @@ export function decodeDirectory(bytes: Uint8Array, digestFunction: DigestFunctio
       : invalidTreeError('a folder of the tree is not a valid Directory message');
   }
   for (const nodes of [files, directories, symlinks]) expectOrder(nodes);
-  // The check of the order has shown that the names of each kind are unique.
+  // `expectOrder` has ruled out duplicates within each kind of entry, so a folder with only files needs no more checks.
   if (directories.length + symlinks.length > 0) expectUnique([...files, ...directories, ...symlinks]);
   return { files, directories, symlinks };
 }
 
-/** @throws Rejection `invalidTree` if it is not a valid name in a folder */
+/** @throws Rejection `invalidTree` if the name is not valid for an entry of a folder */
 export function checkName(name: string): void {
   const isPart = name !== '' && name !== '.' && name !== '..' && !/[/\0]/.test(name);
   const isShort = name.length <= LIMITS.treeNameBytes / 3 || utf8.encode(name).length <= LIMITS.treeNameBytes;

@@ -44,7 +44,7 @@ const utf8 = new TextEncoder();
  */
 export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8Array) => Digest): BuiltTree {
   const root = emptyFolder();
-  // Most entries share their folder with others. The key is the path of a folder, with a slash at its end.
+  // Most entries share their folder with others, so cache the folders by their path, which ends with a slash.
   const parents = new Map<string, Folder>();
   let count = 0;
   for (const entry of entries) {
@@ -82,7 +82,8 @@ export class TreeFolders {
     this.#read = read;
     this.#known = new LRUCache({
       maxSize: CACHED_BYTES,
-      // The minimum limits the number of folders. The library's own `max` would allocate all entries at once.
+      // Charging each folder a minimum size limits their number. The library's option `max` would preallocate all
+      // entries.
       sizeCalculation: ({ size }) => Math.max(size, Math.floor(CACHED_BYTES / maxFolders)),
     });
   }
@@ -131,7 +132,8 @@ export interface TreeSize {
 }
 
 /**
- * Measures a tree without a full walk: a few small folders can refer to each other so often that the tree is huge.
+ * Measures a tree, and visits each distinct folder only once. A full walk could take too long, because a few small
+ * folders that are referenced many times can form a huge tree.
  * @throws as `walkTree`
  */
 export async function measureTree(root: BlobName, folders: TreeFolders): Promise<TreeSize> {
@@ -180,7 +182,7 @@ export async function* walkTree(
     count += files.length + symlinks.length + directories.length;
     expectWithin('treeEntries', count);
     if (directories.length > 0) expectWithin('treeDepth', depth + 1);
-    /** Skips what remains to be skipped of the next `length` entries, and returns the index of the first other one. */
+    /** Returns how many entries of a list to skip, and subtracts that number from `toSkip`. */
     const firstOf = ({ length }: { readonly length: number }): number => {
       const first = Math.min(toSkip, length);
       toSkip -= first;

@@ -2,7 +2,7 @@ import { Rejection } from '../../base/errors.ts';
 import { type BlobName, EMPTY_BLOB, formatName, isEmptyBlob, parseName, type WantedBlob } from './digest.ts';
 import { decodeDirectory, type Directory, EMPTY_DIRECTORY } from './directory.ts';
 
-/** Content that something refers to. */
+/** A blob or tree that a record of the state refers to, such as the inputs of a job. */
 export interface ContentRoot {
   /** `tree`: a folder with all below it. */
   readonly content: 'tree' | 'blob';

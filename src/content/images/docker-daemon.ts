@@ -1,7 +1,7 @@
 /** Matches Docker's own tags for the daemon. Other tags that contain `dind` are often the names of branches. */
 const DAEMON_TAG = /^(?:\d\d(?:\.\d+)*-)?dind(?:-rootless|-alpine[\d.]*)?$/;
 
-/** Whether the image of a service is a Docker daemon, in any registry. Most tags of `docker` are, such as `latest`. */
+/** Whether the image of a service is a Docker daemon, in any registry. Of `docker`, all but the `cli` tags are. */
 export function isDockerDaemon(image: string): boolean {
   const [nameAndTag = ''] = image.slice(image.lastIndexOf('/') + 1).split('@');
   const [name = '', tag = ''] = nameAndTag.split(':');

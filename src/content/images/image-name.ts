@@ -22,8 +22,8 @@ export interface ImageReference {
 
 /**
  * Returns the image of the cluster's registry that a job may mean by this name. Returns null for a name with the
- * address of another registry, and for a name of one part, such as `debian:12`. The latter are well-known images of
- * Docker Hub, which those who may push to this cluster must not be able to replace.
+ * address of another registry, and for a name without a slash, such as `debian:12`. Names without a slash are Docker
+ * Hub's well-known images, and a push to this cluster must not be able to replace them.
  */
 export function clusterImage(image: string): ImageReference | null {
   const { name, reference } = splitImage(image);

@@ -6,7 +6,7 @@ export const INDEX_ATTRIBUTE = { lists: 'manifests' } as const;
 
 const NONE: ReadonlySet<string> = new Set();
 
-/** The index of one repository: its manifests, and for the digest of each manifest the names that refer to it. */
+/** The manifests of one repository, and lookup tables from the digest of a manifest to the names that refer to it. */
 export interface RepositoryLinks {
   readonly project: string;
   readonly path: string;
@@ -15,7 +15,7 @@ export interface RepositoryLinks {
   /** For each blob or manifest, the number of the repository's manifests that list it. */
   readonly parts: Map<string, number>;
   readonly tags: NamesByDigest;
-  /** For each manifest, the indexes that list it. */
+  /** For each manifest, the image indexes (manifest lists) that list it. */
   readonly indexes: NamesByDigest;
   /** The `indexes` that are not replaced. */
   readonly lastingIndexes: NamesByDigest;
@@ -161,9 +161,10 @@ function repositoryKey(project: string, path: string): string {
 }
 
 /**
- * Returns the names that a repository loses when a manifest is deleted. These are the manifest, its tags, and the
- * manifests that have no other use: those that only it lists, such as one for each platform, and those that refer to
- * it, such as signatures. No other names are visited, because many manifests may be deleted at once.
+ * Returns the names that a repository loses when a manifest is deleted. These are the manifest and its tags, the
+ * manifests that it lists (one for each platform), and the manifests that refer to it (such as signatures). A listed or
+ * referring manifest stays if it has a tag, or if a remaining index lists it. No other names are visited, because many
+ * manifests may be deleted at once.
  * @param names the names of the images of a project
  * @param path the path of the repository in the project
  */
@@ -196,8 +197,8 @@ export function manifestDeletion(
 }
 
 /**
- * Sorts names, because members that have loaded the state hold them in another order than members that have applied the
- * log.
+ * Sorts names, so that all members get the same result. The order of a set depends on whether the member has loaded the
+ * state or built it by applying the log.
  */
 function inOrder(names: Iterable<string>): readonly string[] {
   return [...names].toSorted();

@@ -4,7 +4,7 @@ import { parseJson } from '../../base/parse-json.ts';
 
 /**
  * Manifests of images, as the OCI image specification and Docker's schema 2 define them, and other manifests with the
- * same fields. Clients written in Go send null for what is empty.
+ * same fields. Optional fields also accept null, which clients written in Go send for empty values.
  */
 
 export const IMAGE_TYPE = 'application/vnd.oci.image.manifest.v1+json';
@@ -84,7 +84,7 @@ export function parseManifest(bytes: Uint8Array): OciManifest {
   };
   const parts = [config, layers, blobs];
   const isImage = parts.some((part) => part !== undefined && part !== null);
-  // Such a manifest is ambiguous: clients that read it as an image and as an index would get different content.
+  // Refuse a manifest that is both an image and an index, because clients would disagree about its content.
   if (isImage && manifests) throw invalid('it has both layers and manifests');
   if (!isImage && manifests !== undefined) return { ...common, kind: 'index', manifests: manifests ?? [] };
   if (parts.every((part) => part === undefined)) throw invalid('it has neither layers nor manifests');

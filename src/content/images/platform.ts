@@ -31,7 +31,7 @@ export function formatPlatform({ os, architecture, variant }: Platform): string 
   return [os || 'linux', architecture, variant].filter(Boolean).join('/');
 }
 
-/** Whether Linux on these processors can start an image, which may also be one for their predecessor with 32 bits. */
+/** Whether Linux on this architecture can run an image for the platform. That includes 32-bit images on 64-bit CPUs. */
 export function canRun(platform: Platform, architecture: string): boolean {
   const predecessor = FAMILIES.get(architecture)?.predecessor;
   return isFor(platform, architecture) || (predecessor !== undefined && isFor(platform, predecessor));

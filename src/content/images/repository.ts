@@ -14,7 +14,7 @@ export interface ImageRepository {
 }
 
 const DEFAULT_PROJECT = 'default';
-/** What clients accept as a part of a name, without dots, which would make it the address of a registry. */
+/** A valid first component of an image name. Dots are excluded, because clients would read the component as a host. */
 const PLAIN_PART = /^[a-z0-9]+(?:(?:__?|-+)[a-z0-9]+)*$/;
 const ESCAPED_START = 'project_2f';
 
