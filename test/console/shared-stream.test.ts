@@ -56,9 +56,12 @@ afterEach(() => {
 });
 
 it('shares one stream among the tabs of a login, and with no others', async () => {
-  expect(await openTab('ann', 'a')).toEqual({ seen: ['a', 'handover', 'c'], hasStream: false, hasEnded: false });
-  expect(await openTab('bob', 'b')).toEqual({ seen: ['b'], hasStream: true, hasEnded: false });
-  expect(await openTab('ann', 'c')).toEqual({ seen: ['c'], hasStream: true, hasEnded: false });
+  const earlier = await openTab('ann', 'a');
+  const ofOtherLogin = await openTab('bob', 'b');
+  const later = await openTab('ann', 'c');
+  expect(earlier).toEqual({ seen: ['a', 'handover', 'c'], hasStream: false, hasEnded: false });
+  expect(ofOtherLogin).toEqual({ seen: ['b'], hasStream: true, hasEnded: false });
+  expect(later).toEqual({ seen: ['c'], hasStream: true, hasEnded: false });
 });
 
 it('stops following a frozen tab', async () => {

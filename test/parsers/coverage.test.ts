@@ -9,11 +9,15 @@ const EXPORTED_PARSER =
 /** Parsers that no test names, with the parser that they are tested as a part of, or the library that does their work. */
 const TESTED_OTHERWISE: Readonly<Record<string, string>> = {
   decodeContent: 'decodeRecord',
+  decodeFolderOrEmpty: 'decodeDirectory',
   decodeLogFrames: 'decodeLogPieces',
   decodeVersioned: 'SHORT.decode',
   parseCount: 'LCOV',
   parseMarathonfile: 'readMarathonfile',
+  parseEnvFlags: 'indexOf',
   parseVariables: 'indexOf',
+  parseApiTarget: 'URL',
+  parseProviderError: 'zod',
   decodeBase64: 'atob',
   decodeChanges: 'msgpackr, after a hash has matched',
   decodeRow: 'msgpackr, after a checksum has matched',

@@ -42,7 +42,7 @@ const PARSER = [
   /^node\/cli\/commands\/[\w-]+\/[\w-]+-commands?\.ts$/,
   /^layers\/(index|[\w-]+\/layer|[\w-]+\/cli\/[\w-]+-commands|gitlab\/rules\/pipelines\/statuses)\.ts$/,
   /^node\/cli\/flags\/(add-command|define-command|define-flags|hide-tokens|options|raw-arguments|select-command|with-aliases)\.ts$/,
-  /^node\/cli\/terminal\/(command-context|exit-codes|output|pipe-reader|result)\.ts$/,
+  /^node\/cli\/terminal\/(command-context|exit-codes|pipe-reader|program-output|result)\.ts$/,
   /^node\/(client\/usage-error|server\/config\/config)\.ts$/,
   /^src\/(api\/views\/event-view|jobs\/(job|queue-settings)|state\/cluster\/policies)\.ts$/,
 ];
