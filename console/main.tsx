@@ -1,10 +1,10 @@
 import { render, type VNode } from 'preact';
-import { checkSession, isMissingCode, reloadForNewCode } from './api/connection.ts';
+import { checkSession, isImportFailure, reloadForNewCode } from './api/connection.ts';
 import { acceptHandover } from './api/failover.ts';
 import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
-import { followLinks, hasPathPrefix, pathSegments } from './routing/location.ts';
+import { interceptLinkClicks, hasPathPrefix, pathSegments } from './routing/location.ts';
 import { App } from './shell/app.tsx';
 import { LoginPage, WaitingPage } from './shell/login.tsx';
 import { AREAS } from './shell/pages.ts';
@@ -42,10 +42,10 @@ function preloadPage(): void {
 }
 
 applyTheme();
-followLinks();
+interceptLinkClicks();
 onKeyChange(() => location.reload());
 addEventListener('unhandledrejection', ({ reason }) => {
-  if (isMissingCode(reason)) void reloadForNewCode();
+  if (isImportFailure(reason)) void reloadForNewCode();
 });
 void start();
 preloadPage();

@@ -69,7 +69,7 @@ function untilNextCheck(): Promise<void> {
 }
 
 /** Returns whether an error comes from a failed `import()`, judging by the messages of Chromium, Firefox and Safari. */
-export function isMissingCode(error: unknown): boolean {
+export function isImportFailure(error: unknown): boolean {
   return error instanceof TypeError && /dynamically imported module|Importing a module script/.test(error.message);
 }
 

@@ -18,7 +18,7 @@ export function addressAt(member: string): string {
  * Opens this page at another member on the same host that answers and has a quorum, if there is one. The probe fails at
  * a member without a quorum, because that member omits the header that allows cross-origin requests.
  */
-export async function moveToOther(others: SessionView['others']): Promise<void> {
+export async function moveToOtherMember(others: SessionView['others']): Promise<void> {
   const probes = others
     .filter(({ url, isAlive }) => isAlive && isOnThisHost(url))
     .map(async ({ url }) => {
@@ -36,7 +36,7 @@ export async function moveToOther(others: SessionView['others']): Promise<void> 
 }
 
 /**
- * Stores the key that `moveToOther` has passed in the address. The key is accepted only from a page of another member,
+ * Stores the key that `moveToOtherMember` has passed in the address. The key is accepted only from a page of another member,
  * because otherwise any link could log the user in as its author.
  * @returns Whether the page has to be loaded again.
  */

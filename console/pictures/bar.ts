@@ -87,7 +87,7 @@ function barTimes({ spans }: Bar, until: number): Times {
  * Sums the waiting, running and idle times of a path. A bar counts only until the next bar begins, so that no time
  * counts twice.
  */
-export function sumUp(path: readonly Bar[], now: number): PathTimes {
+export function sumPathTimes(path: readonly Bar[], now: number): PathTimes {
   const sum = { waiting: 0, running: 0, between: 0, longest: path[0] };
   let most = 0;
   for (const [at, bar] of path.entries()) {

@@ -1,7 +1,7 @@
 import type { Bar } from './bar.ts';
 
 /** The maximum number of nodes in a dependency graph. */
-export const MOST_NODES = 300;
+export const GRAPH_NODES_MAX = 300;
 
 /** A node of the dependency graph, which stands for one bar or for several of one layer. */
 export interface GraphNode {
@@ -17,7 +17,7 @@ export interface GraphNode {
  * labels differ only in numbers or matrix values become one node. If there are still too many nodes, one or more whole
  * layers become one node.
  */
-export function collapse(bars: readonly Bar[], most: number = MOST_NODES): readonly GraphNode[] {
+export function collapseBars(bars: readonly Bar[], most: number = GRAPH_NODES_MAX): readonly GraphNode[] {
   const depths = depthsOf(bars);
   const depthOf = ({ id }: Bar): number => depths.get(id) ?? 0;
   let sets = Map.groupBy(bars, (bar) => (bars.length <= most ? bar.id : `${depthOf(bar)} ${stemOf(bar)}`));

@@ -2,7 +2,7 @@ import { CHARACTER_PX } from './bar.ts';
 import type { GraphNode } from './collapse.ts';
 
 /** The size of a node in pixels. The nodes of a layer are wider if a label needs it. */
-export const NODE = { width: 232, height: 34 } as const;
+export const GRAPH_NODE_SIZE = { width: 232, height: 34 } as const;
 const NODE_WIDTH_MAX = 800;
 /** The width in pixels of the state and the duration beside a label. */
 const BESIDE_LABEL = 110;
@@ -32,7 +32,7 @@ export interface GraphLayout {
 }
 
 /** Places the layers from left to right, and each node near the middle of its needs. No edge passes behind a node. */
-export function layOut(nodes: readonly GraphNode[]): GraphLayout {
+export function layOutGraph(nodes: readonly GraphNode[]): GraphLayout {
   const lastUse = new Map<GraphNode, number>();
   for (const { needs, layer } of nodes)
     for (const need of needs) lastUse.set(need, Math.max(layer, lastUse.get(need) ?? 0));
@@ -45,7 +45,7 @@ export function layOut(nodes: readonly GraphNode[]): GraphLayout {
   for (const [layer, members] of layers) {
     const wanted = members.map(({ label }) => label.length * CHARACTER_PX + BESIDE_LABEL);
     const x = nextX;
-    const width = Math.min(NODE_WIDTH_MAX, Math.max(NODE.width, ...wanted));
+    const width = Math.min(NODE_WIDTH_MAX, Math.max(GRAPH_NODE_SIZE.width, ...wanted));
     nextX += width + LAYER_GAP;
     const previous = exits;
     const positionOf = (node: GraphNode, size: number, sources: Iterable<GraphNode>): Position => {
@@ -54,7 +54,7 @@ export function layOut(nodes: readonly GraphNode[]): GraphLayout {
     };
     const passing = [...previous.keys()].filter((node) => (lastUse.get(node) ?? 0) > layer);
     const positions = [
-      ...members.map((node) => positionOf(node, NODE.height, node.needs)),
+      ...members.map((node) => positionOf(node, GRAPH_NODE_SIZE.height, node.needs)),
       ...passing.map((node) => positionOf(node, 0, [node])),
     ].toSorted((a, b) => a.y - b.y);
     height = Math.max(height, spread(positions));
@@ -64,7 +64,7 @@ export function layOut(nodes: readonly GraphNode[]): GraphLayout {
       const edges = new Map(
         before.map((from) => [from.node, `${previous.get(from.node)?.path}${curve(from, position)}`]),
       );
-      if (position.height > 0) placed.push({ node, x, y: y - NODE.height / 2, width, edges });
+      if (position.height > 0) placed.push({ node, x, y: y - GRAPH_NODE_SIZE.height / 2, width, edges });
       const path = position.height > 0 ? `M${x + width} ${y}` : `${edges.get(node)}h${width}`;
       exits.set(node, { position, path });
     }
@@ -85,7 +85,7 @@ function spread(positions: readonly Position[]): number {
     position.y = y;
     bottom = y + position.height / 2;
   }
-  const shift = Math.min(moved, (positions[0]?.y ?? 0) - NODE.height / 2);
+  const shift = Math.min(moved, (positions[0]?.y ?? 0) - GRAPH_NODE_SIZE.height / 2);
   for (const position of positions) position.y = Math.round(position.y - shift);
   return Math.ceil(bottom - shift);
 }

@@ -4,8 +4,8 @@ import { formatShortDuration, formatNumber } from '../../src/api/wording/format.
 import { Empty } from '../ui/page.tsx';
 import { State, type Tone, toneOf } from '../ui/state.tsx';
 import { type Bar, barEnd, shownTimes } from './bar.ts';
-import { collapse, type GraphNode } from './collapse.ts';
-import { layOut, NODE } from './graph-layout.ts';
+import { collapseBars, type GraphNode } from './collapse.ts';
+import { layOutGraph, GRAPH_NODE_SIZE } from './graph-layout.ts';
 
 /** The tones from the most to the least urgent. A node of several bars shows and links to its most urgent bar. */
 const URGENCY: readonly Tone[] = ['bad', 'active', 'warn', 'waiting', 'good', 'off'];
@@ -15,7 +15,7 @@ const SPOKEN_NEEDS = 5;
  * Draws what waits for what, from left to right. The edges of the node under the pointer or with the focus stand out.
  */
 export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
-  const { width, height, nodes } = useMemo(() => layOut(collapse(bars)), [bars]);
+  const { width, height, nodes } = useMemo(() => layOutGraph(collapseBars(bars)), [bars]);
   const [chosen, setChosen] = useState<string>();
   const allEdges = useMemo(() => nodes.flatMap(({ edges }) => [...edges.values()]).join(''), [nodes]);
   const items = useMemo(
@@ -23,7 +23,7 @@ export function Graph({ bars }: { readonly bars: readonly Bar[] }): VNode {
       nodes.map(({ node, x, y, width: nodeWidth }) => (
         <li
           key={firstBarId(node)}
-          style={{ left: `${x}px`, top: `${y}px`, width: `${nodeWidth}px`, height: `${NODE.height}px` }}
+          style={{ left: `${x}px`, top: `${y}px`, width: `${nodeWidth}px`, height: `${GRAPH_NODE_SIZE.height}px` }}
           onPointerEnter={() => setChosen(firstBarId(node))}
           onPointerLeave={() => setChosen(undefined)}
           onFocusIn={() => setChosen(firstBarId(node))}

@@ -4,7 +4,7 @@ import { formatShortDuration, formatNumber, inWords } from '../../src/api/wordin
 import { Empty } from '../ui/page.tsx';
 import { State, toneOf } from '../ui/state.tsx';
 import { useNow } from '../ui/time.tsx';
-import { type Bar, CHARACTER_PX, criticalPath, barEnd, barStart, shownTimes, sumUp } from './bar.ts';
+import { type Bar, CHARACTER_PX, criticalPath, barEnd, barStart, shownTimes, sumPathTimes } from './bar.ts';
 import { ticksOf } from './time-axis.ts';
 
 /** The height of a row. It must match that of `.timeline-row` in style.css. */
@@ -109,7 +109,7 @@ function Summary({
   readonly count: number;
   readonly now: number;
 }): VNode {
-  const { waiting, running, between, longest } = sumUp(path, now);
+  const { waiting, running, between, longest } = sumPathTimes(path, now);
   const name = longest !== undefined && <Label bar={longest} />;
   const times = `ran for ${formatShortDuration(running)} and waited for ${formatShortDuration(waiting)}`;
   const gaps = between > NOTABLE_GAPS * (waiting + running) && `, with ${formatShortDuration(between)} between steps`;

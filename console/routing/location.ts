@@ -57,7 +57,7 @@ export function pathSegments({ pathname }: URL): readonly string[] | null {
 }
 
 /** Makes plain links to other pages of the console change the page without loading it again. */
-export function followLinks(): void {
+export function interceptLinkClicks(): void {
   document.addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
     const href = link?.getAttribute('href') ?? '';

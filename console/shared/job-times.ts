@@ -7,7 +7,7 @@ import type { BarSpan } from '../pictures/bar.ts';
  * Returns the job after an event. If the job continues, the event does not say how its previous attempt ended, so that
  * attempt counts as failed.
  */
-export function afterEvent(
+export function jobAfterEvent(
   job: JobTimesView,
   { state, attempt }: Pick<JobEventView, 'state' | 'attempt'>,
   at: string,

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { formatNumber } from '../../src/api/wording/format.ts';
 import { Timeline, TimelinePreview } from '../pictures/timeline.tsx';
 import { Loaded } from '../ui/problem.tsx';
-import { type BarFilter, MOST_JOBS, useJobBars } from './use-job-bars.ts';
+import { type BarFilter, JOB_BARS_MAX, useJobBars } from './use-job-bars.ts';
 
 interface JobsTimelineProps {
   readonly filter: BarFilter;
@@ -17,7 +17,9 @@ export function JobsTimeline({ filter, picture: Picture = Timeline }: JobsTimeli
     <Loaded query={query}>
       {(bars) => (
         <>
-          {bars.length >= MOST_JOBS && <p class="muted">Only the newest {formatNumber(bars.length)} jobs are shown.</p>}
+          {bars.length >= JOB_BARS_MAX && (
+            <p class="muted">Only the newest {formatNumber(bars.length)} jobs are shown.</p>
+          )}
           <Picture bars={bars} />
         </>
       )}

@@ -7,13 +7,13 @@ import { client } from '../api/client.ts';
 import { type Query, useQuery } from '../api/use-query.ts';
 import type { Bar } from '../pictures/bar.ts';
 import { pathTo } from '../routing/location.ts';
-import { afterEvent, jobSpans, readyTime } from './job-times.ts';
+import { jobAfterEvent, jobSpans, readyTime } from './job-times.ts';
 
 /** The first page is shown while the others are read, so it is short. */
 const FIRST_PAGE_JOBS = 200;
 const PAGE_JOBS = 1000;
 /** The maximum number of jobs in a timeline or graph. */
-export const MOST_JOBS = 50_000;
+export const JOB_BARS_MAX = 50_000;
 /** After more events than this between two reads, as in a hidden page, all jobs are read again instead. */
 const MOST_EVENTS = 20_000;
 
@@ -30,7 +30,7 @@ interface JobBars extends Query<readonly Bar[]> {
 }
 
 /**
- * Reads the newest `MOST_JOBS` jobs that match, oldest first. A long list is read once, and then follows the events.
+ * Reads the newest `JOB_BARS_MAX` jobs that match, oldest first. A long list is read once, and then follows the events.
  */
 export function useJobBars(filter: BarFilter): JobBars {
   const [, redraw] = useState({});
@@ -101,10 +101,10 @@ class FollowedJobs {
       const known = this.#jobs.get(subject);
       if (known === undefined || Number(id.split('.')[0]) <= known.index) continue;
       if (job === null || !this.#mayMatch(job)) this.#jobs.delete(subject);
-      else this.#jobs.set(subject, afterEvent(known, job, at));
+      else this.#jobs.set(subject, jobAfterEvent(known, job, at));
     }
     for (const id of this.#jobs.keys()) {
-      if (this.#jobs.size <= MOST_JOBS) break;
+      if (this.#jobs.size <= JOB_BARS_MAX) break;
       this.#jobs.delete(id);
     }
   }
@@ -114,13 +114,13 @@ class FollowedJobs {
     const jobs: JobTimesView[] = [];
     let cursor: string | undefined;
     do {
-      const limit = cursor === undefined ? FIRST_PAGE_JOBS : Math.min(PAGE_JOBS, MOST_JOBS - jobs.length);
+      const limit = cursor === undefined ? FIRST_PAGE_JOBS : Math.min(PAGE_JOBS, JOB_BARS_MAX - jobs.length);
       const query = { ...this.#filter, limit, cursor };
       const page = await client.call('GET /v1/job-times', { query, signal });
       jobs.push(...page.items);
       cursor = page.nextCursor ?? undefined;
       if (cursor !== undefined && this.preview === undefined) this.#showPreview(page.items);
-    } while (cursor !== undefined && cursor > oldest && jobs.length < MOST_JOBS);
+    } while (cursor !== undefined && cursor > oldest && jobs.length < JOB_BARS_MAX);
     return new Map(jobs.toReversed().map((job) => [job.id, job]));
   }
 

@@ -7,7 +7,7 @@ import { pathSegments, useLocation } from '../routing/location.ts';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
 import { JumpDialog, KeysDialog } from './dialogs.tsx';
-import { followKeys } from './keys.ts';
+import { listenForShortcuts } from './keys.ts';
 import { ConnectionNotice, DownloadNotice } from './notices.tsx';
 import { type Area, AREAS, type LoadPage, type PageComponent } from './pages.ts';
 import { Sidebar } from './sidebar.tsx';
@@ -31,7 +31,7 @@ export function App({ session }: { readonly session: SessionView }): VNode {
   const page = useMemo(() => area && pageOf(area, id), [area, id]);
   const load = rest.length > 0 ? undefined : page;
   const [dialog, setDialog] = useState<'jump' | 'keys' | null>(null);
-  useLayoutEffect(() => followKeys(areas, setDialog), []);
+  useLayoutEffect(() => listenForShortcuts(areas, setDialog), []);
 
   // After navigation, the focus moves to the new page, so that keyboards and screen readers continue at its start.
   const main = useRef<HTMLElement>(null);

@@ -33,7 +33,7 @@ export function toggleKeys(): void {
 }
 
 /** Listens for keyboard shortcuts. Returns a function that stops listening. */
-export function followKeys(areas: readonly Area[], open: (dialog: 'jump' | 'keys') => void): () => void {
+export function listenForShortcuts(areas: readonly Area[], open: (dialog: 'jump' | 'keys') => void): () => void {
   let prefixAt = -Infinity;
   const actionOf = ({ key, timeStamp }: KeyboardEvent): (() => void) | undefined => {
     const area = timeStamp - prefixAt < SECOND_KEY_MS ? areas.find(({ path }) => AREA_KEYS[path] === key) : undefined;

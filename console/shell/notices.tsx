@@ -4,7 +4,7 @@ import type { SessionView } from '../../src/api/endpoints/sessions.ts';
 import { refreshAll } from '../api/changes.ts';
 import { type SessionCheck, stayConnected } from '../api/connection.ts';
 import { downloadWithLogin, fileNameOf, linkToApi } from '../api/download.ts';
-import { addressAt, moveToOther, takeMovedFrom } from '../api/failover.ts';
+import { addressAt, moveToOtherMember, takeMovedFrom } from '../api/failover.ts';
 import { Problem } from '../ui/problem.tsx';
 
 const OFFERED_MEMBERS = 5;
@@ -40,7 +40,7 @@ function watcherFor(first: SessionView, show: (next: Connection) => void): (chec
   let wasUnreachable = false;
   function leave(state: keyof typeof OUTAGES, others: SessionView['others']): void {
     wasUnreachable = true;
-    void moveToOther(others);
+    void moveToOtherMember(others);
     show({ state, others });
   }
   return (check) => {

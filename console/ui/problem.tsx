@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ErrorGuide } from '../../src/base/error-guide.ts';
 import { errorMessage } from '../../src/base/errors.ts';
 import { ApiError, UnreachableError } from '../../src/client/http/client-error.ts';
-import { isMissingCode, reloadForNewCode } from '../api/connection.ts';
+import { isImportFailure, reloadForNewCode } from '../api/connection.ts';
 import type { Query } from '../api/use-query.ts';
 
 /** Replacements for those remedies of the error guide that suit only the command line, by error code. */
@@ -22,7 +22,7 @@ export function Problem({ error }: { readonly error: unknown }): VNode {
   const message = errorMessage(error);
   return (
     <div class="notice bad" role="alert">
-      <p>{isMissingCode(error) ? 'a part of the console could not be loaded' : message}</p>
+      <p>{isImportFailure(error) ? 'a part of the console could not be loaded' : message}</p>
       {remedy !== null && <p class="muted">{remedy}</p>}
     </div>
   );
@@ -33,12 +33,12 @@ function useRemedy(error: unknown): string | null {
   const [guide, setGuide] = useState<Readonly<Record<string, ErrorGuide>>>({});
   const isOwn = Object.hasOwn(REMEDIES, code);
   useEffect(() => {
-    if (isMissingCode(error)) void reloadForNewCode();
+    if (isImportFailure(error)) void reloadForNewCode();
     if (isOwn || !(error instanceof ApiError)) return;
     // The message is still shown if the guide cannot be loaded.
     import('../../src/base/error-guide.ts').then(({ ERROR_GUIDE }) => setGuide(ERROR_GUIDE)).catch(() => undefined);
   }, [error]);
-  if (isMissingCode(error)) return 'if the page does not come back by itself, load it again';
+  if (isImportFailure(error)) return 'if the page does not come back by itself, load it again';
   return (isOwn ? REMEDIES[code] : guide[code]?.remedy) ?? null;
 }
 

@@ -3,7 +3,7 @@ export { type DownloadedState, downloadState } from './engine/take-state.ts';
 export type { Backup } from './format/manifest.ts';
 export {
   type BackupChoice,
-  clustersOf,
+  describeClusters,
   expectRepository,
   findBackups,
   listBackupIds,

@@ -6,7 +6,7 @@ import { type BlobName, formatName, isWanted, type WantedBlob } from '../../src/
 import { singleChunk } from '../platform/streams/single-chunk.ts';
 import type { BlobPutOptions } from './api/blob-store.ts';
 import type { Bucket } from './bucket/bucket.ts';
-import { type BlobRange, concat, wrongHash, WHOLE } from './bytes/blob-bytes.ts';
+import { type BlobRange, concat, wrongHash, WHOLE_BLOB } from './bytes/blob-bytes.ts';
 import { areIntact } from './bytes/blob-hash.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import type { CopyCount } from './cluster/blob-durability.ts';
@@ -15,12 +15,12 @@ import type { Mirror } from './mirror/mirror.ts';
 import type { PartUploads } from './part-uploads.ts';
 import {
   BLOB_HEAD,
-  BULK,
+  BULK_PROTOCOL,
   type BulkRequest,
   COPY_PROGRESS,
   type BlobHolding,
   HOLDINGS,
-  SHORT,
+  SHORT_PROTOCOL,
   type ShortBlob,
   type ShortRequest,
 } from './peers/bulk-messages.ts';
@@ -70,7 +70,7 @@ export class PeerAnswers {
    * @throws Rejection `notFound`, `invalidRequest`, `wrongVersion`, `hashMismatch`; Fault as `LocalStore`
    */
   async *answer(from: NodeId, body: Uint8Array): AsyncGenerator<Uint8Array, void> {
-    const request = BULK.decode(body);
+    const request = BULK_PROTOCOL.decode(body);
     switch (request.kind) {
       case 'read': {
         const { name, start, end } = request;
@@ -108,12 +108,12 @@ export class PeerAnswers {
    * @throws as `answer`
    */
   async answerShort(body: Uint8Array): Promise<Uint8Array> {
-    const request = SHORT.decode(body);
+    const request = SHORT_PROTOCOL.decode(body);
     switch (request.kind) {
       case 'read':
-        return SHORT.encodeAnswer('read', await this.#readShort(request.name, request));
+        return SHORT_PROTOCOL.encodeAnswer('read', await this.#readShort(request.name, request));
       case 'readMany':
-        return SHORT.encodeAnswer('readMany', {
+        return SHORT_PROTOCOL.encodeAnswer('readMany', {
           blobs: await this.#local.readMany(request.names.map((name, at) => withSize(name, request.sizes[at]))),
         });
       case 'give':
@@ -125,11 +125,13 @@ export class PeerAnswers {
       case 'have':
         return await this.#reportHoldings(request);
       case 'append':
-        return SHORT.encodeAnswer('append', { upload: await this.#dependencies.partUploads.append(request) });
+        return SHORT_PROTOCOL.encodeAnswer('append', { upload: await this.#dependencies.partUploads.append(request) });
       case 'readResult':
-        return SHORT.encodeAnswer('readResult', { bytes: (await this.#dependencies.results()).get(request.key) });
+        return SHORT_PROTOCOL.encodeAnswer('readResult', {
+          bytes: (await this.#dependencies.results()).get(request.key),
+        });
       case 'readSegment':
-        return SHORT.encodeAnswer('readSegment', {
+        return SHORT_PROTOCOL.encodeAnswer('readSegment', {
           bytes: this.#dependencies.bucket()?.recentSegment(request.id) ?? null,
         });
       case 'giveResult':
@@ -204,7 +206,7 @@ export class PeerAnswers {
     const unlocated = request.view === undefined ? [] : holders.unlocated();
     const hasBucket = request.view !== undefined && this.#dependencies.bucket() !== null;
     const answer = { holdings, leaving, leastCopies, disagrees, nearlyFull, ...(hasBucket && { hasBucket }) };
-    return BULK.encodeAnswer('have', { ...answer, ...(unlocated.length > 0 && { unlocated }) });
+    return BULK_PROTOCOL.encodeAnswer('have', { ...answer, ...(unlocated.length > 0 && { unlocated }) });
   }
 
   async #holdings({
@@ -247,7 +249,7 @@ export class PeerAnswers {
    * fetched again.
    */
   async #isIntact(name: BlobName): Promise<boolean> {
-    const found = await this.#local.openIfHere(name, WHOLE);
+    const found = await this.#local.openIfHere(name, WHOLE_BLOB);
     if (found === null) return false;
     try {
       for await (const _ of found.stream);

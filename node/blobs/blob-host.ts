@@ -52,7 +52,7 @@ import type {
   WorkerPut,
 } from './api/worker-blobs.ts';
 import { LevelCatalogTable } from './bucket/catalog-table.ts';
-import { type BlobRange, concat, limitedTo, WHOLE } from './bytes/blob-bytes.ts';
+import { type BlobRange, concat, limitedTo, WHOLE_BLOB } from './bytes/blob-bytes.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import type { ClusterStore } from './cluster/cluster-store.ts';
@@ -67,7 +67,7 @@ import { checkDisk, openLocalStore } from './local/open-local-store.ts';
 import { Scrubber } from './local/scrubber.ts';
 import { type LogArchive, type LogArchives, type LogTerms, storeLogs } from './log-archives.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
-import type { NeededChange, NeededSize, Precision } from './needed/needs.ts';
+import type { NeededChange, NeededSize, MeasurementMode } from './needed/needs.ts';
 import type { BulkHandlers } from './network/bulk-network.ts';
 import { type BlobNetwork, type BulkSettings, type StartNetwork, startNetwork } from './network/start-network.ts';
 import type { BlobMember, BlobMembers, Holders } from './peers/holders.ts';
@@ -261,7 +261,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
     return await this.#cluster.putMany(blobs, options);
   }
 
-  async open(name: BlobName, range: BlobRange = WHOLE): Promise<OpenBlob> {
+  async open(name: BlobName, range: BlobRange = WHOLE_BLOB): Promise<OpenBlob> {
     return await this.#cluster.read(name, range);
   }
 
@@ -439,7 +439,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
   /**
    * Measures the content that the top-level project of `project` keeps from eviction, according to the calls of `need`.
    */
-  async measure(project: string, precision: Precision): Promise<NeededSize> {
+  async measure(project: string, precision: MeasurementMode): Promise<NeededSize> {
     return await this.#needed.measure(project, precision);
   }
 
@@ -448,7 +448,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
    * node's part is estimated without reading the index: blobs are assumed to be spread evenly, and a blob that several
    * projects need counts once for each.
    */
-  async measureAll(precision: Precision): Promise<KeptContent | null> {
+  async measureAll(precision: MeasurementMode): Promise<KeptContent | null> {
     const kept = await this.#needed.measureAll(precision);
     if (kept === null) return null;
     const total = kept.shares.values().reduce((sum, { used }) => sum + used, 0);

@@ -40,19 +40,19 @@ export type {
   WorkerBlobs,
 } from './api/worker-blobs.ts';
 export type { BlobHost, BlobHostOptions } from './blob-host.ts';
-export { reserveOf } from './bytes/space.ts';
+export { reservedDiskBytes } from './bytes/space.ts';
 export { readExportHeader } from './export-blobs.ts';
 export { logsAccount } from './local/accounts.ts';
 export { blobLayout } from './local/blob-files.ts';
 export type { ReleaseNames } from './local/eviction.ts';
 export { type LogArchive, type LogArchives, type LogTerms, readShortLog } from './log-archives.ts';
 export {
-  isExempt,
+  mayUseAllBlobSpace,
   keyOfNeed,
   type ContentNeed,
   type NeededChange,
   type NeededSize,
-  type Precision,
+  type MeasurementMode,
   refuseOverSpace,
   type StorageLimits,
 } from './needed/needs.ts';
@@ -62,12 +62,12 @@ export type { BlobMember, BlobMembers } from './peers/holders.ts';
 export type { ResultLookUp, Results } from './results/results.ts';
 export { receiptFor } from './workers/receipts.ts';
 export {
-  BATCH,
+  WORKER_BATCH_LIMITS,
   combineReceipts,
   digestHeader,
-  LOCATED,
+  LOCATE_TREE_LIMITS,
   NO_RECEIPT,
-  READ_AHEAD,
+  READ_AHEAD_LIMITS,
   readDigestHeader,
   SIZE_BYTES,
   tooLargeForNode,

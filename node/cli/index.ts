@@ -2,7 +2,7 @@
 export { connect, nodeAddresses } from './flags/connect.ts';
 export { omitUndefined, readDurationFlag } from './flags/flag-values.ts';
 export { readSecretValue } from './flags/read-value.ts';
-export { resolveId, resolveJobId, resolvePipelineId, withIds } from './flags/resolve-id.ts';
+export { resolveId, resolveJobId, resolvePipelineId, withResolvedIds } from './flags/resolve-id.ts';
 export { parseEnvFlags } from './flags/spec-from-flags.ts';
 export type { CommandContext, Program } from './terminal/command-context.ts';
 export { printConsoleLink } from './terminal/console-link.ts';

@@ -26,7 +26,7 @@ exit "\${code:-${HUNG_UP}}"`;
  * A shell fragment for the client's command, which keeps the held job alive until that shell exits. It opens the job's
  * pipe as descriptor 9, to which the shell must write the exit code for the job.
  */
-export const HOLD = `${PIPE}
+export const KEEP_ALIVE_SCRIPT = `${PIPE}
 until [ -p "$pipe" ]; do sleep 0.1; done
 exec 9>"$pipe"`;
 
@@ -37,7 +37,7 @@ const POLL_MS = { first: 10, last: 500 };
  * Returns the spec of a held job. Retries are off by default, because no command would attach to a retry. The
  * entrypoint of an image is cleared, because it applies to the client's command instead.
  */
-export function holderOf({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
+export function heldJobSpec({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
   const named = typeof image === 'string' ? { name: image } : image;
   return { retry: 'never', ...spec, ...(named && { image: { ...named, entrypoint: [] } }), command: ['sh', '-c', JOB] };
 }

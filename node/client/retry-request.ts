@@ -10,13 +10,13 @@ export function retryRequest<Result>(step: () => Promise<Result>, signal?: Abort
   let giveUpAt: number | undefined;
   const delayMs = (error: unknown): number | null => {
     giveUpAt ??= performance.now() + GIVE_UP_AFTER_MS;
-    return isTemporary(error) && performance.now() <= giveUpAt ? DELAY_MS : null;
+    return isTemporaryError(error) && performance.now() <= giveUpAt ? DELAY_MS : null;
   };
   return retry(step, { delayMs, signal });
 }
 
 /** Returns whether a request has failed in a way that a retry may cure, such as an unreachable or busy cluster. */
-export function isTemporary(error: unknown): boolean {
+export function isTemporaryError(error: unknown): boolean {
   if (error instanceof ApiError) return error.retryable;
   return error instanceof UnreachableError || error instanceof OutcomeUnknownError;
 }

@@ -84,7 +84,7 @@ async function putSingle(client: QuorateClient, { digest, whole }: Upload, call:
 }
 
 async function putBatch(client: QuorateClient, some: readonly Upload[], call: CallOptions): Promise<void> {
-  await putHeld(
+  await putBlobsFromMemory(
     client,
     some.map(({ digest, bytes }) => ({ digest, bytes: bytes() })),
     call,
@@ -95,7 +95,7 @@ async function putBatch(client: QuorateClient, some: readonly Upload[], call: Ca
  * Uploads small blobs that are already in memory, with one request.
  * @throws Rejection `hashMismatch`
  */
-export async function putHeld(
+export async function putBlobsFromMemory(
   client: QuorateClient,
   blobs: readonly { readonly digest: Digest; readonly bytes: Uint8Array }[],
   call: CallOptions,

@@ -5,7 +5,7 @@ import { LENGTH_BYTES } from '../../src/client/resources/blobs-client.ts';
 import { type Digest, formatName } from '../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../blobs/bytes/index.ts';
 import { type FileHolder, type KnownDigests, type ScannedEntry, treeOf } from '../blobs/trees/index.ts';
-import { putHeld, sendMissing } from './upload-folder.ts';
+import { putBlobsFromMemory, sendMissing } from './upload-folder.ts';
 
 /** The number of batches that may be in flight while the next one is read. */
 const SENT_AT_ONCE = 3;
@@ -37,7 +37,7 @@ export async function uploadTree(
     );
     const lacking = files.filter(({ digest }) => missing.has(formatName(digest)));
     if (lacking.length === 0) return;
-    await putHeld(client, lacking, call);
+    await putBlobsFromMemory(client, lacking, call);
     sent += lacking.length;
     onSent(sent, null);
   });

@@ -9,7 +9,7 @@ import { ApiError } from '../../src/client/http/client-error.ts';
  * The result is empty outside a job, if the outer job belongs to another cluster, if the token cannot see it, or if the
  * cluster does not support lending processors yet.
  */
-export async function awaitedHere(
+export async function awaitedByField(
   { jobs }: Pick<QuorateClient, 'jobs'>,
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<{ readonly awaitedBy?: JobId }> {

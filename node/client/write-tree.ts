@@ -107,7 +107,7 @@ export async function writeOutputs(
   }
   const read = async (item: OutputItem) => ({
     bytes: await readOutput({ client, id, query }, item, call),
-    mode: modeOf(item),
+    mode: outputPermissionsOf(item),
   });
   await writeTree(folder, items(), read, onWritten);
 }
@@ -123,6 +123,6 @@ export async function readOutput(
 }
 
 /** Returns the permissions with which a downloaded output file is created. */
-export function modeOf({ executable = false, mode }: Partial<OutputItem> = {}): number {
+export function outputPermissionsOf({ executable = false, mode }: Partial<OutputItem> = {}): number {
   return permissionsOf(executable, mode === undefined ? null : Number.parseInt(mode, 8));
 }

@@ -8,4 +8,4 @@ export { settingsFailure } from './machine/settings-failure.ts';
 export { makeBundle } from './make-bundle.ts';
 export { knownSecrets, type SecretSources } from './redact.ts';
 export type { Finding, SuggestedRepair } from './report/finding.ts';
-export { fromHere } from './report/reach.ts';
+export { localAddressOf } from './report/reach.ts';

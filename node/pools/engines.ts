@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identifier, readBy } from '../../src/base/fields.ts';
+import { identifier, stringParsedBy } from '../../src/base/fields.ts';
 import { parseDuration } from '../../src/base/units.ts';
 import { DRIVER_KINDS, type DriverKind } from '../../src/pools/pool.ts';
 
@@ -41,7 +41,7 @@ export const slurmEngine = z.strictObject({
   /** Further arguments for every `sbatch`. The arguments of the driver and the pool take precedence. */
   sbatchArguments: z.array(z.string().regex(/^--\w/, 'must have the form --name or --name=value')).default([]),
   /** The shortest time between two calls of `squeue` for one pool. */
-  listInterval: readBy(parseDuration).default('30s'),
+  listInterval: stringParsedBy(parseDuration).default('30s'),
   /**
    * The folder for the output of workers, which compute nodes must have too. Null discards the output. Default: a
    * folder in the home folder.

@@ -9,7 +9,7 @@ import { loadNodeKey } from '../platform/libp2p/identity.ts';
 import { NodeWarnings } from '../platform/node-warnings.ts';
 import { disownCopiedRunner, removeInterrupted } from '../runner/index.ts';
 import { removeFolder } from '../worker/images/own-user-namespace.ts';
-import { findCluster, type Founding, initialConfiguration, introduce, joinAddressesOf } from './cluster/founding.ts';
+import { findCluster, type Founding, initialConfiguration, joinIfNeeded, joinAddressesOf } from './cluster/founding.ts';
 import { MemberWitness } from './cluster/member-witness.ts';
 import type { KnownMembers } from './cluster/membership.ts';
 import { expectNotRemoved } from './cluster/removal.ts';
@@ -94,7 +94,7 @@ export async function openFoundation(
     ),
     (opened) => opened.close(),
   );
-  const introduced = await introduce(folder, founding, { network, logger, signal });
+  const introduced = await joinIfNeeded(folder, founding, { network, logger, signal });
 
   const time = { clock: new ClusterClock(SYSTEM_RUNTIME), now: Date.now, monotonicNow };
   const observability = { logger, warnings, registry, certificateExpiry, fatal };

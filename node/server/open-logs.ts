@@ -19,7 +19,7 @@ import {
 } from './logs/log-archiver.ts';
 import { LogMirror } from './logs/log-mirror.ts';
 import { PushedLogs } from './logs/pushed-logs.ts';
-import { isWhole, wholeLogs } from './logs/whole-logs.ts';
+import { isLogWhole, wholeLogs } from './logs/whole-logs.ts';
 import type { JobStore } from './service/jobs/job-store.ts';
 
 /**
@@ -58,7 +58,7 @@ export function openLogs(
   const ownReader = createLogReader(dataDir);
   const lacksOwn = async (key: AttemptKey): Promise<boolean> => {
     const end = await endWithoutLog(jobs, key);
-    return end !== undefined && end.startedAt !== null && isWhole(end, ownReader.sizes(key));
+    return end !== undefined && end.startedAt !== null && isLogWhole(end, ownReader.sizes(key));
   };
   const ownArchiver = archiverOf(lacksOwn, { folder: ownFolder, logs: 'own' });
   const ownEnds = new DurableEnds(ending, ownFolder);
@@ -67,7 +67,7 @@ export function openLogs(
   const pushedFolder = runnerLayout(runnerRoot(root)).attempts;
   const lacksPushed = async (key: AttemptKey): Promise<boolean> => {
     const end = await endWithoutLog(jobs, key);
-    return end?.via === self && end.silent !== true && isWhole(end, pushed.sizes(key));
+    return end?.via === self && end.silent !== true && isLogWhole(end, pushed.sizes(key));
   };
   const pushedArchiver = archiverOf(lacksPushed, { folder: pushedFolder, logs: 'own' });
   const findJob = (id: JobId) => jobs.find(id);

@@ -15,7 +15,7 @@ import type { DurableEnds } from './logs/durable-ends.ts';
 import type { Member } from './member/member.ts';
 import { type Renewal, renewAtLeader } from './p2p/dispatch-messages.ts';
 import { AttemptReports, type EndedReport, proposeDirectly } from './replica/attempt-reports.ts';
-import { CLUSTER, NameUses } from './replica/name-uses.ts';
+import { CLUSTER_IDENTITY, NameUses } from './replica/name-uses.ts';
 import type { Replica } from './replica/replica.ts';
 import type { StateAccess } from './replica/state-access.ts';
 
@@ -145,9 +145,9 @@ export function cacheNamesIn(state: StateAccess, logger: Logger): CacheNames {
     set(cache, job) {
       const set = [{ space: CACHE_SPACE, ...cache, content: 'tree', parts: [], attributes: {} } as const];
       const command = { kind: 'changeNames', set, deleted: [], owner: jobPrincipalId(job) } as const;
-      return state.propose(CLUSTER, command, () => undefined);
+      return state.propose(CLUSTER_IDENTITY, command, () => undefined);
     },
-    recordUse: (cache) => uses.record(CLUSTER, cache),
+    recordUse: (cache) => uses.record(CLUSTER_IDENTITY, cache),
   };
 }
 

@@ -8,7 +8,7 @@ import { levelHas } from '../../src/base/features.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
-import { parseFileName } from '../../src/content/cas/digest.ts';
+import { parseFileBlobName } from '../../src/content/cas/digest.ts';
 import { levelOfVersion } from '../../src/state/tables/cluster-level.ts';
 import type { Transferred } from '../blobs/index.ts';
 import { isBucketFault } from '../platform/object-storage/await-bucket.ts';
@@ -131,7 +131,7 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
     endpoint({ ...ANY_REQUEST, path: `${FILES_PATH}/writePart`, query: partOfWorker }),
     ({ raw, query: { name, size, ...part } }) =>
       serve(raw, 'transfer', async (worker) =>
-        json(await files.writePart(worker, { ...part, digest: { ...parseFileName(name), size } }, readChunks(raw))),
+        json(await files.writePart(worker, { ...part, digest: { ...parseFileBlobName(name), size } }, readChunks(raw))),
       ),
   );
   const calls = FILE_CALLS.map(({ name, request }) => {

@@ -56,7 +56,7 @@ export interface JobLimits {
    */
   readonly priority?: number;
   /**
-   * The allowed isolations. The default is `SEPARATED`, because plain processes can reach the files of other jobs and
+   * The allowed isolations. The default is `DEFAULT_ALLOWED_ISOLATIONS`, because plain processes can reach the files of other jobs and
    * the data of the node.
    */
   readonly isolation?: readonly ('process' | 'sandbox' | 'image')[];
@@ -71,7 +71,7 @@ export interface JobLimits {
 }
 
 /** The isolations that jobs may use if their limits list none. */
-export const SEPARATED = ['sandbox', 'image'] as const;
+export const DEFAULT_ALLOWED_ISOLATIONS = ['sandbox', 'image'] as const;
 
 /** What a caller may do: in the whole cluster, and in some projects. */
 export interface Rights {
@@ -105,7 +105,8 @@ export const CLUSTER_ROLES = {
 const COVERS: { readonly [Name in keyof Required<JobLimits>]: Covers<JobLimits[Name]> } = {
   queues: isNarrower,
   priority: (held = Infinity, given = Infinity) => given <= held,
-  isolation: (held = SEPARATED, given = SEPARATED) => given.every((one) => held.includes(one)),
+  isolation: (held = DEFAULT_ALLOWED_ISOLATIONS, given = DEFAULT_ALLOWED_ISOLATIONS) =>
+    given.every((one) => held.includes(one)),
   images: isNarrower,
   secrets: isNarrower,
   pools: isNarrower,
@@ -118,7 +119,7 @@ type Covers<Limit> = (held: Limit | undefined, given: Limit | undefined) => bool
 export type Sees = (project: string) => boolean;
 
 /** Whether a name equals one of the patterns, or begins with the prefix of a pattern that ends with `*`. */
-export function isAmong(patterns: readonly string[], name: string): boolean {
+export function matchesAnyName(patterns: readonly string[], name: string): boolean {
   // A malformed command in the log may have a name of any type, so check the type before calling `startsWith`.
   return patterns.some((pattern) =>
     pattern.endsWith('*') && typeof name === 'string' ? name.startsWith(pattern.slice(0, -1)) : pattern === name,
@@ -132,7 +133,9 @@ export function allows(scopes: readonly Scope[], needed: Scope): boolean {
 
 /** Whether the caller has the scope in this project, through its cluster-wide scopes or through a grant. */
 export function allowsIn({ scopes, grants = [] }: Rights, needed: Scope, project: string): boolean {
-  return allows(scopes, needed) || grants.some((grant) => hasScope(grant, needed) && isAmong(grant.projects, project));
+  return (
+    allows(scopes, needed) || grants.some((grant) => hasScope(grant, needed) && matchesAnyName(grant.projects, project))
+  );
 }
 
 /** Whether the caller may know what is in a project. */
@@ -155,7 +158,9 @@ export function onlyNamedProject({ grants = [] }: Rights): string | null {
 /** Returns the grants that allow submitting jobs to a project, or null if the caller may submit without limits. */
 export function submissionGrants(rights: Rights, project: string): readonly Grant[] | null {
   if (allows(rights.scopes, 'jobs:write')) return null;
-  return (rights.grants ?? []).filter((grant) => hasScope(grant, 'jobs:write') && isAmong(grant.projects, project));
+  return (rights.grants ?? []).filter(
+    (grant) => hasScope(grant, 'jobs:write') && matchesAnyName(grant.projects, project),
+  );
 }
 
 /**
@@ -164,7 +169,7 @@ export function submissionGrants(rights: Rights, project: string): readonly Gran
  */
 export function privilegedGrants({ grants = [] }: Rights, project: string): readonly Grant[] {
   return grants.filter(
-    (grant) => grant.privileged && hasScope(grant, 'jobs:write') && isAmong(grant.projects, project),
+    (grant) => grant.privileged && hasScope(grant, 'jobs:write') && matchesAnyName(grant.projects, project),
   );
 }
 
@@ -189,11 +194,11 @@ export function scopeNotHeld({ scopes, grants = [] }: Rights, given: Grant): Sco
 }
 
 function covers(held: Grant, given: Grant): boolean {
-  return isNarrower(held.projects, given.projects) && areWithin(held, given);
+  return isNarrower(held.projects, given.projects) && areLimitsWithin(held, given);
 }
 
 /** Whether the `given` limits are at least as strict as the `held` limits in every field. */
-export function areWithin(held: JobLimits, given: JobLimits): boolean {
+export function areLimitsWithin(held: JobLimits, given: JobLimits): boolean {
   return Object.entries(COVERS).every(([name, covers]) =>
     (covers as Covers<unknown>)(held[name as keyof JobLimits], given[name as keyof JobLimits]),
   );
@@ -206,7 +211,7 @@ export function grantedJobLimits(grant: Grant): JobLimits {
 }
 
 function isNarrower(wide: readonly string[] | undefined, narrow: readonly string[] | undefined): boolean {
-  return wide === undefined || (narrow !== undefined && narrow.every((name) => isAmong(wide, name)));
+  return wide === undefined || (narrow !== undefined && narrow.every((name) => matchesAnyName(wide, name)));
 }
 
 export function hasScope({ scopes }: Grant, needed: Scope): boolean {

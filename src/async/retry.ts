@@ -26,7 +26,7 @@ export async function retry<Result>(step: () => Promise<Result>, { delayMs, sign
 }
 
 /**
- * The largest fraction of the time budget of `patience` that one try uses up. A try that hangs must not exhaust the
+ * The largest fraction of the time budget of `retryBudget` that one try uses up. A try that hangs must not exhaust the
  * budget, because the next try may reach another member.
  */
 const TRY_PART = 1 / 8;
@@ -36,7 +36,7 @@ const TRY_PART = 1 / 8;
  * `TRY_PART` of the budget, so slow tries can take longer than `ms` in total.
  * @returns a function to call after each failure, which returns false once the time is over
  */
-export function patience(ms: number, clock: () => number): () => boolean {
+export function retryBudget(ms: number, clock: () => number): () => boolean {
   let leftMs = ms;
   let failedAt = Infinity;
   return () => {

@@ -10,7 +10,10 @@ import { normalizeTime } from './normalize-time.ts';
  * Returns the schema of a string that is validated by a parser, whose error message is reported.
  * @param fault checks the parsed value further, and returns a message or null
  */
-export function readBy<Value>(read: (text: string) => Value, fault: (value: Value) => string | null = () => null) {
+export function stringParsedBy<Value>(
+  read: (text: string) => Value,
+  fault: (value: Value) => string | null = () => null,
+) {
   return z.string().superRefine((written, context) => {
     try {
       const message = fault(read(written));

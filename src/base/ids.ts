@@ -44,6 +44,6 @@ export function batchBase(id: JobId): JobId {
 const NEIGHBOUR_DIGITS = 5;
 
 /** Returns whether a job id is that of a later line of the same batch. Lines that are far apart are not recognised. */
-export function isLaterLine(first: string, id: string): boolean {
+export function isLaterBatchLine(first: string, id: string): boolean {
   return id > first && id.startsWith(first.slice(0, -NEIGHBOUR_DIGITS));
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { readBy } from '../base/fields.ts';
+import { stringParsedBy } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
 import { CACHE_TTL, contentName } from '../content/content-name.ts';
@@ -15,9 +15,11 @@ export function isOfProtectedRef(spec: { readonly labels?: Readonly<Record<strin
 }
 
 /** The minimum time for which a cache's uploaded blobs are kept while no `ContentName` refers to them yet. */
-export const UNNAMED_MS = 10 * 60_000;
+export const UNNAMED_CACHE_KEPT_MS = 10 * 60_000;
 
-const ttl = readBy(parseDuration, (ms) => (ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null));
+const ttl = stringParsedBy(parseDuration, (ms) =>
+  ms < 1000 || ms > LIMITS.nameTtlMaxMs ? 'must be from 1s to 365d' : null,
+);
 
 const cacheSchema = z.strictObject({
   key: contentName.describe(

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { parseFileName } from '../content/cas/digest.ts';
+import { parseFileBlobName } from '../content/cas/digest.ts';
 import { Rejection } from '../base/errors.ts';
 import { LIMITS } from '../base/limits.ts';
-import { jobReference, readBy, text } from '../base/fields.ts';
+import { jobReference, stringParsedBy, text } from '../base/fields.ts';
 import { pathPattern } from './path-pattern.ts';
 
 /** The files of a job: what its work folder contains when it starts, and what is kept of it when it has ended. */
@@ -33,7 +33,9 @@ export function expectInside(path: string): void {
 }
 
 export const inputsSchema = z.strictObject({
-  rootDigest: readBy(parseFileName).optional().describe('The root digest of the tree of input files, as `sha256:…`.'),
+  rootDigest: stringParsedBy(parseFileBlobName)
+    .optional()
+    .describe('The root digest of the tree of input files, as `sha256:…`.'),
   subtree: z
     .strictObject({ path: relativePath, at: relativePath })
     .optional()

@@ -102,7 +102,7 @@ export function reopenGroup(group: Group, now: Moment): Group {
 /** Records since when an open group has had no unfinished jobs. A group that is idle for too long is removed. */
 export function noteIdle(group: Group, now: Moment): Group {
   if (group.state !== 'open') return group;
-  if (unfinishedOf(group) === 0) return { ...group, idleSince: now.at };
+  if (countUnfinishedJobs(group) === 0) return { ...group, idleSince: now.at };
   if (group.idleSince === undefined) return group;
   const { idleSince: _, ...busy } = group;
   return busy;
@@ -162,7 +162,7 @@ export function countJob(group: Group, before: Job['state'] | null, after: Job['
 }
 
 /** Returns the number of the group's jobs that are not final. */
-export function unfinishedOf({ counts }: Group): number {
+export function countUnfinishedJobs({ counts }: Group): number {
   return counts.waiting + counts.queued + counts.assigned + counts.running;
 }
 
@@ -174,7 +174,7 @@ export function failsWith({ onFailure, cancelled }: Group, outcome: JobState): b
 
 /** Finishes a closed group whose jobs are all final, and reopens a finished one when one of its jobs is retried. */
 function settle(group: Group, now: Moment): Group {
-  const isFinished = group.state !== 'open' && unfinishedOf(group) === 0;
+  const isFinished = group.state !== 'open' && countUnfinishedJobs(group) === 0;
   if (isFinished && group.state === 'finished') return group;
   if (isFinished) return { ...endLease(group, 'released'), state: 'finished', finishedAt: now.at };
   if (group.state !== 'finished') return group;

@@ -278,7 +278,7 @@ export function isFinal(job: Job): job is FinalJob {
   return 'finalAt' in job;
 }
 
-export function isUnmet(job: Job): job is UnmetJob {
+export function waitsForDependencies(job: Job): job is UnmetJob {
   return job.state === 'waiting' && job.why === 'dependencies';
 }
 

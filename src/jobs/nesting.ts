@@ -3,7 +3,7 @@ import { LIMITS } from '../base/limits.ts';
 import type { Job } from './job.ts';
 
 /** A nesting depth greater than that of any job. A job that borrows at this depth can borrow from every waiting job. */
-export const BELOW_ALL = LIMITS.childDepth + 1;
+export const DEEPER_THAN_ALL_JOBS = LIMITS.childDepth + 1;
 
 const NOBODY: readonly JobId[] = [];
 

@@ -6,7 +6,7 @@ import {
   groupReference,
   identifier,
   jobReference,
-  readBy,
+  stringParsedBy,
   wellFormed,
   commandWords,
   labelValue,
@@ -26,12 +26,12 @@ import { isolationFields } from './isolation.ts';
 
 function duration(minMs: number, maxMs: number) {
   const message = `must be from ${formatDuration(minMs)} to ${formatDuration(maxMs)}`;
-  return readBy(parseDuration, (ms) => (ms < minMs || ms > maxMs ? message : null));
+  return stringParsedBy(parseDuration, (ms) => (ms < minMs || ms > maxMs ? message : null));
 }
 
 const pause = duration(0, LIMITS.timeoutMaxMs);
 const timeLimit = duration(1, LIMITS.timeoutMaxMs);
-const sizeText = z.string().overwrite(expandSizeUnit).pipe(readBy(parseSize));
+const sizeText = z.string().overwrite(expandSizeUnit).pipe(stringParsedBy(parseSize));
 const size = z
   .union([z.int().nonnegative(), sizeText], 'must be bytes or a size such as "512MiB" or "512M"')
   .meta({ title: 'Size' });
@@ -60,7 +60,7 @@ const memoryLimit = z.union([
   z
     .string()
     .overwrite(expandSizeUnit)
-    .pipe(readBy(parseSize, (bytes) => (bytes < LIMITS.memoryLimitMinBytes ? TOO_LITTLE : null))),
+    .pipe(stringParsedBy(parseSize, (bytes) => (bytes < LIMITS.memoryLimitMinBytes ? TOO_LITTLE : null))),
 ]);
 
 export const attemptLimitsSchema = z.strictObject({
@@ -184,7 +184,7 @@ export const jobSpecSchema = z.strictObject({
       'Limits for all processes of the job together. Without `memory`, the queue decides whether the memory in `resources` is a limit.',
     ),
   constraints: z
-    .array(readBy(parseConstraint))
+    .array(stringParsedBy(parseConstraint))
     .max(LIMITS.constraints)
     .optional()
     .describe('Conditions on the labels of a runner, for example `os == linux`. All must be true.'),

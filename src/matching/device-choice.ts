@@ -1,7 +1,7 @@
 import { isolationLabel } from '../jobs/isolation.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { type Constraint, matches } from '../resources/constraint.ts';
-import { type AssignedDevice, deviceCount, isAlike, type OfferedDevice } from '../resources/devices.ts';
+import { type AssignedDevice, deviceCount, areInterchangeable, type OfferedDevice } from '../resources/devices.ts';
 import type { Resources } from '../resources/resources.ts';
 
 /** A runner or the machine of a pool. Without `devices`, the cluster only counts its custom resources. */
@@ -102,7 +102,7 @@ export function freeDevices(
   if (holdings.some((holding) => holdsUnknown(holding, kind)))
     return free.length === devicesOfKind(machine, kind).length ? null : [];
   for (const held of holdings.flatMap(({ devices = [] }) => devices)) {
-    const position = free.findIndex((device) => isAlike(device, held));
+    const position = free.findIndex((device) => areInterchangeable(device, held));
     if (position >= 0) free.splice(position, 1);
   }
   return free;
@@ -119,7 +119,7 @@ export function chooseDevices(
   holdings: readonly DeviceHolding[],
   avoided: readonly AssignedDevice[] = NONE,
 ): AssignedDevice[] | null {
-  const rank = (device: OfferedDevice): number => avoided.findLastIndex((other) => isAlike(device, other));
+  const rank = (device: OfferedDevice): number => avoided.findLastIndex((other) => areInterchangeable(device, other));
   const chosen: AssignedDevice[] = [];
   for (const kind of requestedKinds(machine, requirements)) {
     const free = freeDevices(machine, requirements, kind, holdings);

@@ -30,7 +30,7 @@ interface Readiness {
 }
 
 /** The requirements of a job. Without a project, as for a class of jobs, the projects of workers are not compared. */
-export type Wanted = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
+export type JobRequirements = Pick<JobPlan, 'demand' | 'constraints'> & { readonly project?: string };
 
 /** The demand of a job for one resource. */
 export interface ResourceDemand {
@@ -52,7 +52,7 @@ export function takesJobs({ state, paused, stopped }: Readiness): boolean {
 }
 
 /** Whether a runner accepts jobs with these requirements, ignoring its current load and its remaining time. */
-export function accepts(runner: RunnerCapacity & Readiness, wanted: Wanted): boolean {
+export function accepts(runner: RunnerCapacity & Readiness, wanted: JobRequirements): boolean {
   return takesJobs(runner) && meetsConstraints(runner, wanted);
 }
 
@@ -60,7 +60,10 @@ export function accepts(runner: RunnerCapacity & Readiness, wanted: Wanted): boo
  * Whether the runner's executor label permits the job. A hosted runner with that label runs only jobs that ask for an
  * executor. All other runners are open to every job.
  */
-export function isOpenTo({ labels, hosted }: RunnerCapacity, { constraints }: Pick<Wanted, 'constraints'>): boolean {
+export function isOpenTo(
+  { labels, hosted }: RunnerCapacity,
+  { constraints }: Pick<JobRequirements, 'constraints'>,
+): boolean {
   if (hosted === undefined || !Object.hasOwn(labels, EXECUTOR_LABEL)) return true;
   return constraints.some(({ label, operator }) => label === EXECUTOR_LABEL && operator === 'in');
 }
@@ -69,12 +72,12 @@ export function isOpenTo({ labels, hosted }: RunnerCapacity, { constraints }: Pi
  * Whether the job is denied the runner's Android devices because they are exposed (`EXPOSED_LABEL`). That holds for
  * jobs that ask for isolation, and for all jobs if the runner offers no such devices, as when it isolates by default.
  */
-export function withholdsDevices({ exposesDevices, total }: RunnerCapacity, wanted: Wanted): boolean {
+export function withholdsDevices({ exposesDevices, total }: RunnerCapacity, wanted: JobRequirements): boolean {
   if (!exposesDevices || amountOf(wanted.demand.custom, ANDROID_KIND) === 0) return false;
   return amountOf(total.custom, ANDROID_KIND) === 0 || asksForIsolation(wanted);
 }
 
-function meetsConstraints(runner: RunnerCapacity, wanted: Wanted): boolean {
+function meetsConstraints(runner: RunnerCapacity, wanted: JobRequirements): boolean {
   if (withholdsDevices(runner, wanted)) return false;
   if (wanted.project !== undefined && !servesProject(runner, wanted.project)) return false;
   if (runner.devices !== undefined && !hasSuitableDevices(runner, wanted)) return false;
@@ -92,17 +95,20 @@ export function attemptLimit({ hosted, worker }: Pick<RunnerCapacity, 'hosted' |
 }
 
 /** Whether a runner could run a job with these requirements if it were idle, even if it is lost or draining now. */
-export function couldHold(runner: RunnerCapacity, wanted: Wanted): boolean {
+export function couldHold(runner: RunnerCapacity, wanted: JobRequirements): boolean {
   return fits(wanted.demand, resourceBounds(runner)) && meetsConstraints(runner, wanted);
 }
 
 /** Whether one more job with this demand fits into the free resources, and within the limit `runnerAttempts`. */
-export function hasRoom(offer: { readonly free: Resources; readonly attempts: number }, { demand }: Wanted): boolean {
+export function hasRoom(
+  offer: { readonly free: Resources; readonly attempts: number },
+  { demand }: JobRequirements,
+): boolean {
   return offer.attempts < LIMITS.runnerAttempts && fits(demand, offer.free);
 }
 
 /** Splits a job's demand into one entry for each built-in and each requested custom resource. */
-export function demandsByResource({ demand }: Pick<Wanted, 'demand'>): ResourceDemand[] {
+export function demandsByResource({ demand }: Pick<JobRequirements, 'demand'>): ResourceDemand[] {
   const demands: ResourceDemand[] = BUILT_IN_RESOURCES.map(({ resource, field, perUnit }) => ({
     resource,
     field,

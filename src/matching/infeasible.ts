@@ -14,7 +14,7 @@ import {
   withholdsDevices,
 } from './feasibility.ts';
 import { EXECUTOR_LABEL } from './hosted-runner.ts';
-import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type WantedOfPool } from './pool-fit.ts';
+import { declaredBy, LIFETIME_MARGIN_MS, outlasts, poolsServing, type PoolJobRequirements } from './pool-fit.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 const HOW_TO_OFFER_PRIVILEGED = 'start a worker as root with --privileged, or set machine.privileged of a pool';
@@ -37,7 +37,7 @@ export interface Infeasible {
  */
 export function whyInfeasible(
   known: Iterable<RunnerCapacity>,
-  job: WantedOfPool,
+  job: PoolJobRequirements,
   allPools: Iterable<Pool> = [],
   clusterHas: (feature: Feature) => boolean = () => true,
 ): Infeasible | null {
@@ -113,7 +113,11 @@ export function whyInfeasible(
 }
 
 /** Returns a reason if the constraints leave too few devices of one kind on every runner, and otherwise null. */
-function whyTooFewDevices(runners: readonly RunnerCapacity[], wanted: WantedOfPool, none: string): Infeasible | null {
+function whyTooFewDevices(
+  runners: readonly RunnerCapacity[],
+  wanted: PoolJobRequirements,
+  none: string,
+): Infeasible | null {
   for (const kind of Object.keys(wanted.demand.custom)) {
     const selecting = new Set(runners.flatMap((runner) => constraintsOnDevices(runner, wanted, kind)));
     const most = Math.max(0, ...runners.map((runner) => suitableDevices(runner, wanted, kind).length));

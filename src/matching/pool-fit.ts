@@ -1,11 +1,11 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Pool } from '../pools/pool.ts';
 import { offeredDevices } from '../resources/devices.ts';
-import { type RunnerCapacity, couldHold, demandsByResource, type Wanted } from './feasibility.ts';
+import { type RunnerCapacity, couldHold, demandsByResource, type JobRequirements } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** A job's requirements together with its timeout. A job without a timeout fits into any lifetime. */
-export type WantedOfPool = Wanted & { readonly timeoutMs?: number | null };
+export type PoolJobRequirements = JobRequirements & { readonly timeoutMs?: number | null };
 
 /**
  * Returns the pools that may ever add a machine for this project. Pools that are paused or have a problem count,
@@ -33,21 +33,21 @@ export const LIFETIME_MARGIN_MS = 25_000;
 /** Whether a new machine of the pool lives longer than the job's timeout plus the margin. */
 export function outlasts(
   { settings: { lifetimeMs } }: Pool,
-  { timeoutMs }: WantedOfPool,
+  { timeoutMs }: PoolJobRequirements,
   marginMs = LIFETIME_MARGIN_MS,
 ): boolean {
   return lifetimeMs === undefined || (timeoutMs ?? -Infinity) + marginMs < lifetimeMs;
 }
 
 /** Returns the pools whose new machines could run a job with these requirements. */
-export function poolsFor(pools: Iterable<Pool>, wanted: WantedOfPool): Pool[] {
+export function poolsFor(pools: Iterable<Pool>, wanted: PoolJobRequirements): Pool[] {
   return poolsServing(pools, wanted.project).filter(
     (pool) => couldHold(declaredBy(pool), wanted) && outlasts(pool, wanted),
   );
 }
 
 /** Returns how many jobs with this demand one new machine of the pool can run at once. */
-export function jobsOnMachine({ settings }: Pool, wanted: Wanted): number {
+export function jobsOnMachine({ settings }: Pool, wanted: JobRequirements): number {
   const demands = demandsByResource(wanted).filter((demand) => demand.wanted > 0);
   const fitting = demands.map(({ of, wanted: amount }) => Math.floor(of(settings.machine.total) / amount));
   return Math.min(settings.jobsPerMachine ?? Infinity, LIMITS.runnerAttempts, ...fitting);

@@ -1,5 +1,5 @@
 import { assert } from '../base/errors.ts';
-import type { RunnerCapacity, Wanted } from './feasibility.ts';
+import type { RunnerCapacity, JobRequirements } from './feasibility.ts';
 import type { Neighbours } from './precaution.ts';
 
 /**
@@ -115,7 +115,7 @@ export class RunnerIndex<
    * Returns the runners that meet the most selective `==` or `in` constraint, and those whose devices may meet it.
    * Returns null if no such constraint leaves fewer than `most` runners.
    */
-  labelled({ constraints, demand }: Wanted, most: number): readonly Runner[] | null {
+  labelled({ constraints, demand }: JobRequirements, most: number): readonly Runner[] | null {
     let fewest: readonly ReadonlySet<Runner>[] | null = null;
     let least = most;
     for (const { label, operator, values } of constraints) {

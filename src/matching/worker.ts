@@ -1,4 +1,4 @@
-import { isAmong } from '../access/grants.ts';
+import { matchesAnyName } from '../access/grants.ts';
 import type { TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { Precaution } from '../jobs/plan.ts';
@@ -46,7 +46,7 @@ export function servesProject(
   { worker }: { readonly worker?: Pick<WorkerRunner, 'projects'> | undefined },
   project: string,
 ): boolean {
-  return worker?.projects === undefined || isAmong(worker.projects, project);
+  return worker?.projects === undefined || matchesAnyName(worker.projects, project);
 }
 
 /** The fraction of its lifetime during which a machine counts as new. */

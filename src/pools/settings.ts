@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checkInput, misspeltField } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
-import { fieldPath, identifier, labelValue, readBy, shortText, text } from '../base/fields.ts';
+import { fieldPath, identifier, labelValue, stringParsedBy, shortText, text } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
 import { isolationLabel, ISOLATIONS, OFFERED } from '../jobs/isolation.ts';
@@ -33,7 +33,7 @@ const SET_BY_WORKER = /^(?:pool$|runner\.id$|isolation\.|device\/)/;
 
 function duration(minMs: number) {
   const message = `must be from ${formatDuration(minMs)} to ${formatDuration(LONGEST_MS)}`;
-  const inRange = readBy(parseDuration, (ms) => (ms < minMs || ms > LONGEST_MS ? message : null));
+  const inRange = stringParsedBy(parseDuration, (ms) => (ms < minMs || ms > LONGEST_MS ? message : null));
   return z.string('must be a duration with a unit, such as "90s"').pipe(inRange);
 }
 

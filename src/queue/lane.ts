@@ -4,7 +4,7 @@ import type { QueuedJob } from '../jobs/job.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { BuildRota } from './build-rota.ts';
 import { type JobClass, JobClasses } from './job-classes.ts';
-import { orderKey, priorityKey, SEQUENCES } from './order-key.ts';
+import { orderKey, priorityKey, SEQUENCES_PER_PRIORITY } from './order-key.ts';
 
 /** The classes of all lanes by key, with the number of lanes that have jobs of each. */
 export type SharedClasses = Map<string, Pick<JobClass, 'demand' | 'constraints'> & { lanes: number }>;
@@ -95,7 +95,7 @@ export class Lane {
       let next = jobs.first();
       while (next !== undefined) {
         yield next;
-        next = jobs.valuesFrom(priorityKey(next.plan) + SEQUENCES).next().value;
+        next = jobs.valuesFrom(priorityKey(next.plan) + SEQUENCES_PER_PRIORITY).next().value;
       }
     }
     return undefined;

@@ -35,7 +35,7 @@ export const ANDROID_KIND = 'android';
 /** A runner has this label, with the value `yes`, while its Android devices have an `exposure`. */
 export const EXPOSED_LABEL = 'android.exposed';
 /** The constraint that an explanation shows as unmet if a runner's devices are exposed. */
-export const NOT_EXPOSED = `${EXPOSED_LABEL} != yes`;
+export const NOT_EXPOSED_CONSTRAINT = `${EXPOSED_LABEL} != yes`;
 /** How an explanation names the devices that are not kept for another project. */
 export const WITHOUT_LEFTOVERS = 'without apps or files of another project';
 /** The section of the manual on connecting devices so that other jobs cannot reach them. */
@@ -74,7 +74,7 @@ export function isSameDevice(one: Device, other: Device): boolean {
 }
 
 /** Whether two devices have the same kind and labels, which makes them interchangeable. */
-export function isAlike(one: AssignedDevice, other: AssignedDevice): boolean {
+export function areInterchangeable(one: AssignedDevice, other: AssignedDevice): boolean {
   const names = Object.keys(one.labels);
   if (one.kind !== other.kind || names.length !== Object.keys(other.labels).length) return false;
   return names.every((name) => one.labels[name] === other.labels[name]);

@@ -1,7 +1,7 @@
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { LiveJob, UnfinishedJob } from '../jobs/job.ts';
-import { BELOW_ALL } from '../jobs/nesting.ts';
+import { DEEPER_THAN_ALL_JOBS } from '../jobs/nesting.ts';
 import { lendersAmong } from '../state/placement/index.ts';
 import { type ClusterState, type Command, isLive } from '../state/index.ts';
 import { Deadlocks } from './deadlocks.ts';
@@ -52,14 +52,16 @@ function startBlocker(state: ClusterState, deadlocks: Deadlocks): readonly Comma
   // Jobs started in this way may in turn wait for others, and each adds to the load of a runner, so their number is
   // limited for each top-level project.
   const startedByTeam = Map.groupBy(
-    lendersAmong(state, state.nested.lenders, Infinity).filter(({ current }) => current.borrowsAt === BELOW_ALL),
+    lendersAmong(state, state.nested.lenders, Infinity).filter(
+      ({ current }) => current.borrowsAt === DEEPER_THAN_ALL_JOBS,
+    ),
     ({ plan }) => plan.project.split('/')[0],
   );
   const queued = [...reach(deadlocks.stuck, blockersIn(deadlocks))].filter((job) => job.state === 'queued');
   const firstOfEachPlan = new Map(queued.toReversed().map((one) => [one.plan, one]));
   for (const job of [...firstOfEachPlan.values()].slice(0, MOST_JOBS)) {
     if ((startedByTeam.get(job.plan.project.split('/')[0])?.length ?? 0) >= LIMITS.childDepth) continue;
-    const command = loans.borrow(job, BELOW_ALL);
+    const command = loans.borrow(job, DEEPER_THAN_ALL_JOBS);
     if (command !== null) return [command];
   }
   return null;

@@ -14,7 +14,7 @@ import {
   hasDevicesBeside,
   hostsOf,
   lendersAmong,
-  lends,
+  clusterHasLending,
   withoutLent,
 } from '../state/placement/index.ts';
 
@@ -58,7 +58,7 @@ export class Deadlocks {
   constructor(state: ClusterState, waits: Waits) {
     this.#state = state;
     this.#waits = waits;
-    this.#stuck = new Set(lends(state) ? lendersAmong(state, state.nested.lenders, Infinity) : []);
+    this.#stuck = new Set(clusterHasLending(state) ? lendersAmong(state, state.nested.lenders, Infinity) : []);
     for (let before = Infinity; this.#stuck.size < before;) {
       before = this.#stuck.size;
       this.#obstacles.clear();

@@ -22,10 +22,10 @@ import { dominantShare, type LimitInTheWay, limitInTheWay, NO_USE } from '../que
 import { formatConstraint } from '../resources/constraint.ts';
 import {
   countingOf,
-  lends,
+  clusterHasLending,
   projectLimitInTheWay,
   roomFor,
-  type Spared,
+  type PreemptionExemption,
   sparedBecause,
 } from '../state/placement/index.ts';
 import { type Allocation, type ClusterState, isLive, projectSettingsOf, queueSettingsOf } from '../state/index.ts';
@@ -168,7 +168,7 @@ interface LowerPriority {
    * The others, by the reason: preemption is off in their queue, `retry: never`, they were preempted as often as
    * allowed, or they are already ending.
    */
-  readonly spared: Readonly<Record<Spared, number>>;
+  readonly spared: Readonly<Record<PreemptionExemption, number>>;
 }
 
 /** Explains why a job is in its current state. Returns null for a job that is final or unknown. */
@@ -185,7 +185,7 @@ export function explainJobState(
       return { ...explainWaiting(state, job), ...explainDeadlock(state, job) };
     case 'assigned':
     case 'running':
-      return { ...explainLive(job), ...(lends(state) && { lendsTo: state.nested.below(id).size }) };
+      return { ...explainLive(job), ...(clusterHasLending(state) && { lendsTo: state.nested.below(id).size }) };
     case 'queued':
       return { ...explainQueued(state, job, now), ...explainDeadlock(state, job) };
   }
@@ -338,7 +338,7 @@ function parentsReason(state: ClusterState, plan: JobPlan, ready: readonly Alloc
   const isFullOfParents = (allocation: Allocation): boolean =>
     demandsByResource(plan).some(({ of, wanted }) => wanted > of(allocation.free)) &&
     isHeldByParents(state, allocation);
-  return { kind: 'parents', runners: lends(state) ? 0 : ready.filter(isFullOfParents).length };
+  return { kind: 'parents', runners: clusterHasLending(state) ? 0 : ready.filter(isFullOfParents).length };
 }
 
 function constraintReasons(plan: JobPlan, ready: readonly Allocation[]): Reason[] {
@@ -362,7 +362,7 @@ function resourceReasons(plan: JobPlan, ready: readonly Allocation[]): Reason[] 
 }
 
 function lowerPriority(state: ClusterState, plan: JobPlan): LowerPriority {
-  const spared: Record<Spared, number> = { queue: 0, retryNever: 0, preemptions: 0, ending: 0 };
+  const spared: Record<PreemptionExemption, number> = { queue: 0, retryNever: 0, preemptions: 0, ending: 0 };
   let preemptible = 0;
   if (!runsLower(state, plan)) return { preemptible, spared };
   for (const { jobs } of state.allocationList) {

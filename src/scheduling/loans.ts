@@ -24,12 +24,12 @@ import {
   acceptsLoan,
   ancestorsOf,
   asHost,
-  type Counted,
+  type UseCounter,
   findLimit,
   fitsWithLoan,
   hostsOf,
   lendersAmong,
-  lends,
+  clusterHasLending,
   permitsWithLoans,
   type RunnerVacancy,
   withoutLent,
@@ -69,7 +69,7 @@ interface Candidate {
 }
 
 function hasBorrowers(state: ClusterState): boolean {
-  return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && lends(state);
+  return state.nested.lenders.size > 0 && state.nested.pending.size > 0 && clusterHasLending(state);
 }
 
 /**
@@ -207,13 +207,13 @@ export class Loans {
   borrow(job: QueuedJob, depth: number, only?: readonly Allocation[]): Assign | null {
     const { plan } = job;
     if (queueSettingsOf(this.#state, plan.queue).state !== 'open') return null;
-    const withPlaced: Counted = (use, covers) => {
+    const withPlaced: UseCounter = (use, covers) => {
       this.checks += this.#placed.length + this.#lenders.length;
       return this.#placed.filter(covers).reduce((sum, { demand }) => withOneMore(sum, demand), use);
     };
     const isAtLimit = findLimit(this.#state, plan, withPlaced) !== null;
     const lent = withoutLent(() => this.#lenders.filter((lender) => depthOf(lender) < depth));
-    const counted: Counted = (use, covers) => lent(withPlaced(use, covers), covers);
+    const counted: UseCounter = (use, covers) => lent(withPlaced(use, covers), covers);
     if (isAtLimit && findLimit(this.#state, plan, counted) !== null) return null;
     const allocation = this.#choose(only ?? (isAtLimit ? this.#runners : this.#promising), job, depth);
     if (allocation === null) return null;

@@ -1,6 +1,6 @@
 import type { Timestamp } from '../base/time.ts';
 import type { JobPlan, Precaution } from '../jobs/plan.ts';
-import { accepts, type Wanted } from '../matching/feasibility.ts';
+import { accepts, type JobRequirements } from '../matching/feasibility.ts';
 import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor } from '../matching/worker.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
@@ -15,7 +15,7 @@ const PERIOD_MS = 60_000;
  * The requirements that decide on which runners a job may start: its class, and also its project and timeout if any
  * worker is restricted in these.
  */
-export interface PlacementNeed extends Wanted {
+export interface PlacementNeed extends JobRequirements {
   /** A key that is equal for equal needs within one period. It is the key of the class if nothing else matters. */
   readonly key: string;
   readonly timeoutMs: number | null;
@@ -31,7 +31,7 @@ type Cluster = Pick<ClusterState, 'cluster' | 'runnerIndex'>;
  */
 export function needOf(
   { cluster, runnerIndex }: Cluster,
-  { key, demand, constraints }: Wanted & { readonly key: string },
+  { key, demand, constraints }: JobRequirements & { readonly key: string },
   job: Partial<Pick<JobPlan, 'project' | 'timeoutMs' | 'precaution'>>,
 ): PlacementNeed {
   const now = cluster?.clock ?? 0;

@@ -18,7 +18,7 @@ import {
 import { meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
 import { formatConstraint } from '../resources/constraint.ts';
-import { deviceCount, NOT_EXPOSED, WITHOUT_LEFTOVERS } from '../resources/devices.ts';
+import { deviceCount, NOT_EXPOSED_CONSTRAINT, WITHOUT_LEFTOVERS } from '../resources/devices.ts';
 import { type Resources, toMilli } from '../resources/resources.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
 import { holdingsAt } from '../state/placement/index.ts';
@@ -73,7 +73,7 @@ export function findObstacles(
   const stages: readonly (readonly Check[])[] = [
     [check('otherProjects', ({ record }) => !servesProject(record, plan.project))],
     [check('executor', ({ record }) => !isOpenTo(record, plan))],
-    [constraintCheck(NOT_EXPOSED, ({ record }) => withholdsDevices(record, plan))],
+    [constraintCheck(NOT_EXPOSED_CONSTRAINT, ({ record }) => withholdsDevices(record, plan))],
     [...constraintChecks(plan), ...amountChecks('size', plan, ({ record }) => resourceBounds(record))],
     deviceChecks('size', plan, ({ record }, kind) => suitableDevices(record, plan, kind).length),
     [check('lost', ({ record }) => record.state === 'lost')],

@@ -6,7 +6,7 @@ import type { QueueSettings } from '../jobs/queue-settings.ts';
 import { add, fits, type Resources, subtract } from '../resources/resources.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
 import { compareClaims, roomAfterClaims, unclaimed } from '../state/placement/index.ts';
-import { hasRoom, attemptLimit, takesJobs, type Wanted } from '../matching/feasibility.ts';
+import { hasRoom, attemptLimit, takesJobs, type JobRequirements } from '../matching/feasibility.ts';
 import type { Warmth } from '../matching/warm-runners.ts';
 import { DevicesInRound } from './devices-in-round.ts';
 import type { LoadOf } from './measured-load.ts';
@@ -226,7 +226,7 @@ export class Offers implements Effort {
     );
   }
 
-  #place(offer: RunnerOffer, wanted: Wanted): Placement {
+  #place(offer: RunnerOffer, wanted: JobRequirements): Placement {
     assert(offer.attempts < attemptLimitOf(offer.allocation), 'a job is placed only on a runner with a free slot');
     this.#devices.allocate(offer.allocation, wanted);
     offer.free = subtract(offer.free, wanted.demand);
@@ -272,7 +272,7 @@ export class Offers implements Effort {
     return canTake;
   }
 
-  #hasRoom(allocation: Allocation, wanted: Wanted): boolean {
+  #hasRoom(allocation: Allocation, wanted: JobRequirements): boolean {
     const offer = this.#offers.get(allocation);
     const free = offer?.free ?? unclaimed(allocation);
     // Loans can make the free processors negative. As in `roomFor`, that must not keep out jobs that need none.
@@ -282,7 +282,7 @@ export class Offers implements Effort {
     return this.#kept.get(allocation)?.every((other) => mayUse(other, wanted)) ?? true;
   }
 
-  #isKeptFor(wanted: Wanted): boolean {
+  #isKeptFor(wanted: JobRequirements): boolean {
     for (const kept of this.#keptDemands) if (mayUse(kept, wanted)) return true;
     return false;
   }

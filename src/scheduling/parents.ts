@@ -1,7 +1,7 @@
 import { ZERO, fits } from '../resources/resources.ts';
 import { type Allocation, type ClusterState, queueSettingsOf } from '../state/index.ts';
 import { accepts, hasRoom, takesJobs } from '../matching/feasibility.ts';
-import { lends } from '../state/placement/index.ts';
+import { clusterHasLending } from '../state/placement/index.ts';
 import { Deadlocks } from './deadlocks.ts';
 
 /** Whether every job that uses resources of this runner has unfinished children, and so may be waiting for them. */
@@ -22,7 +22,7 @@ export function isHeldByParents({ jobs, relations }: ClusterState, allocation: A
  * parents.
  */
 export function isAllHeldByParents(state: ClusterState): boolean {
-  if (lends(state)) return new Deadlocks(state, 'presumed').stuck.size > 0;
+  if (clusterHasLending(state)) return new Deadlocks(state, 'presumed').stuck.size > 0;
   const ready = state.allocationList.filter(({ record }) => takesJobs(record));
   if (ready.length === 0 || !ready.every((allocation) => isHeldByParents(state, allocation))) return false;
   let waiting = 0;

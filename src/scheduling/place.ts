@@ -12,7 +12,7 @@ import type { LoadOf } from './measured-load.ts';
 import { admits, type PlacementNeed, needOf } from './need.ts';
 import { MOST_UNPLACED, preempt } from './preemption.ts';
 import { COMPARE_ALL_UP_TO, pickBest, probe, type Random } from './rank.ts';
-import { demandsKeeping, reserve } from './reservation.ts';
+import { demandsKeeping, chooseReservations } from './reservation.ts';
 import { mayHaveRoom } from './room-views.ts';
 import { costOf, type Search, offerOf, Offers, placementAt, type Runners, withWarm } from './offers.ts';
 import { type QueueState, type JobTurn, FairShareOrder } from './fair-share-order.ts';
@@ -218,7 +218,7 @@ function reserveRunners(round: Round, { job }: JobTurn): void {
   const near = state.queue.classCount > 1 ? round.order.near() : null;
   if (near === null) return;
   if (only === undefined) {
-    for (const { allocation, demand } of reserve(state, near, priority, limit)) {
+    for (const { allocation, demand } of chooseReservations(state, near, priority, limit)) {
       round.offers.reserve(allocation, demand);
     }
   } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.reserve(only, demand);

@@ -24,7 +24,7 @@ import {
   type RunnerRecord,
   queueSettingsOf,
 } from '../state/index.ts';
-import { lendersAmong, lends } from '../state/placement/index.ts';
+import { lendersAmong, clusterHasLending } from '../state/placement/index.ts';
 import { LimitsInRound } from './limits-in-round.ts';
 import { lendProcessors } from './loans.ts';
 import { PoolHistory } from './pool-history.ts';
@@ -172,7 +172,7 @@ function admit(state: ClusterState, limits: LimitsInRound, { first, depth, size 
         extraMemoryBytes: one.extraMemoryBytes * jobs,
       }),
     );
-  const lenders = depth > 0 && lends(state) ? lendersAmong(state, state.nested.lenders, depth) : [];
+  const lenders = depth > 0 && clusterHasLending(state) ? lendersAmong(state, state.nested.lenders, depth) : [];
   // Lenders keep their memory, so only the rest of their demand is taken off the limits.
   const loans = lenders.map((lender) => ({ owner: lender.plan, lent: { ...lender.plan.demand, memoryBytes: 0 } }));
   for (const { owner, lent } of loans) limits.count(owner, lent, withOneLess);

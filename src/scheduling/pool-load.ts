@@ -1,4 +1,4 @@
-import { isAmong } from '../access/grants.ts';
+import { matchesAnyName } from '../access/grants.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
 import { POOL_LABEL, type WorkerTerms } from '../matching/worker.ts';
@@ -55,7 +55,7 @@ function* queuedClasses(state: ClusterState): Generator<{ readonly plan: JobPlan
  * worker, so only the project and the pool's name are compared.
  */
 function mayTake({ pool, projects }: WorkerTerms, { project, constraints }: JobPlan): boolean {
-  if (projects !== undefined && !isAmong(projects, project)) return false;
+  if (projects !== undefined && !matchesAnyName(projects, project)) return false;
   return constraints.every((one) => one.label !== POOL_LABEL || matches(one, { [POOL_LABEL]: pool }));
 }
 

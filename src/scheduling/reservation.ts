@@ -1,7 +1,7 @@
 import type { Timestamp } from '../base/time.ts';
 import { fits, type Resources } from '../resources/resources.ts';
 import type { Allocation, ClusterState } from '../state/index.ts';
-import type { Wanted } from '../matching/feasibility.ts';
+import type { JobRequirements } from '../matching/feasibility.ts';
 import { CLASSES_PER_LANE } from '../queue/front-classes.ts';
 import type { Lane } from '../queue/lane.ts';
 import type { QueuedJob } from '../jobs/job.ts';
@@ -32,7 +32,7 @@ export interface NearTurns {
    * Returns whether the jobs of this class are next or nearly next, or null if they are neither or a limit forbids
    * them. Jobs of the next lane that a limit holds back only for now count as `near`.
    */
-  turnOf(lane: Lane, jobClass: Wanted): 'next' | 'near' | null;
+  turnOf(lane: Lane, jobClass: JobRequirements): 'next' | 'near' | null;
 }
 
 /** A reserved runner, which accepts no job that needs less of any resource than `demand`. */
@@ -60,7 +60,7 @@ type Cluster = Pick<ClusterState, 'cluster' | 'queue' | 'turns' | 'allocationLis
  * @param limit the maximum number of placements in this call: a job that fits on more runners than this needs no
  *   reservation
  */
-export function reserve(
+export function chooseReservations(
   state: Cluster,
   near: NearTurns,
   priority: number,
@@ -93,7 +93,7 @@ export function reserve(
 }
 
 /**
- * Returns the demands for which a single runner is reserved, given the state that it will have. Like `reserve`, it
+ * Returns the demands for which a single runner is reserved, given the state that it will have. Like `chooseReservations`, it
  * reserves the runner if few enough runners have a smaller shortfall.
  */
 export function demandsKeeping(
@@ -110,7 +110,7 @@ export function demandsKeeping(
 }
 
 /** Whether a job may use a runner that is reserved for the demand `kept`. */
-export function mayUse(kept: Resources, { demand }: Pick<Wanted, 'demand'>): boolean {
+export function mayUse(kept: Resources, { demand }: Pick<JobRequirements, 'demand'>): boolean {
   return fits(kept, demand);
 }
 
@@ -158,7 +158,7 @@ function passedKinds(state: Cluster, near: NearTurns, priority: number, since: T
     .slice(0, MOST_KINDS);
 }
 
-function isPassed(queue: Cluster['queue'], wanted: Wanted): boolean {
+function isPassed(queue: Cluster['queue'], wanted: JobRequirements): boolean {
   if (!queue.mayHaveDemand((demand) => !mayUse(wanted.demand, { demand }))) return false;
   for (const { lanes } of queue.queues.values()) {
     for (const { classes } of lanes.values()) {

@@ -4,12 +4,12 @@ import type { ChangeEvent } from './tables/change-event.ts';
 import { ChangeSet, type CommandResult } from './tables/change-set.ts';
 import { isTime } from '../base/checks.ts';
 import { auditedPrincipal, describeCommand, noteCommand } from './audit-command.ts';
-import { clusterHas, refuseBelow } from './tables/cluster-level.ts';
+import { clusterHas, refuseBelowLevel } from './tables/cluster-level.ts';
 import type { EntryPayload, Proposal } from './proposal.ts';
 import { type Command, definitionOf, neededLevel } from './commands/command.ts';
 import type { CommandDefinition } from './commands/definition.ts';
 import { carryOutFollowUps } from './jobs/follow-ups.ts';
-import { type Caller, identify, NOT_OWN, permit, withoutAccess } from './access/permissions.ts';
+import { type Caller, identify, ONLY_OWN_CHILDREN_REFUSAL, permit, withoutAccess } from './access/permissions.ts';
 import { classifyProposal, noteApplied, repeatedResults } from './repeats.ts';
 import { startBuffered } from './commands/schedule-firings.ts';
 import type { ClusterState } from './tables/state.ts';
@@ -97,7 +97,7 @@ function applyCommands(changes: ChangeSet, { commands, principal }: Proposal, ca
     const founding = !hadCluster && state.cluster !== null ? 'founding' : 'founded';
     const acting = authorize(state, caller, definition, command, founding);
     if (isRefusal(acting)) return acting;
-    const refusal = refuseBelow(neededLevel(state, command), state);
+    const refusal = refuseBelowLevel(neededLevel(state, command), state);
     if (refusal !== null) return refusal;
     const described = describeCommand(state, definition, command, caller);
     const result = definition.apply(changes, command, acting);
@@ -143,5 +143,5 @@ function permitOwn(
   command: Command,
 ): Refusal | null {
   if (caller.kind !== 'job') return null;
-  return permitJob === undefined ? NOT_OWN : permitJob(state, caller, command);
+  return permitJob === undefined ? ONLY_OWN_CHILDREN_REFUSAL : permitJob(state, caller, command);
 }

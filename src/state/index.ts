@@ -4,7 +4,7 @@ export { findNamed } from './access/projects.ts';
 export type { TokenUses } from './access/tokens.ts';
 export { mayGrow, type PlatformCapacity, roomInPools } from './admission/capacity-for.ts';
 export { isAttemptEnd } from './admission/field-checks.ts';
-export { type Fill, type KeptContent, type LimitUse, needsWarning, usedPart } from './admission/limit-uses.ts';
+export { type LimitFill, type KeptContent, type LimitUse, needsWarning, usedPart } from './admission/limit-uses.ts';
 export { limitJob } from './admission/limited-jobs.ts';
 export { demandOverLimit, someRunnerCouldHold } from './admission/planning.ts';
 export { storageOf } from './admission/quotas.ts';
@@ -17,11 +17,17 @@ export type { NewName } from './commands/names.ts';
 export { imageExpiryOf } from './images/unused-images.ts';
 export type { ArchivedLog, Command, Idempotency } from './proposal.ts';
 export type { ChangeSet, CommandResult } from './tables/change-set.ts';
-export { ALL, idEndTerm } from './tables/index-rules.ts';
+export { SINGLE_TERM, idEndTerm } from './tables/index-rules.ts';
 export type { RestoreReport } from './tables/layer-hooks.ts';
 export type { LayerEvents, ValuesOf } from './tables/layer-types.ts';
 export { limitOf } from './tables/limit-of.ts';
-export { narrowToTerms, beginningWith, type RecordListing, matchesId, withSimilarId } from './tables/newest-records.ts';
+export {
+  narrowToTerms,
+  narrowToHashPrefix,
+  type RecordListing,
+  matchesId,
+  narrowToSimilarId,
+} from './tables/newest-records.ts';
 export { nameAtLevel } from './tables/project-table.ts';
 export {
   countsByState,

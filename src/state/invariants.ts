@@ -1,13 +1,13 @@
 import { assert } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
-import { cancellationFor, unfinishedOf } from '../jobs/group.ts';
+import { cancellationFor, countUnfinishedJobs } from '../jobs/group.ts';
 import { claimReviewAt, type Job, type LiveJob, type UnfinishedJob } from '../jobs/job.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { NestedJobs } from '../queue/nested-jobs.ts';
 import { fits } from '../resources/resources.ts';
 import { dueOf as dueOfSchedule } from '../schedules/schedule.ts';
 import { machinesOf, workerTermsOf } from './cluster/machines.ts';
-import { lends } from './placement/lending.ts';
+import { clusterHasLending } from './placement/lending.ts';
 import { checkResources } from './resource-invariants.ts';
 import { waitEndsAt } from './tables/derived.ts';
 import { hooksOf } from './tables/layer-hooks.ts';
@@ -153,7 +153,7 @@ function checkRelations(state: ClusterState): void {
   }
   for (const [key, semaphore] of relations.semaphores) {
     assert(semaphore.inside === (inside.get(semaphore) ?? 0), 'a semaphore counts the jobs that hold a permit');
-    const isLent = key.startsWith('group ') && lends(state);
+    const isLent = key.startsWith('group ') && clusterHasLending(state);
     for (const holders of Map.groupBy(semaphore.holders, (id) => (isLent ? jobs.get(id)?.depth : 0)).values())
       assert(holders.length <= semaphore.capacity, 'a semaphore exceeds its capacity only by loans to deeper jobs');
     const next = semaphore.next();
@@ -161,8 +161,8 @@ function checkRelations(state: ClusterState): void {
     assert(!semaphore.isIdle, 'an idle semaphore is not stored');
   }
   for (const group of groups.values()) {
-    assert(unfinishedOf(group) === (unfinished.get(group.id) ?? 0), 'a group counts its jobs');
-    const isOver = group.state !== 'open' && unfinishedOf(group) === 0;
+    assert(countUnfinishedJobs(group) === (unfinished.get(group.id) ?? 0), 'a group counts its jobs');
+    const isOver = group.state !== 'open' && countUnfinishedJobs(group) === 0;
     assert((group.state === 'finished') === isOver, 'a group is finished when it is closed and all its jobs are final');
   }
   assert(state.followUpOrder.size === state.followUps.size, 'each follow-up is to be carried out');

@@ -1,6 +1,6 @@
 import { assert } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
-import { isFinal, isUnmet, type UnfinishedJob } from '../jobs/job.ts';
+import { isFinal, waitsForDependencies, type UnfinishedJob } from '../jobs/job.ts';
 import { expectKnownLevel, levelOf } from './tables/cluster-level.ts';
 import { allocate, enterJob, holdsRunner, setExpiry, setScheduleDue } from './tables/derived.ts';
 import { countRecord } from './tables/holdings.ts';
@@ -92,7 +92,7 @@ function dropMetDependencies(state: ClusterState): void {
   }
   for (const [id, ends] of met) {
     const before = jobs.get(id);
-    assert(before !== undefined && isUnmet(before), 'a job that waits for others is in memory');
+    assert(before !== undefined && waitsForDependencies(before), 'a job that waits for others is in memory');
     const after = { ...before, missing: before.missing.filter((on) => !ends.has(on)) };
     assert(after.missing.length > 0, 'a job whose dependencies are all met was written as such');
     jobs.set(id, after);

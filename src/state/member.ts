@@ -1,9 +1,9 @@
 // What only a member needs of the state: to load it, to apply the log, and to prepare its own commands.
 export { rightsOfJob } from './access/permissions.ts';
-export { permitControl, usesOf, withCreated } from './access/tokens.ts';
+export { permitControl, usesOf, withCreatedTokens } from './access/tokens.ts';
 export { capacityFor } from './admission/capacity-for.ts';
 export { byUrgency, limitUses } from './admission/limit-uses.ts';
-export { withoutPools } from './admission/limited-jobs.ts';
+export { withoutPoolConstraint } from './admission/limited-jobs.ts';
 export { isUnprotectedJob } from './admission/protected-refs.ts';
 export { apply, type ProposalResults } from './apply.ts';
 export { proposedPrincipal } from './audit-command.ts';
@@ -48,7 +48,7 @@ export type { BatchKey } from './proposal.ts';
 export { auditKey } from './tables/audit-trail.ts';
 export { ChangeSet } from './tables/change-set.ts';
 export { hooksOf } from './tables/layer-hooks.ts';
-export { type Listed, newestRecords } from './tables/newest-records.ts';
+export { type ListedRecord, newestRecords } from './tables/newest-records.ts';
 export type { FullName, NameAtLevel } from './tables/project-table.ts';
 export { nextDue, queuedByQueue, schedulesDue } from './tables/queries.ts';
 export {

@@ -50,7 +50,7 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: Ve
  * Returns whether every attempt of a test has failed, and omitting the failed cases cannot change that. Each single
  * case may still look flaky, because different cases fail each time.
  */
-export function failsInTurns(member: TaskMember, rules: VerdictRules): boolean {
+export function failsInDifferentCases(member: TaskMember, rules: VerdictRules): boolean {
   const { test, runs, evidence } = member;
   if (evidence === 'complete' || runs.length < 2 || !runs.every(hasFailure)) return false;
   const mayPassWithoutThem = failedPatterns(member).length > 0 && !keepsFailing(member);

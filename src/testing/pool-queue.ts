@@ -1,10 +1,18 @@
 import { assert } from '../base/errors.ts';
 import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
-import { failsInTurns } from './hidden-failures.ts';
+import { failsInDifferentCases } from './hidden-failures.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
-import { addsTo, besideFailure, failedPatterns, type TaskMember, newTask, type Task, unitsOf } from './task.ts';
+import {
+  isWorthRecording,
+  membersForRecheck,
+  failedPatterns,
+  type TaskMember,
+  newTask,
+  type Task,
+  unitsOf,
+} from './task.ts';
 import { type History, qualifiedName, type Test } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, type RecordedRun, type VerdictRules } from './verdicts.ts';
 
@@ -185,7 +193,7 @@ export class PoolQueue {
     task.batched -= 1;
     if (task.recheck === 'running') {
       task.recheck = 'none';
-      if (!runs.entries().some(([member, run]) => addsTo(member, run))) return;
+      if (!runs.entries().some(([member, run]) => isWorthRecording(member, run))) return;
     }
     for (const [member, run] of runs) {
       member.runs.push(run);
@@ -196,7 +204,8 @@ export class PoolQueue {
     task.runs.push({ batch, hasFailed });
     if (hasFailed) task.failedOn.add(machine);
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
-    const isFailing = this.#isFailing(task) || task.members.some((member) => failsInTurns(member, this.#options));
+    const isFailing =
+      this.#isFailing(task) || task.members.some((member) => failsInDifferentCases(member, this.#options));
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
     if (!isFailing || passes === 'all' || task.retries >= retries || this.#retriesLeft === 0)
@@ -213,7 +222,7 @@ export class PoolQueue {
     for (const task of this.#tasks.filter(({ recheck }) => recheck === 'due')) {
       task.recheck = 'none';
       // Wholly quarantined tests that have failed are left out if possible, because they would hide the error again.
-      const able = besideFailure(task);
+      const able = membersForRecheck(task);
       const rest = able.filter(
         (member) => failedPatterns(member).length === 0 || !isWhollyQuarantined(member.test, this.#options),
       );

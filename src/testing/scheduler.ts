@@ -1,12 +1,12 @@
 import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
-import { failsInTurns, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
+import { failsInDifferentCases, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
 import { PoolQueue, type QueueOptions, type BatchSelection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
 import { type BatchRest, unitsToTake } from './take-over.ts';
-import { addsTo, besideFailure, type TaskMember, type Task } from './task.ts';
+import { isWorthRecording, membersForRecheck, type TaskMember, type Task } from './task.ts';
 import type { CaseResult, History, Test, TestResult } from './test.ts';
 import { hasFailure, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
@@ -407,7 +407,7 @@ export class Scheduler {
   }
 
   #failingInTurns({ members }: PoolQueue): readonly TaskMember[] {
-    return members.filter((member) => failsInTurns(member, this.#options));
+    return members.filter((member) => failsInDifferentCases(member, this.#options));
   }
 
   /** Requeues and returns the tasks that are not meant for this worker's device, but may suit another device. */
@@ -511,10 +511,10 @@ function noteRechecks(ended: readonly Task[], { tasks }: RunningBatch, outcome: 
   for (const task of ended.filter(({ recheck }) => recheck !== 'running')) {
     const matters = task.members.some((member) => {
       const result = results.get(member.test.id);
-      return result === undefined || addsTo(member, result);
+      return result === undefined || isWorthRecording(member, result);
     });
     if (!matters) task.recheck = isInDoubt && mayHideError !== 'inUnit' ? 'due' : 'none';
-    else if (tasks.includes(task)) task.recheck = isInDoubt && besideFailure(task).length > 0 ? 'due' : 'none';
+    else if (tasks.includes(task)) task.recheck = isInDoubt && membersForRecheck(task).length > 0 ? 'due' : 'none';
   }
 }
 

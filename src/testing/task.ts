@@ -85,7 +85,7 @@ export function newTask(members: Task['members'], queued: number): Task {
 }
 
 /** Returns whether a further result is worth recording: it has failed, or has more cases than any earlier run. */
-export function addsTo({ runs }: TaskMember, result: TestResult): boolean {
+export function isWorthRecording({ runs }: TaskMember, result: TestResult): boolean {
   return hasFailure(result) || runs.every(({ cases }) => cases.length < result.cases.length);
 }
 
@@ -101,7 +101,7 @@ export function failedPatterns({ runs }: TaskMember): readonly string[] {
  * Returns the tests that can run without the failure of a task's last run: those that passed there, and those whose
  * failed cases can be omitted. Returns none if that run did not fail.
  */
-export function besideFailure({ members, runs }: Task): readonly TaskMember[] {
+export function membersForRecheck({ members, runs }: Task): readonly TaskMember[] {
   const hasPassed = (run: RecordedRun): boolean =>
     !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
   if (!runs.at(-1)?.hasFailed) return [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { needsOf } from '../../console/pages/pipelines/plan.ts';
 import { shownTimes } from '../../console/pictures/bar.ts';
-import { afterEvent, jobSpans } from '../../console/shared/job-times.ts';
+import { jobAfterEvent, jobSpans } from '../../console/shared/job-times.ts';
 import { lastAttemptTimes } from '../../src/api/views/attempt-times.ts';
 import type { PipelineJobView } from '../../src/api/views/generated-layer-types.ts';
 import type { JobTimesView } from '../../src/api/views/job-times-view.ts';
@@ -20,7 +20,7 @@ const NEW: JobTimesView = {
 };
 
 function after(...events: readonly (readonly [JobState, attempt: number, ms: number])[]): JobTimesView {
-  return events.reduce((job, [state, attempt, ms]) => afterEvent(job, { state, attempt }, at(ms)), NEW);
+  return events.reduce((job, [state, attempt, ms]) => jobAfterEvent(job, { state, attempt }, at(ms)), NEW);
 }
 
 describe('the spans of a job', () => {

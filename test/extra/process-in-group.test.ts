@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { findGroups, GROUP_FILES } from '../../node/runner/cgroups/group-files.ts';
-import { VERSION_2 } from '../../node/runner/cgroups/group-version.ts';
+import { CGROUP_V2 } from '../../node/runner/cgroups/group-version.ts';
 import { tryGroup } from '../../node/runner/cgroups/open-job-groups.ts';
 import { createPosixSpawnLauncher } from '../../node/runner/launch/launcher-posix-spawn.ts';
 import { tempDataDir } from '../node/runner/support.ts';
@@ -32,7 +32,7 @@ test(
     expect(await groupOf((launch) => inGroup(folder, launch))).toContain(folder.slice(folder.lastIndexOf('/')));
     expect(await groupOf((launch) => launch())).not.toContain('-created');
     const main = { prefix: `${unified}/quorate-test-${process.pid}-`, own: unified ?? '' };
-    const place = { version: VERSION_2, main, controllers: new Map() };
+    const place = { version: CGROUP_V2, main, controllers: new Map() };
     expect(tryGroup({ files: GROUP_FILES, launcher }, place).inGroup).toBe(inGroup);
   },
 );

@@ -10,6 +10,7 @@ import {
 import { CallStatus } from '../../node/server/grpc/status.ts';
 import { RegistryError } from '../../layers/registry/member/registry-error.ts';
 import * as registry from '../../layers/registry/member/registry-path.ts';
+import { parseListing } from '../../layers/test-runs/run/workers/listing.ts';
 import { parseRoutedRequest } from '../../node/client/devices/routed-request.ts';
 import { parseAttemptName } from '../../node/platform/attempts/attempt-layout.ts';
 import { parseMarks } from '../../node/platform/attempts/output-times.ts';
@@ -39,7 +40,7 @@ import { expandSizeUnit, parseDuration, parseSize } from '../../src/base/units.t
 import { ProtocolError } from '../../src/client/http/client-error.ts';
 import { splitAddresses } from '../../src/client/http/find-cluster.ts';
 import { readEvents } from '../../src/client/streams/event-stream.ts';
-import { parseDigest, parseFileName, parseName } from '../../src/content/cas/digest.ts';
+import { parseDigest, parseFileBlobName, parseName } from '../../src/content/cas/digest.ts';
 import { parsePipelineNumber } from '../../src/api/wording/pipeline-number.ts';
 import { clusterImage, qualifiedImageName } from '../../src/content/images/image-name.ts';
 import { parseManifest } from '../../src/content/images/manifest.ts';
@@ -67,6 +68,7 @@ function splitAll(input: Buffer): void {
 }
 
 describeParsers([
+  { name: 'the listing of a project', samples: ['81a4 12 1700000000.5/./src/a.ts//\n//\n'], parse: text(parseListing) },
   { name: 'JSON', samples: ['{"a": [1, -2.5e3, true, null, {"b": "c\\n\\u00e9"}]}'], parse: text(parseJson) },
   { name: 'JSON or null', samples: ['{"a": [1, null]}'], parse: text(parseJsonOrNull) },
   {
@@ -96,7 +98,7 @@ describeParsers([
   { name: 'batches', samples: ['{"a":"\\""}\n{"b":[1]}\n', '[{"a":"]"}, {"b":{}}]'], parse: splitAll },
   { name: 'blob names', samples: [`sha256:${HASH}`], parse: text(parseName) },
   { name: 'numbers of pipelines', samples: ['12', '#12', 'team/shop#12'], parse: text(parsePipelineNumber) },
-  { name: 'blob names in paths', samples: [`sha256:${HASH}`], parse: text(parseFileName) },
+  { name: 'blob names in paths', samples: [`sha256:${HASH}`], parse: text(parseFileBlobName) },
   { name: 'digests', samples: [`sha256:${HASH}/12`], parse: text(parseDigest) },
   {
     name: 'image names',

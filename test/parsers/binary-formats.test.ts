@@ -6,7 +6,7 @@ import { decodeManifest, encodeManifest } from '../../node/backups/format/manife
 import { decodeIndex, encodeIndex } from '../../node/backups/format/pack-index.ts';
 import { blobKey, decodeTotals, encodeTotals, readName } from '../../node/blobs/local/index-format.ts';
 import { decodePackTable, encodePackTable } from '../../node/blobs/local/pack-files.ts';
-import { BLOB_HEAD, BULK, COPY_PROGRESS, SHORT } from '../../node/blobs/peers/bulk-messages.ts';
+import { BLOB_HEAD, BULK_PROTOCOL, COPY_PROGRESS, SHORT_PROTOCOL } from '../../node/blobs/peers/bulk-messages.ts';
 import { jsonWithChecksum, parseWithChecksum } from '../../node/platform/fs/json-checksum.ts';
 import { decodeError, encodeError } from '../../node/platform/libp2p/error-codec.ts';
 import { BadFrame, PeerFrameDecoder, prefixLength } from '../../node/platform/libp2p/framing.ts';
@@ -234,8 +234,8 @@ describeParsers([
   { name: 'a request of a stream', samples: [OPEN.encode({ kind: 'snapshot' })], parse: OPEN.decode },
   {
     name: 'a request of the bulk network',
-    samples: [BULK.encode({ kind: 'have', names: [`sha256:${BLOB.hash}`], keepMs: 5 })],
-    parse: BULK.decode,
+    samples: [BULK_PROTOCOL.encode({ kind: 'have', names: [`sha256:${BLOB.hash}`], keepMs: 5 })],
+    parse: BULK_PROTOCOL.decode,
   },
   { name: 'the table of a pack', samples: [encodePackTable(heldBlobs(3, 10)).start], parse: decodePackTable },
   { name: 'the head of a blob', samples: [BLOB_HEAD.encode({ size: 7 })], parse: BLOB_HEAD.decode },
@@ -273,28 +273,28 @@ describeParsers([
   },
   {
     name: 'a short request for a blob',
-    samples: [SHORT.encode({ kind: 'read', name: `sha256:${BLOB.hash}`, start: 0, end: 9 })],
-    parse: SHORT.decode,
+    samples: [SHORT_PROTOCOL.encode({ kind: 'read', name: `sha256:${BLOB.hash}`, start: 0, end: 9 })],
+    parse: SHORT_PROTOCOL.decode,
   },
   {
     name: 'a short blob',
-    samples: [SHORT.encodeAnswer('read', { size: 1, bytes: Buffer.from('x') })],
-    parse: (bytes) => SHORT.decodeAnswer('read', bytes),
+    samples: [SHORT_PROTOCOL.encodeAnswer('read', { size: 1, bytes: Buffer.from('x') })],
+    parse: (bytes) => SHORT_PROTOCOL.decodeAnswer('read', bytes),
   },
   {
     name: 'short blobs',
-    samples: [SHORT.encodeAnswer('readMany', { blobs: [Buffer.from('x'), null] })],
-    parse: (bytes) => SHORT.decodeAnswer('readMany', bytes),
+    samples: [SHORT_PROTOCOL.encodeAnswer('readMany', { blobs: [Buffer.from('x'), null] })],
+    parse: (bytes) => SHORT_PROTOCOL.decodeAnswer('readMany', bytes),
   },
   {
     name: 'a cached result',
-    samples: [SHORT.encodeAnswer('readResult', { bytes: Buffer.from('x') })],
-    parse: (bytes) => SHORT.decodeAnswer('readResult', bytes),
+    samples: [SHORT_PROTOCOL.encodeAnswer('readResult', { bytes: Buffer.from('x') })],
+    parse: (bytes) => SHORT_PROTOCOL.decodeAnswer('readResult', bytes),
   },
   {
     name: 'holdings of blobs',
     samples: [
-      BULK.encodeAnswer('have', {
+      BULK_PROTOCOL.encodeAnswer('have', {
         holdings: Buffer.of(0),
         disagrees: false,
         nearlyFull: false,
@@ -302,12 +302,12 @@ describeParsers([
         leastCopies: 2,
       }),
     ],
-    parse: (bytes) => BULK.decodeAnswer('have', bytes),
+    parse: (bytes) => BULK_PROTOCOL.decodeAnswer('have', bytes),
   },
   {
     name: 'the position of an upload',
-    samples: [SHORT.encodeAnswer('append', { upload: { offset: 7, stored: false } })],
-    parse: (bytes) => SHORT.decodeAnswer('append', bytes),
+    samples: [SHORT_PROTOCOL.encodeAnswer('append', { upload: { offset: 7, stored: false } })],
+    parse: (bytes) => SHORT_PROTOCOL.decodeAnswer('append', bytes),
   },
   {
     name: 'the progress of a copy',

@@ -6,7 +6,7 @@ import { parsePoolFile } from '../../node/cli/commands/pools/pool-file.ts';
 import { parseDocuments, textIn } from '../../node/cli/flags/parse-documents.ts';
 import { parseRemote } from '../../node/client/git.ts';
 import * as framed from '../../layers/gitlab/runner-api/translation/framed-log.ts';
-import { BEGINNING, readLog, readLogEnd } from '../../layers/gitlab/runner-api/translation/log-lines.ts';
+import { INITIAL_LOG_READING, readLog, readLogEnd } from '../../layers/gitlab/runner-api/translation/log-lines.ts';
 import { unzip, writeZip } from '../../layers/gitlab/archives/zip.ts';
 import { expandVariables } from '../../layers/gitlab/pipelines/config/interpolate.ts';
 import { parseYaml, plainScalar } from '../../layers/gitlab/pipelines/config/parse-yaml.ts';
@@ -128,12 +128,12 @@ describeParsers([
   {
     name: 'logs of gitlab-runner',
     samples: ['2030-01-01T00:00:00.000000Z 00O section_start:1:a\r\u001B[0Kb\n2030-01-01T00:00:00.000000Z 01E+c\n'],
-    parse: (log) => readLogEnd(readLog(BEGINNING, log, 0).reading, 0),
+    parse: (log) => readLogEnd(readLog(INITIAL_LOG_READING, log, 0).reading, 0),
   },
   {
     name: 'framed logs of gitlab-runner',
     samples: ['text\nquorate:begin:0123456789ab;\nquorate:stdout:0:YWJj;\nquorate:exit:0:files;\n'],
-    parse: (log) => framed.readFramedLog(framed.FRAMED_BEGINNING, log, 0),
+    parse: (log) => framed.readFramedLog(framed.INITIAL_FRAMED_READING, log, 0),
   },
   {
     name: 'zip archives',

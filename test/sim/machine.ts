@@ -19,7 +19,7 @@ import type { NetworkEnd, SimNetwork } from './support/sim-network.ts';
 import { SimSnapshotInbox, SimStateStore } from './support/sim-state-store.ts';
 import type { Trace } from './support/trace.ts';
 import { Violation } from './support/violation.ts';
-import { breaksPromises, mergePromises, type Promises } from '../../node/server/p2p/log-position.ts';
+import { breaksPromises, mergePromises, type RaftPromises } from '../../node/server/p2p/log-position.ts';
 import { OPEN } from '../../node/server/p2p/open-messages.ts';
 
 export interface World {
@@ -50,7 +50,7 @@ const OPENING_MS = [2, 60] as const;
 const SLOW_DISK = 8;
 const SLOW_PART_OF_ELECTION = 0.4;
 
-const NO_PROMISES: Promises = { term: 0, vote: null, index: 0 };
+const NO_PROMISES: RaftPromises = { term: 0, vote: null, index: 0 };
 
 /** A computer with a disk, clocks and, while it is up, a node. */
 export class Machine {

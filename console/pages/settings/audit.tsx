@@ -17,7 +17,7 @@ import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { PAGE_ROWS, POLL } from './paging.ts';
+import { PAGE_ROWS, POLLING_REFRESH } from './paging.ts';
 import type { GivenSettings } from './setting.ts';
 
 /** The names of the filters are also those of the command's flags and of the API's parameters. */
@@ -42,7 +42,7 @@ export function AuditPage(): VNode {
   const query = useQuery(
     [chosen, after],
     (signal) => readPage(Object.fromEntries(chosen), after, signal),
-    after === undefined ? POLL : {},
+    after === undefined ? POLLING_REFRESH : {},
   );
   return (
     <Page

@@ -20,7 +20,7 @@ export function limitSettings(prefix: string, { running, cpu, memory }: QueueLim
 }
 
 /** Reads the fields of `limitSettings` from a submitted form, as the limits of a request. */
-export function limitsIn(prefix: string, given: GivenSettings): QueueLimitsRequest {
+export function readLimitFields(prefix: string, given: GivenSettings): QueueLimitsRequest {
   return defined({
     running: readNumberLimit(given[`${prefix}max-running`]),
     cpu: readNumberLimit(given[`${prefix}max-cpu`]),
@@ -48,7 +48,7 @@ interface UseProps {
 }
 
 /** Shows an amount, and how much of its limit that is. */
-export function Use({ used, limit, format = formatNumber }: UseProps): VNode {
+export function UsageMeter({ used, limit, format = formatNumber }: UseProps): VNode {
   if (limit === null) return <span class={used === 0 ? 'muted' : undefined}>{format(used)}</span>;
   return <Meter used={used} total={limit} text={`${format(used)} of ${format(limit)}`} />;
 }

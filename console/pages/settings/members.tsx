@@ -13,13 +13,13 @@ import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { ClusterActions, MemberActions, RaiseLevel } from './member-actions.tsx';
-import { pageOf, POLL, usePageQuery } from './paging.ts';
+import { pageOf, POLLING_REFRESH, usePageQuery } from './paging.ts';
 
 const DESIRED_ROLE_TEXTS = { voter: 'pinned as voter', learner: 'pinned as learner', leave: 'leaving' };
 const SEVERE_WARNINGS = new Set(['quorumLost', 'stateDiffers']);
 
 export function MembersPage(): VNode {
-  const query = useQuery([], readCluster, { ...POLL, on: ({ kind }) => kind === 'member' });
+  const query = useQuery([], readCluster, { ...POLLING_REFRESH, on: ({ kind }) => kind === 'member' });
   const { value } = query;
   return (
     <Page title="Members" actions={value && can('cluster:write') && <ClusterActions cluster={value} />}>

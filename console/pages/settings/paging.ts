@@ -3,7 +3,7 @@ import { useLocation } from '../../routing/location.ts';
 
 export const PAGE_ROWS = 50;
 /** The `Refresh` option of `useQuery` that polls, for data that changes without an event. */
-export const POLL = { everyMs: 5000 };
+export const POLLING_REFRESH = { everyMs: 5000 };
 
 /** Returns the `limit` and `cursor` of a list request. The cursor is the parameter `after` of the address. */
 export function usePageQuery(): { readonly limit: number; readonly cursor?: string } {

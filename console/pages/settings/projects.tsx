@@ -16,13 +16,13 @@ import { FormAction } from './form-action.tsx';
 import {
   limitSetting,
   limitSettings,
-  limitsIn,
+  readLimitFields,
   NO_LIMITS,
   readNumberLimit,
   readSizeLimit,
-  Use,
+  UsageMeter,
 } from './limits-and-use.tsx';
-import { POLL, usePageQuery } from './paging.ts';
+import { POLLING_REFRESH, usePageQuery } from './paging.ts';
 import { defined, type GivenSettings, parseNumberField, type FormSetting } from './setting.ts';
 
 const DEFAULTS = {
@@ -33,7 +33,7 @@ const DEFAULTS = {
 
 export function ProjectsPage(): VNode {
   const page = usePageQuery();
-  const query = useQuery([page], (signal) => client.projects.list(page, { signal }), POLL);
+  const query = useQuery([page], (signal) => client.projects.list(page, { signal }), POLLING_REFRESH);
   const configure = (
     <FormAction
       label="Configure a project"
@@ -66,7 +66,7 @@ export function ProjectsPage(): VNode {
 }
 
 export function ProjectPage({ id }: { readonly id: string }): VNode {
-  const query = useQuery([id], (signal) => client.projects.get(id, { signal }), POLL);
+  const query = useQuery([id], (signal) => client.projects.get(id, { signal }), POLLING_REFRESH);
   return (
     <Page title="Project" trail={[['Projects', pathTo(['projects'])]]}>
       <Loaded query={query}>{(project) => <Project project={project} />}</Loaded>
@@ -91,12 +91,12 @@ function Project({ project }: { readonly project: ProjectView }): VNode {
       <div class="quotas">
         <Facts
           facts={{
-            'Running jobs': <Use used={project.running} limit={limits.running} />,
-            'Waiting jobs': <Use used={project.queued} limit={limits.queued} />,
-            CPUs: <Use used={used.cpu} limit={limits.cpu} />,
-            Memory: <Use used={used.memory} limit={limits.memory} format={formatSize} />,
-            Files: <Use used={stored.files} limit={limits.storage} format={formatSize} />,
-            Logs: <Use used={stored.logs} limit={limits.logs} format={formatSize} />,
+            'Running jobs': <UsageMeter used={project.running} limit={limits.running} />,
+            'Waiting jobs': <UsageMeter used={project.queued} limit={limits.queued} />,
+            CPUs: <UsageMeter used={used.cpu} limit={limits.cpu} />,
+            Memory: <UsageMeter used={used.memory} limit={limits.memory} format={formatSize} />,
+            Files: <UsageMeter used={stored.files} limit={limits.storage} format={formatSize} />,
+            Logs: <UsageMeter used={stored.logs} limit={limits.logs} format={formatSize} />,
             'Share of cluster': `${formatShare(project.share)}, weight ${project.weight}`,
             'Requests per second':
               limits.requests === null ? <span class="muted">no limit</span> : `at most ${limits.requests}`,
@@ -157,7 +157,7 @@ function settingsOf(project: Pick<ProjectView, 'name' | 'weight' | 'limits' | 'i
 
 async function save(name: string, given: GivenSettings, query: ChangeCondition): Promise<void> {
   const limits = defined({
-    ...limitsIn('', given),
+    ...readLimitFields('', given),
     queued: readNumberLimit(given['max-queued']),
     storage: readSizeLimit(given['max-storage']),
     logs: readSizeLimit(given['max-logs']),

@@ -6,7 +6,7 @@ import type { ChangeCondition } from '../../api/conditional-change.ts';
 import { Action } from '../../ui/action.tsx';
 import { commandLine } from '../../ui/command.tsx';
 import { FormAction } from './form-action.tsx';
-import { limitSettings, limitsIn, NO_LIMITS } from './limits-and-use.tsx';
+import { limitSettings, readLimitFields, NO_LIMITS } from './limits-and-use.tsx';
 import { defined, type GivenSettings, parseWordList, parseNumberField, type FormSetting } from './setting.ts';
 
 export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
@@ -125,7 +125,7 @@ function requestOf(given: GivenSettings): QueueRequest {
     preemption,
     memory,
     isolation: isolation === 'any' ? null : parseWordList(isolation),
-    limits: limitsIn('', given),
-    projectLimits: limitsIn('project-', given),
+    limits: readLimitFields('', given),
+    projectLimits: readLimitFields('project-', given),
   }) as QueueRequest;
 }

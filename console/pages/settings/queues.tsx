@@ -11,7 +11,7 @@ import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
-import { Use } from './limits-and-use.tsx';
+import { UsageMeter } from './limits-and-use.tsx';
 import { usePageQuery } from './paging.ts';
 import { ConfigureQueue, QueueActions } from './queue-actions.tsx';
 
@@ -126,18 +126,22 @@ function columnsOfUse<Row extends Pick<QueueView, 'queued' | 'running' | 'used' 
 ): Column<Row>[] {
   return [
     { title: 'Queued', kind: 'number', cell: ({ queued }) => formatNumber(queued) },
-    { title: 'Running', kind: 'number', cell: (row) => <Use used={row.running} limit={limitsOf(row).running} /> },
+    {
+      title: 'Running',
+      kind: 'number',
+      cell: (row) => <UsageMeter used={row.running} limit={limitsOf(row).running} />,
+    },
     {
       title: 'CPUs',
       kind: 'number',
       isOptional: true,
-      cell: (row) => <Use used={row.used.cpu} limit={limitsOf(row).cpu} />,
+      cell: (row) => <UsageMeter used={row.used.cpu} limit={limitsOf(row).cpu} />,
     },
     {
       title: 'Memory',
       kind: 'number',
       isOptional: true,
-      cell: (row) => <Use used={row.used.memory} limit={limitsOf(row).memory} format={formatSize} />,
+      cell: (row) => <UsageMeter used={row.used.memory} limit={limitsOf(row).memory} format={formatSize} />,
     },
     { title: 'Share of cluster', kind: 'number', isOptional: true, cell: ({ share }) => formatShare(share) },
   ];

@@ -12,7 +12,7 @@ import { Loaded } from '../../ui/problem.tsx';
 import { State, type Tone } from '../../ui/state.tsx';
 import { Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { POLL } from './paging.ts';
+import { POLLING_REFRESH } from './paging.ts';
 import { OVERLAP_TEXTS, ScheduleActions } from './schedule-actions.tsx';
 import { defined } from './setting.ts';
 
@@ -26,7 +26,7 @@ const OUTCOME_TONES: Readonly<Record<FiringView['outcome'], Tone>> = {
 
 export function SchedulePage({ id }: { readonly id: string }): VNode {
   const where = defined({ project: useParameters()['project'] });
-  const query = useQuery([id, where], (signal) => client.schedules.get(id, { ...where, signal }), POLL);
+  const query = useQuery([id, where], (signal) => client.schedules.get(id, { ...where, signal }), POLLING_REFRESH);
   const { value } = query;
   return (
     <Page
@@ -45,7 +45,7 @@ function Schedule({ schedule }: { readonly schedule: ScheduleView }): VNode {
   const { value: warning } = useQuery(
     [schedule.spec.inputs],
     async () => (can('blobs:read', project) ? await missingInputsWarning(client, schedule) : null),
-    POLL,
+    POLLING_REFRESH,
   );
   return (
     <>
@@ -82,7 +82,7 @@ function Schedule({ schedule }: { readonly schedule: ScheduleView }): VNode {
             rows={firings}
             keyOf={(firing) => String(firings.indexOf(firing))}
             columns={[
-              { title: 'Outcome', cell: (firing) => <Outcome firing={firing} /> },
+              { title: 'Outcome', cell: (firing) => <FiringOutcomeState firing={firing} /> },
               { title: 'Job', kind: 'main', cell: jobOf },
               {
                 title: 'Due',
@@ -118,7 +118,7 @@ function Schedule({ schedule }: { readonly schedule: ScheduleView }): VNode {
   );
 }
 
-export function Outcome({ firing: { outcome } }: { readonly firing: FiringView }): VNode {
+export function FiringOutcomeState({ firing: { outcome } }: { readonly firing: FiringView }): VNode {
   return <State state={outcome} tone={OUTCOME_TONES[outcome]} />;
 }
 

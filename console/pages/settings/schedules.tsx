@@ -11,14 +11,14 @@ import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { POLL, usePageQuery } from './paging.ts';
+import { POLLING_REFRESH, usePageQuery } from './paging.ts';
 import { CreateSchedule, pathOfSchedule, ScheduleActions } from './schedule-actions.tsx';
-import { Outcome } from './schedule.tsx';
+import { FiringOutcomeState } from './schedule.tsx';
 import { defined } from './setting.ts';
 
 export function SchedulesPage(): VNode {
   const filter = { ...usePageQuery(), ...defined({ project: useParameters()['project'] }) };
-  const query = useQuery([filter], (signal) => client.schedules.list(filter, { signal }), POLL);
+  const query = useQuery([filter], (signal) => client.schedules.list(filter, { signal }), POLLING_REFRESH);
   return (
     <Page title="Schedules" actions={canSomewhere('jobs:write') && <CreateSchedule />}>
       <Filters filters={[{ name: 'project', title: 'Project' }]} />
@@ -69,7 +69,7 @@ function lastFiringOf({ firings: [last] }: ScheduleView): VNode {
   if (last === undefined) return <span class="muted">none yet</span>;
   return (
     <>
-      <Outcome firing={last} /> <Ago time={last.at} />
+      <FiringOutcomeState firing={last} /> <Ago time={last.at} />
     </>
   );
 }

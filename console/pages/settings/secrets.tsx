@@ -12,12 +12,12 @@ import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
 import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { pageOf, POLL, usePageQuery } from './paging.ts';
+import { pageOf, POLLING_REFRESH, usePageQuery } from './paging.ts';
 
 export function SecretsPage(): VNode {
   const { project } = useParameters();
   const { cursor } = usePageQuery();
-  const query = useQuery([project], (signal) => client.secrets.list({ project }, { signal }), POLL);
+  const query = useQuery([project], (signal) => client.secrets.list({ project }, { signal }), POLLING_REFRESH);
   const set = (
     <Action label="Set secret" kind="primary" command={(values) => commandOf('set', values)} run={store}>
       <div class="setting-fields">

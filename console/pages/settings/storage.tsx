@@ -27,7 +27,7 @@ import { Empty, Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
-import { Use } from './limits-and-use.tsx';
+import { UsageMeter } from './limits-and-use.tsx';
 import { PAGE_ROWS } from './paging.ts';
 
 /** The page polls rarely, because each read makes all members count their blobs. */
@@ -49,7 +49,7 @@ function Storage({ storage }: { readonly storage: StorageView }): VNode {
   const { bytes, keptBytes, members, limits, bucket } = storage;
   const incomplete = incompleteText(storage);
   const capacity = members.reduce((sum, { usage }) => sum + (usage?.capacityBytes ?? 0), 0);
-  const onDisks = <Use used={bytes} limit={capacity === 0 ? null : capacity} format={formatSize} />;
+  const onDisks = <UsageMeter used={bytes} limit={capacity === 0 ? null : capacity} format={formatSize} />;
   const ofProjects = limits.filter(({ project }) => project !== null);
   const ofCluster = limits.filter(({ project }) => project === null);
   return (
@@ -88,7 +88,7 @@ function Bucket({ bucket, onDisks }: { readonly bucket: BucketStorageView; reado
         facts={{
           Bucket: details && <code>{details.address}</code>,
           'Stored in the bucket': usage && (
-            <Use used={usage.bytes} limit={details?.spaceBytes ?? null} format={formatSize} />
+            <UsageMeter used={usage.bytes} limit={details?.spaceBytes ?? null} format={formatSize} />
           ),
           Kept: usage && <span title={KEPT_MEANING}>{formatSize(usage.keptBytes)}</span>,
           'On the disks, with all copies': onDisks,
@@ -163,7 +163,7 @@ function Members({ members }: Pick<StorageView, 'members'>): VNode {
               member.usage === null ? (
                 memberStateText(member)
               ) : (
-                <Use used={member.usage.bytes} limit={member.usage.capacityBytes} format={formatSize} />
+                <UsageMeter used={member.usage.bytes} limit={member.usage.capacityBytes} format={formatSize} />
               ),
           },
           members.some(({ bucket }) => bucket !== undefined)
@@ -202,7 +202,7 @@ function Limits({ title, holder, limits }: LimitsProps): VNode | null {
           {
             title: 'Used',
             cell: ({ used, max, unit }) => (
-              <Use used={used} limit={max} format={(one) => formatLimitAmount(unit, one)} />
+              <UsageMeter used={used} limit={max} format={(one) => formatLimitAmount(unit, one)} />
             ),
           },
           { title: 'Full', kind: 'number', cell: ({ percent }) => `${percent}%` },

@@ -17,7 +17,7 @@ import { Pager, Table } from '../../ui/table.tsx';
 import { Ago } from '../../ui/time.tsx';
 import { CreateTokens, NewToken } from './create-token.tsx';
 import { FormAction } from './form-action.tsx';
-import { pageOf, POLL, usePageQuery } from './paging.ts';
+import { pageOf, POLLING_REFRESH, usePageQuery } from './paging.ts';
 import { defined } from './setting.ts';
 
 const NAMED_USES = 10;
@@ -25,7 +25,7 @@ const NAMED_USES = 10;
 export function TokensPage(): VNode {
   const search = useParameters()['search']?.toLowerCase() ?? '';
   const { cursor } = usePageQuery();
-  const query = useQuery([], (signal) => client.tokens.list({ signal }), POLL);
+  const query = useQuery([], (signal) => client.tokens.list({ signal }), POLLING_REFRESH);
   const own = currentUser().id;
   // New tokens are shown by the page itself, because the row of a rotated token disappears together with its dialog.
   const [rotated, setRotated] = useState<readonly CreatedToken[]>([]);

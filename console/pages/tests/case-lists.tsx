@@ -10,14 +10,18 @@ import { Pager, Table } from '../../ui/table.tsx';
 import { CaseAttempts, CaseLink } from './case-attempts.tsx';
 import { longestAttemptMs } from './cases.ts';
 import { useCases, useSlowestCases } from './use-cases.ts';
-import { PROBLEMS, type RunProps, toneIn, VERDICTS } from './verdicts.tsx';
+import { PROBLEM_VERDICTS, type RunProps, verdictTone, VERDICTS } from './verdicts.tsx';
 
 const PAGE_SIZE = 50;
 /** The page size for cases with problems. It is smaller, because these cases are shown with their output. */
 const PROBLEMS_PER_PAGE = 20;
 
 export function ProblemCases({ run }: RunProps): VNode {
-  const cases = useCases(run, { verdict: [...PROBLEMS], cursor: useParameters()['after'], limit: PROBLEMS_PER_PAGE });
+  const cases = useCases(run, {
+    verdict: [...PROBLEM_VERDICTS],
+    cursor: useParameters()['after'],
+    limit: PROBLEMS_PER_PAGE,
+  });
   return (
     <Loaded query={cases}>
       {({ items, nextCursor }) => (
@@ -89,7 +93,7 @@ function CaseTable({
       keyOf={(one) => String(cases.indexOf(one))}
       empty={<Empty title={none} />}
       columns={[
-        { title: 'Verdict', cell: ({ verdict }) => <State state={verdict} tone={toneIn(run, verdict)} /> },
+        { title: 'Verdict', cell: ({ verdict }) => <State state={verdict} tone={verdictTone(run, verdict)} /> },
         { title: 'Case', kind: 'main', cell: (one) => <CaseLink run={run} one={one} /> },
         cases.some(({ pool }) => pool !== '') && { title: 'Pool', isOptional: true, cell: ({ pool }) => pool },
         { title: 'Machine', isOptional: true, cell: ({ attempts }) => attempts.at(-1)?.machine },

@@ -16,7 +16,7 @@ import { Ago, Duration } from '../../ui/time.tsx';
 import { AllCases, ProblemCases, SlowestCases } from './case-lists.tsx';
 import { CasePage } from './case.tsx';
 import { Reports } from './files.tsx';
-import { isCutShort, PROBLEMS, type RunProps, VerdictCounts } from './verdicts.tsx';
+import { isCutShort, PROBLEM_VERDICTS, type RunProps, VerdictCounts } from './verdicts.tsx';
 
 const WITHOUT_VERDICT: Readonly<Partial<Record<TestRunView['state'], string>>> = {
   incomplete: 'Some tests could not run, so this run has no verdict. Check its workers, and run it again.',
@@ -91,7 +91,7 @@ function Run({ run }: RunProps): VNode {
       />
       <Tabs
         tabs={[
-          PROBLEMS.some((verdict) => counts[verdict] > 0) && {
+          PROBLEM_VERDICTS.some((verdict) => counts[verdict] > 0) && {
             id: 'failures',
             title: 'Failed and flaky',
             content: () => <ProblemCases run={run} />,

@@ -11,8 +11,8 @@ export interface RunProps {
 }
 
 /** The verdicts that need attention. */
-export const PROBLEMS: readonly Verdict[] = ['failed', 'notRun', 'flaky', 'quarantined'];
-export const VERDICTS: readonly Verdict[] = [...PROBLEMS, 'passed', 'skipped'];
+export const PROBLEM_VERDICTS: readonly Verdict[] = ['failed', 'notRun', 'flaky', 'quarantined'];
+export const VERDICTS: readonly Verdict[] = [...PROBLEM_VERDICTS, 'passed', 'skipped'];
 
 /** Returns whether a run ended without a verdict. Its passed cases then say nothing about the suite. */
 export function isCutShort({ state }: TestRunView): boolean {
@@ -20,7 +20,7 @@ export function isCutShort({ state }: TestRunView): boolean {
 }
 
 /** Returns the tone of a verdict. Passed cases look neutral if the run ended without a verdict. */
-export function toneIn(run: TestRunView, verdict: Verdict): Tone {
+export function verdictTone(run: TestRunView, verdict: Verdict): Tone {
   return verdict === 'passed' && isCutShort(run) ? 'off' : toneOf(verdict);
 }
 
@@ -37,7 +37,7 @@ function sharesOf(run: TestRunView): readonly Share[] {
   const share = (verdict: Verdict | null, count: number, words: string, tone: Tone): Share[] =>
     count === 0 ? [] : [{ verdict, count, text: `${formatNumber(count)} ${words}`, tone }];
   return [
-    ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), toneIn(run, verdict))),
+    ...VERDICTS.flatMap((verdict) => share(verdict, run.counts[verdict], inWords(verdict), verdictTone(run, verdict))),
     ...share(null, run.openTests ?? 0, run.state === 'running' ? 'to go' : 'without a result', 'waiting'),
   ];
 }

@@ -23,7 +23,7 @@ import {
 import { defineLogCommand, DONE, permitWithAccess } from '../../../src/state/layer.ts';
 import { type ChangeSet, type ClusterState, limitOf, nameAtLevel } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import { BazelTables, compareInvocations } from './tables.ts';
+import { BazelTables, compareEvictionOrder } from './tables.ts';
 
 const isEventBlob = shape({ blob: isName, bytes: isCount } satisfies ChecksOf<EventBlob>);
 const isFacts = partialShape({
@@ -95,6 +95,6 @@ function makeRoom(changes: ChangeSet): void {
   const holders = clusterHas(changes.state, 'sharedLimits')
     ? holdings.invocations.surplus(invocations.size - 1).holders()
     : leaving.terms().toArray();
-  const [oldest] = holders.flatMap((holder) => leaving.of(holder).from().next().value ?? []).sort(compareInvocations);
+  const [oldest] = holders.flatMap((holder) => leaving.of(holder).from().next().value ?? []).sort(compareEvictionOrder);
   if (oldest !== undefined) changes.put(invocations, invocations.keyOf(changes.state, oldest), null);
 }

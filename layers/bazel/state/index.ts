@@ -1,6 +1,6 @@
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
-import { defineStateLayer, lostIn } from '../../../src/state/layer.ts';
+import { defineStateLayer, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
 import { noteInvocation } from './commands.ts';
 import { BazelTables } from './tables.ts';
@@ -27,7 +27,7 @@ export const stateLayer = defineStateLayer({
 
 async function dropLost(changes: ChangeSet, lost: LostContent): Promise<RestoreReport> {
   const { invocations } = changes.state.of(BazelTables);
-  const builds = await lostIn(changes.state, invocations, lost);
+  const builds = await recordsWithLostContent(changes.state, invocations, lost);
   for (const [key, build] of builds)
     changes.put(invocations, key, { ...build, events: { ...build.events, lost: true } });
   const lines = builds.size === 0 ? [] : [`the events of ${formatCount(builds.size, 'build')}`];

@@ -2,7 +2,7 @@ import { jobOfPrincipal } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
-import { LISTED, ProjectTable, type Rules } from '../../../src/state/layer.ts';
+import { LIST_INDEXES, ProjectTable, type IndexRules } from '../../../src/state/layer.ts';
 import { compareStarts, type Invocation, invocationState } from '../rules/invocation.ts';
 
 declare module '../../../src/state/tables/layer-types.ts' {
@@ -13,15 +13,15 @@ declare module '../../../src/state/tables/layer-types.ts' {
 
 /** The indexes of builds. Lists are ordered by start time, because tools choose the ids, which have no useful order. */
 const INVOCATION_INDEXES = {
-  all: { ...LISTED.all, compare: compareStarts },
-  project: { ...LISTED.project, compare: compareStarts },
-  idEnd: { ...LISTED.idEnd, compare: compareStarts },
+  all: { ...LIST_INDEXES.all, compare: compareStarts },
+  project: { ...LIST_INDEXES.project, compare: compareStarts },
+  idEnd: { ...LIST_INDEXES.idEnd, compare: compareStarts },
   idStart: { termOf: ({ id }) => startOfId(id), compare: compareStarts },
   state: { termOf: invocationState, compare: compareStarts },
   job: { termOf: ({ owner }) => jobOfPrincipal(owner), compare: compareStarts },
   /** The builds in the order in which they give way. */
-  leaving: { termOf: ({ project }) => holderOf(project), compare: compareInvocations },
-} satisfies Rules<Invocation>;
+  leaving: { termOf: ({ project }) => holderOf(project), compare: compareEvictionOrder },
+} satisfies IndexRules<Invocation>;
 
 export class BazelTables {
   readonly invocations = new ProjectTable<'invocation', Invocation>('invocation', {
@@ -38,6 +38,6 @@ export function startOfId(id: string): string {
 }
 
 /** Orders builds as they give way: the least recently updated one first. */
-export function compareInvocations(a: Invocation, b: Invocation): number {
+export function compareEvictionOrder(a: Invocation, b: Invocation): number {
   return a.changedAt - b.changedAt || compareText(a.id, b.id) || compareText(a.project, b.project);
 }

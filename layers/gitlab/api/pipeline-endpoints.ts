@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Sees } from '../../../src/access/grants.ts';
 import { secretValue } from '../../../src/access/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { identifier, jobReference, readBy, shortText, text } from '../../../src/base/fields.ts';
+import { identifier, jobReference, stringParsedBy, shortText, text } from '../../../src/base/fields.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
@@ -11,11 +11,11 @@ import { OWN_SECRET, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { PIPELINE_STATUSES } from '../rules/pipelines/statuses.ts';
 import {
   narrowToTerms,
-  beginningWith,
+  narrowToHashPrefix,
   type ClusterState,
   type RecordListing,
   matchesId,
-  withSimilarId,
+  narrowToSimilarId,
 } from '../../../src/state/index.ts';
 import {
   consistency,
@@ -62,11 +62,11 @@ export const createPipeline = endpoint({
         .min(1)
         .optional()
         .describe('A title to show beside the number of the pipeline. Needs cluster level 4.'),
-      record: readBy(parseName).describe(
+      record: stringParsedBy(parseName).describe(
         'The digest of the blob that contains the plan of the pipeline, as `sha256:…`.',
       ),
       sources: z
-        .array(readBy(parseName))
+        .array(stringParsedBy(parseName))
         .max(LIMITS.namesAtOnce)
         .optional()
         .describe(
@@ -154,13 +154,17 @@ export function pipelineListing(
     narrowings: [
       narrowToTerms(by.number, number),
       narrowToTerms(by.ref, ref),
-      beginningWith(by.commit, commit),
-      beginningWith(by.origin, origin),
+      narrowToHashPrefix(by.commit, commit),
+      narrowToHashPrefix(by.origin, origin),
       narrowToTerms(by.status, status),
       narrowToTerms(by.job, job),
       search === undefined
         ? undefined
-        : [...withSimilarId(by, search), by.name.of(search), by.number.of(parsePipelineNumber(search)?.number ?? 0)],
+        : [
+            ...narrowToSimilarId(by, search),
+            by.name.of(search),
+            by.number.of(parsePipelineNumber(search)?.number ?? 0),
+          ],
     ],
     matches: (listed) =>
       (number === undefined || listed.number === number) &&

@@ -7,7 +7,7 @@ import { describeEnd } from '../../../node/client/job-exit.ts';
 import { logLines } from '../../../node/client/log-lines.ts';
 import { type ProgramOutput, padEnd, plain, widthOf } from '../../../node/cli/index.ts';
 import { allJobs, fullName, type PipelineJobState, type PipelineState } from '../pipelines/run/pipeline-state.ts';
-import { LABELS } from '../pipelines/run/record.ts';
+import { PIPELINE_LABELS } from '../pipelines/run/record.ts';
 import { hasEnded } from '../pipelines/run/status.ts';
 import { displayedStatusOf, formatLastAttemptTime } from './results.ts';
 
@@ -76,7 +76,8 @@ export class LivePipelineOutput implements Disposable {
       // `flush` reports the error. This handler only prevents an unhandled rejection until then.
       shown.written.catch(() => undefined);
     };
-    const hasLog = view.spec.labels?.[LABELS.child] === undefined && (this.#logs === 'all' || job.status === 'failed');
+    const hasLog =
+      view.spec.labels?.[PIPELINE_LABELS.child] === undefined && (this.#logs === 'all' || job.status === 'failed');
     for (const { attempt } of hasLog ? view.attempts.slice(shown.attempts) : []) {
       shown.attempts = attempt;
       append(() => this.#following.run(() => this.#showAttempt(job, view, attempt)));

@@ -9,7 +9,7 @@ import { type ClientError, isClientError } from '../../../src/client/http/client
 import { parsePipelineNumber, pipelineName } from '../../../src/api/wording/pipeline-number.ts';
 import { claimResultsFolder } from '../../../node/client/results-folder.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import { awaitedHere } from '../../../node/client/waiting-job.ts';
+import { awaitedByField } from '../../../node/client/waiting-job.ts';
 import { distinctProblems, configProblems } from '../pipelines/config/problem.ts';
 import {
   activatePipeline,
@@ -190,7 +190,7 @@ async function runPlanned(
     return options.detach ? { value: result.value, note: plain(`no pipeline: ${planned.reason}`) } : result;
   }
   const client = connect(context, options);
-  const { awaitedBy: job } = options.detach ? {} : await awaitedHere(client, context.env);
+  const { awaitedBy: job } = options.detach ? {} : await awaitedByField(client, context.env);
   const request = {
     plan,
     played,

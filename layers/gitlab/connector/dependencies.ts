@@ -9,7 +9,7 @@ import { buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import type { GitlabConnection } from '../rules/connection.ts';
 import { FOLDERS } from '../rules/job/ci-job.ts';
 import { ATTRIBUTES_SUFFIX, type FileAttributes, formatAttributes } from '../../../src/content/file-attributes.ts';
-import { type BlobStore, reserveOf } from '../../../node/blobs/index.ts';
+import { type BlobStore, reservedDiskBytes } from '../../../node/blobs/index.ts';
 import { BLOB_LIMITS, blobHash, digester } from '../../../node/blobs/bytes/index.ts';
 import { roomNow } from '../../../node/platform/fs/disk-room.ts';
 import type { HttpClient } from '../../../node/platform/http/http-client.ts';
@@ -139,9 +139,9 @@ async function unpack(
 }
 
 /** Returns whether a folder has room for more data without taking the space that is reserved for the Raft log. */
-export function hasRoom(folder: string): boolean {
+export function hasDiskRoomForArtifacts(folder: string): boolean {
   const room = roomNow(folder);
-  return room.free - ROOM_CHECK_BYTES > reserveOf(room, BLOB_LIMITS);
+  return room.free - ROOM_CHECK_BYTES > reservedDiskBytes(room, BLOB_LIMITS);
 }
 
 /** Enforces the limit on the total size of the artifacts that one job gets, both as archives and unpacked. */

@@ -57,14 +57,14 @@ const SIGNAL_EXIT_CODE = 128;
 const apiError = z.object({ message: z.string() }).or(z.object({ error: z.string() }));
 
 /** The result that is reported to GitLab for a cancelled job. */
-export const CANCELLED: GitlabResult = {
+export const CANCELLED_RESULT: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_canceled',
   message: 'Job failed: it was cancelled',
 };
 
 /** The result that is reported to GitLab for a job whose script exceeded `RUNNER_SCRIPT_TIMEOUT`. */
-export const SCRIPT_TIMEOUT: GitlabResult = {
+export const SCRIPT_TIMEOUT_RESULT: GitlabResult = {
   state: 'failed',
   failure_reason: 'job_execution_timeout',
   message: 'Job failed: its script ran longer than RUNNER_SCRIPT_TIMEOUT',
@@ -260,7 +260,7 @@ export function toGitlabResult({ state, exitCode, signal, reason, attempts }: Jo
     message: `Job failed: ${message}`,
     ...code,
   });
-  if (state === 'cancelled') return { ...CANCELLED, ...code };
+  if (state === 'cancelled') return { ...CANCELLED_RESULT, ...code };
   if (state === 'timedOut') return failed('job_execution_timeout', 'it ran longer than its timeout');
   if (exitCode !== null) return failed('script_failure', `exit code ${exitCode}`);
   const last = attempts.at(-1);

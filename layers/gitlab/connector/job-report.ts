@@ -10,17 +10,17 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { throwIfRefused } from '../../../node/server/index.ts';
 import { type ArtifactPlan, selectEntries, buildUpload } from './artifacts.ts';
 import type { ConnectorContext } from './connector-context.ts';
-import { fetchDependencies, hasRoom } from './dependencies.ts';
+import { fetchDependencies, hasDiskRoomForArtifacts } from './dependencies.ts';
 import { GitlabClient } from './gitlab-client.ts';
 import {
-  CANCELLED,
+  CANCELLED_RESULT,
   JobCalls,
   JobGone,
   type JobHandle,
   refusalResult,
   type GitlabResult,
   toGitlabResult,
-  SCRIPT_TIMEOUT,
+  SCRIPT_TIMEOUT_RESULT,
   withKnownReason,
 } from './job-calls.ts';
 import { JobLog, readJobView } from './job-log.ts';
@@ -144,7 +144,7 @@ export class JobReport {
       stallMs: this.#times.stallMs,
       signal: this.#signal,
       maxBytes: LIMITS.gitlabArtifactBytes,
-      hasRoom: () => hasRoom(folder),
+      hasRoom: () => hasDiskRoomForArtifacts(folder),
     };
     try {
       const job = readJob(stored);
@@ -153,7 +153,7 @@ export class JobReport {
         : await calls.repeat(() => fetchDependencies(job, options), ARTIFACT_TRIES);
       // The download may have taken long, so the job may have been cancelled at GitLab in the meantime.
       if (dependencies !== null) await calls.update({ state: 'running' });
-      if (calls.isCancelled) return withKnownReason(CANCELLED, failureReasonsOf(stored));
+      if (calls.isCancelled) return withKnownReason(CANCELLED_RESULT, failureReasonsOf(stored));
       const target = { id: this.#job.job, connection: this.#connection, dependencies, level: levelOf(replica.state) };
       return await this.#submitFor(target, job);
     } catch (error) {
@@ -194,7 +194,7 @@ export class JobReport {
   /** Uploads the artifacts of a final job and returns its result. A failed upload fails the job. */
   async #resultOf({ artifacts, reasons, hasScriptTimeout }: JobFacts, calls: JobCalls): Promise<GitlabResult> {
     const job = await readJobView(this.#context.core, this.#job.job);
-    const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT : toGitlabResult(job);
+    const result = hasScriptTimeout && job.exitCode === SCRIPT_TIMED_OUT ? SCRIPT_TIMEOUT_RESULT : toGitlabResult(job);
     const outputs = job.attempts.at(-1)?.outputs?.rootDigest ?? null;
     const isWanted = ({ when }: ArtifactPlan): boolean =>
       when === 'always' || (when === 'on_success') === (result.state === 'success');

@@ -17,7 +17,7 @@ const MAX_TRIALS = 5;
 export class Unevaluable extends Rejection {}
 
 /** Work for one pipeline. It must be safe to repeat. */
-export interface Work<Result> {
+export interface PipelineWork<Result> {
   readonly pipeline: string;
   /** Does the work. The signal also aborts at the end of a trial. */
   run(calls: ThreadCalls, signal: AbortSignal): Promise<Result>;
@@ -59,7 +59,7 @@ export class PipelineThreads {
    * Runs some work in the shared thread, and repeats it if that thread ends.
    * @throws Unevaluable, the reason of the signal, or whatever the work throws.
    */
-  async run<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result> {
+  async run<Result>(work: PipelineWork<Result>, signal: AbortSignal): Promise<Result> {
     let isSuspect = this.#culprits.has(work.pipeline);
     for (let trials = 0; ;) {
       const tried = isSuspect ? await this.#trials.run(() => this.#runTrial(work, signal)) : null;
@@ -81,7 +81,10 @@ export class PipelineThreads {
   }
 
   /** Runs some work in the trial thread. Returns its result, or null if it has got as far as waiting for jobs. */
-  async #runTrial<Result>(work: Work<Result>, signal: AbortSignal): Promise<{ readonly result: Result } | null> {
+  async #runTrial<Result>(
+    work: PipelineWork<Result>,
+    signal: AbortSignal,
+  ): Promise<{ readonly result: Result } | null> {
     const passed = new AbortController();
     if (work.activity !== undefined) work.activity.onWaiting = () => passed.abort();
     try {
@@ -93,13 +96,13 @@ export class PipelineThreads {
     }
   }
 
-  #blame({ pipeline }: Work<unknown>, { message }: ThreadEnded): Unevaluable {
+  #blame({ pipeline }: PipelineWork<unknown>, { message }: ThreadEnded): Unevaluable {
     this.#culprits.set(pipeline, true);
     this.#logger.warn({ pipeline, why: message }, 'a pipeline ended the thread that evaluated it');
     return new Unevaluable('tooLarge', `the thread that evaluated the pipeline ${message}`);
   }
 
-  async #runIn<Result>(name: 'shared' | 'trial', work: Work<Result>, signal: AbortSignal): Promise<Result> {
+  async #runIn<Result>(name: 'shared' | 'trial', work: PipelineWork<Result>, signal: AbortSignal): Promise<Result> {
     signal.throwIfAborted();
     this.#expectRunning();
     const known = this.#threads.get(name);

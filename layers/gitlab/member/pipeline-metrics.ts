@@ -1,6 +1,6 @@
 import type { Registry } from 'prom-client';
 import { collectedMetrics } from '../../../node/server/index.ts';
-import { ALL, type ClusterState } from '../../../src/state/index.ts';
+import { SINGLE_TERM, type ClusterState } from '../../../src/state/index.ts';
 import { PIPELINE_STATUSES } from '../rules/pipelines/statuses.ts';
 import { GitlabTables } from '../state/tables.ts';
 
@@ -12,6 +12,6 @@ export function registerPipelineMetrics(registry: Registry, state: () => Cluster
   gauge(
     'quorate_pipelines_with_problem',
     'Pipelines that cannot advance; `quorate pipeline list` shows them.',
-    () => state().of(GitlabTables).pipelines.by.problem.of(ALL).size,
+    () => state().of(GitlabTables).pipelines.by.problem.of(SINGLE_TERM).size,
   );
 }

@@ -10,7 +10,7 @@ import { dueJobs } from './run/advance.ts';
 import { playableJobs } from './run/decisions.ts';
 import { type ActivePipeline, JobStarter } from './run/job-starter.ts';
 import { allJobs, locateJobs } from './run/pipeline-state.ts';
-import { LABELS } from './run/record.ts';
+import { PIPELINE_LABELS } from './run/record.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { type PipelineAdvancer, workingCopyId, pipelineSubject } from './start-pipeline.ts';
@@ -26,7 +26,7 @@ export async function findLastPipeline(client: QuorateClient, directory: string)
   if (last !== undefined) return last.id;
   // Pipelines that were started below cluster level 3 exist only as groups, so search the groups too.
   const { items } = await client.groups.list({ limit: LIMITS.listMax });
-  return items.find(({ labels }) => labels[LABELS.origin]?.startsWith(origin))?.id ?? null;
+  return items.find(({ labels }) => labels[PIPELINE_LABELS.origin]?.startsWith(origin))?.id ?? null;
 }
 
 /**

@@ -25,7 +25,7 @@ import { nullIfNeedsUpgrade } from './run/needs-upgrade.ts';
 import type { PipelineOptions } from './run/pipeline-event.ts';
 import {
   keepPipelineContent,
-  LABELS,
+  PIPELINE_LABELS,
   type PipelineRecord,
   type RecordedSources,
   type RunRecord,
@@ -36,10 +36,10 @@ import { planForLevel } from './run/status.ts';
 import { stopPipeline } from './run/stop-pipeline.ts';
 import { StoredRun } from './run/stored-run.ts';
 import { cancelSuperseded } from './run/supersede.ts';
-import { deleteSecrets, type Concealed, concealPrivate, storeSecrets } from './variables/private-variables.ts';
+import { deleteSecrets, type ConcealedVariables, concealPrivate, storeSecrets } from './variables/private-variables.ts';
 
 /** What `startPipeline` needs besides the project: the plan, and how its jobs are to run. */
-export type RunRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
+export type StartPipelineRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -59,7 +59,7 @@ interface Uploaded {
   readonly record: RunRecord;
   readonly digest: string;
   readonly project: string;
-  readonly concealed: Concealed;
+  readonly concealed: ConcealedVariables;
   /** The root digests of the trees, or undefined if the cluster does not know this field of a pipeline. */
   readonly sources: PipelineRequest['sources'];
 }
@@ -72,7 +72,7 @@ interface Uploaded {
 export async function startPipeline(
   client: QuorateClient,
   source: Project,
-  request: RunRequest,
+  request: StartPipelineRequest,
   { signal, onEvent }: PipelineOptions,
 ): Promise<ActivePipeline & Created> {
   const uploaded = await upload(client, source, request, { signal, onEvent });
@@ -99,7 +99,7 @@ export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest,
 async function upload(
   client: QuorateClient,
   source: Project,
-  { plan, played, settings, detached }: RunRequest,
+  { plan, played, settings, detached }: StartPipelineRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
   await using cleanup = new AsyncDisposableStack();
@@ -166,7 +166,7 @@ async function create(
   try {
     await storeSecrets(client, project, concealed);
     // The group is created last, so that a pipeline is never incomplete.
-    const labels = { [LABELS.record]: digest, [LABELS.origin]: origin };
+    const labels = { [PIPELINE_LABELS.record]: digest, [PIPELINE_LABELS.origin]: origin };
     const group = await client.groups.create({ project, name, labels });
     return { run: new StoredRun(client, group, record), controller: 'command' };
   } catch (error) {
@@ -195,7 +195,7 @@ function describe(
   };
 }
 
-/** Returns the hash that identifies a working copy. The label `LABELS.origin` begins with it. */
+/** Returns the hash that identifies a working copy. The label `PIPELINE_LABELS.origin` begins with it. */
 export function workingCopyId(folder: string): string {
   return shortHash([hostname(), folder]);
 }

@@ -9,7 +9,7 @@ import { receiveOutputs, sendInputs } from './exchange-files.ts';
 import { gitlabProtocol } from './gitlab-protocol.ts';
 import { LogIntake } from './log-intake.ts';
 import { receiveLog, reportBody, reportState } from './report-job.ts';
-import { leave, requestJob, runnerBody } from './request-job.ts';
+import { unregisterSystem, requestJob, runnerBody } from './request-job.ts';
 import {
   attemptOfRequest,
   checkTokens,
@@ -105,7 +105,7 @@ export function httpRoutes(
       registrationAnswer(await authenticateRunner(core, input.body.token, input.headers), 201),
     ),
     handle(unregister, async (input) => {
-      await leave(core, await authenticateRunner(core, input.body.token, input.headers), input.body);
+      await unregisterSystem(core, await authenticateRunner(core, input.body.token, input.headers), input.body);
       return { kind: 'empty', status: 204 };
     }),
     handle(request, async (input) => {

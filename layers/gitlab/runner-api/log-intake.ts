@@ -3,8 +3,8 @@ import type { JobAttempt } from '../../../src/access/auth.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { createLru } from '../../../node/platform/lru.ts';
 import type { ReportedAttempt } from './runner-access.ts';
-import { FRAMED_BEGINNING, type FramedReading } from './translation/framed-log.ts';
-import { BEGINNING, type LogReading } from './translation/log-lines.ts';
+import { INITIAL_FRAMED_READING, type FramedReading } from './translation/framed-log.ts';
+import { INITIAL_LOG_READING, type LogReading } from './translation/log-lines.ts';
 
 /** What this node has received of the log of one attempt. */
 export interface ReceivedLog {
@@ -30,7 +30,7 @@ export class LogIntake {
   readonly #locks = new KeyedLock(intakeKey);
 
   get(attempt: ReportedAttempt): ReceivedLog {
-    const reading = attempt.format === 'framed' ? FRAMED_BEGINNING : BEGINNING;
+    const reading = attempt.format === 'framed' ? INITIAL_FRAMED_READING : INITIAL_LOG_READING;
     return this.#received.peek(intakeKey(attempt)) ?? { size: 0, crc: 0, reading, tail: '' };
   }
 
@@ -65,7 +65,7 @@ export class LogIntake {
 }
 
 /** Returns whether the received log has the reported size and checksum. Runners before 13.6 report neither. */
-export function isWhole(
+export function isLogComplete(
   { size, crc }: ReceivedLog,
   output: { readonly checksum?: string | undefined; readonly bytesize?: number | undefined } | undefined,
 ): boolean {

@@ -8,9 +8,9 @@ import { cancelGraceMsOf } from '../../../src/jobs/plan.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type RouteAnswer, type CoreServices, type Headers, readBytes } from '../../../node/server/index.ts';
 import { RunnerAnswer } from './gitlab-protocol.ts';
-import { isWhole, type LogIntake, type ReceivedLog } from './log-intake.ts';
+import { isLogComplete, type LogIntake, type ReceivedLog } from './log-intake.ts';
 import { currentJob, hasEndedAsReported, type ReportedAttempt, toHostedAttempt } from './runner-access.ts';
-import { cutsOf, type ReportedEnd, toAttemptEnd, toFramedEnd } from './translation/attempt-end.ts';
+import { truncatedStreamsOf, type ReportedEnd, toAttemptEnd, toFramedEnd } from './translation/attempt-end.ts';
 import { readFramedLog } from './translation/framed-log.ts';
 import { readLog, readLogEnd } from './translation/log-lines.ts';
 
@@ -63,7 +63,7 @@ export async function reportState(
       const pieces = reading.format === 'framed' ? [] : readLogEnd(reading, context.now()).pieces;
       return (await core.hosted.appendLog(key, pieces, reading.sizes)) === 'stored';
     };
-    if (!isWhole(received, output) || !(await isStored())) {
+    if (!isLogComplete(received, output) || !(await isStored())) {
       // The status 412 makes the runner send the whole log again.
       intake.forget(attempt);
       throw new RunnerAnswer(412, 'Precondition Failed: this node does not have the whole log', status);
@@ -88,7 +88,7 @@ async function endAttempt(
     (current.state === 'running' && current.outputs !== undefined) ||
     intake.hasUpload({ id: job.id, attempt: current.attempt });
   const end = toFramedEnd(report, reading, { lastOutput: tail, messages, hasUploaded });
-  await core.hosted.ended(key, end, cutsOf(reading, end));
+  await core.hosted.ended(key, end, truncatedStreamsOf(reading, end));
 }
 
 /** Handles the next piece of a job's log from its runner. */

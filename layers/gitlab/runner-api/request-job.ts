@@ -90,7 +90,11 @@ function registrationOf({ id: token, firstId, terms }: AuthenticatedRunnerToken,
 }
 
 /** Removes all runners of a system, because a system that leaves does not say which executors it had. */
-export async function leave(core: CoreServices, token: AuthenticatedRunnerToken, body: RunnerBody): Promise<void> {
+export async function unregisterSystem(
+  core: CoreServices,
+  token: AuthenticatedRunnerToken,
+  body: RunnerBody,
+): Promise<void> {
   const system = systemIdOf(token.firstId, body);
   // The read is linearizable, because the runner may have just registered through another node.
   const leaving = await core.state.read('linearizable', ({ runners }) =>

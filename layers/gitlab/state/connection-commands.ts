@@ -1,4 +1,4 @@
-import { type JobLimits, SEPARATED } from '../../../src/access/grants.ts';
+import { type JobLimits, DEFAULT_ALLOWED_ISOLATIONS } from '../../../src/access/grants.ts';
 import { secretKey } from '../../../src/access/secret.ts';
 import {
   type Check,
@@ -27,11 +27,11 @@ import {
   defineLogCommand,
   DONE,
   isSpec,
-  keptBySpec,
+  contentKeptBySpec,
   type LimitedJob,
   permit,
   PRIVILEGED_BY_SERVER,
-  refuseLogin,
+  refuseLoginAsOwner,
   submit,
   submitAs,
   toPrincipal,
@@ -71,7 +71,7 @@ export const setGitlabConnection = defineLogCommand({
     const { name, url, ca, maxJobs, template, defaultImage, privileged, keepsToken } = command;
     const { state } = changes;
     const { gitlab } = state.of(GitlabTables);
-    const refusal = refuseLogin(state, caller);
+    const refusal = refuseLoginAsOwner(state, caller);
     if (refusal !== null) return refusal;
     const known = gitlab.connections.get(name);
     if (known === undefined && gitlab.connections.size >= LIMITS.gitlabConnections) {
@@ -184,7 +184,7 @@ export const submitGitlabJob = defineLogCommand({
   },
   feature: 'gitlabConnections',
   featuresOfFields: ({ spec }) => featuresOfSpec(spec),
-  keeps: ({ spec }) => keptBySpec(spec),
+  keeps: ({ spec }) => contentKeptBySpec(spec),
   scope: null,
   system: 'may',
   /** Submits the job as the principal that connected the server, if that principal still may. */
@@ -235,7 +235,11 @@ export const submitGitlabJob = defineLogCommand({
  */
 function connectionLimits({ template }: GitlabConnection): JobLimits {
   const { queue = DEFAULT_NAME, priority = DEFAULT_PRIORITY, isolation } = template;
-  return { queues: [queue], priority, isolation: isolation === 'process' ? [...SEPARATED, 'process'] : SEPARATED };
+  return {
+    queues: [queue],
+    priority,
+    isolation: isolation === 'process' ? [...DEFAULT_ALLOWED_ISOLATIONS, 'process'] : DEFAULT_ALLOWED_ISOLATIONS,
+  };
 }
 
 /**

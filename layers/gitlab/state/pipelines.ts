@@ -4,7 +4,7 @@ import type { GroupId, JobId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import { holderOf, type ProjectAmount } from '../../../src/base/shares.ts';
-import { type Group, reopenGroup, unfinishedOf } from '../../../src/jobs/group.ts';
+import { type Group, reopenGroup, countUnfinishedJobs } from '../../../src/jobs/group.ts';
 import type { UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import { followUpKey, type PreparedChange, refuseOverShare } from '../../../src/state/layer.ts';
@@ -102,7 +102,7 @@ export function removePipeline(changes: ChangeSet, id: GroupId): void {
   for (const name of names) changes.put(secrets, secretKey({ project, name }), null);
   changes.put(changes.state.of(GitlabTables).pipelines, id, null);
   const { pipeline: _, ...group } = found.group;
-  if (unfinishedOf(group) === 0) changes.put(groups, id, null);
+  if (countUnfinishedJobs(group) === 0) changes.put(groups, id, null);
   else changes.cancelGroup(group, 'the expiry of its pipeline (pipelineTtlMs)');
 }
 
@@ -166,7 +166,7 @@ function roomIn(
 
 function isIdle({ groups }: ClusterState, { id, status }: Pipeline): boolean {
   const group = groups.get(id);
-  return status !== 'running' && group !== undefined && unfinishedOf(group) === 0;
+  return status !== 'running' && group !== undefined && countUnfinishedJobs(group) === 0;
 }
 
 function countSecretBytes({ secrets }: ClusterState, { project, secrets: names }: Pipeline): number {

@@ -1,7 +1,7 @@
 import { formatCount } from '../../../src/api/wording/format.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
-import { cancelWithChildren, lostIn } from '../../../src/state/layer.ts';
+import { cancelWithChildren, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
 import { isFinished } from '../rules/pipelines/pipeline.ts';
 import { forgetGitlabJob } from './connection-commands.ts';
@@ -20,7 +20,7 @@ export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreRe
 
 /** Ends the pipelines whose plans are lost. */
 export async function dropLost(changes: ChangeSet, lost: LostContent): Promise<RestoreReport> {
-  const pipelines = await lostIn(changes.state, changes.state.of(GitlabTables).pipelines, lost);
+  const pipelines = await recordsWithLostContent(changes.state, changes.state.of(GitlabTables).pipelines, lost);
   for (const id of pipelines.keys()) endPipeline(changes, id);
   const line = `the plans of ${formatCount(pipelines.size, 'pipeline')}: cancelled unless finished`;
   return { fields: { pipelines: pipelines.size }, lines: pipelines.size === 0 ? [] : [line] };

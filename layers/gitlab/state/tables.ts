@@ -1,8 +1,8 @@
 import type { GroupId } from '../../../src/base/ids.ts';
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
-import { ALL } from '../../../src/state/index.ts';
-import { hashPrefixTerm, LISTED, type Rules, Table } from '../../../src/state/layer.ts';
+import { SINGLE_TERM } from '../../../src/state/index.ts';
+import { hashPrefixTerm, LIST_INDEXES, type IndexRules, Table } from '../../../src/state/layer.ts';
 import { type PipelineSettings, sizeOfSettings } from '../rules/pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, isFinished, type Pipeline, type PipelineCounter } from '../rules/pipelines/pipeline.ts';
 import { GitlabTable } from './gitlab-table.ts';
@@ -18,7 +18,7 @@ declare module '../../../src/state/tables/layer-types.ts' {
 }
 
 const PIPELINE_INDEXES = {
-  ...LISTED,
+  ...LIST_INDEXES,
   name: { termOf: ({ name }) => name },
   number: { termOf: ({ number = null }) => number },
   ref: { termOf: ({ ref }) => ref },
@@ -27,14 +27,14 @@ const PIPELINE_INDEXES = {
   status: { termOf: ({ status }) => status },
   job: { termOf: ({ job }) => job },
   root: { termOf: ({ lineage }) => lineage?.root ?? null },
-  problem: { termOf: ({ problem }) => (problem === null ? null : ALL) },
+  problem: { termOf: ({ problem }) => (problem === null ? null : SINGLE_TERM) },
   /** The pipelines that do not run, in the order in which they give way. */
   leaving: { termOf: holderIfStopped, compare: comparePipelines },
   leavingWithSecrets: {
     termOf: (pipeline) => (pipeline.secrets.length === 0 ? null : holderIfStopped(pipeline)),
     compare: comparePipelines,
   },
-} satisfies Rules<Pipeline>;
+} satisfies IndexRules<Pipeline>;
 
 /** The tables that this layer adds to the state. */
 export class GitlabTables {

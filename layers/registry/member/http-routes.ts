@@ -6,7 +6,7 @@ import { FEATURES } from '../../../src/base/features.ts';
 import { IMAGE_SPACE, permitNames } from '../../../src/content/content-name.ts';
 import { isRegistry } from '../../../src/content/images/image-name.ts';
 import type { ImageRepository } from '../../../src/content/images/repository.ts';
-import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import {
   type RouteAnswer,
   handle,
@@ -134,7 +134,7 @@ async function expectMayChange(
 ): Promise<void> {
   const refusal =
     permitNames(identity, [{ space: IMAGE_SPACE, project }]) ??
-    (await core.state.read('stale', (state) => refuseBelow(FEATURES.contentNames, state)));
+    (await core.state.read('stale', (state) => refuseBelowLevel(FEATURES.contentNames, state)));
   if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
 }
 

@@ -4,7 +4,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { text, wellFormed } from '../../../src/base/fields.ts';
 import {
   type Descriptor,
-  isForeign,
+  isForeignLayer,
   type OciManifest,
   MEDIA_TYPE,
   mediaTypeOf,
@@ -45,8 +45,8 @@ export function summarizeManifest(bytes: Uint8Array, contentType: string | null)
   const digestsOf = (list: readonly Descriptor[]) => list.map(({ digest }) => parseOwnDigest(digest));
   return {
     mediaType,
-    blobs: digestsOf(files.filter((file) => !isForeign(file))),
-    foreign: digestsOf(files.filter(isForeign)),
+    blobs: digestsOf(files.filter((file) => !isForeignLayer(file))),
+    foreign: digestsOf(files.filter(isForeignLayer)),
     manifests: digestsOf(manifests),
     subject: manifest.subject === null ? null : parseDigest(manifest.subject.digest),
     artifactType: manifest.artifactType ?? (config?.mediaType || null),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Sees } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { groupReference, identifier, jobReference, readBy, shortText, text } from '../../../src/base/fields.ts';
+import { groupReference, identifier, jobReference, stringParsedBy, shortText, text } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import {
@@ -9,7 +9,7 @@ import {
   type ClusterState,
   type RecordListing,
   matchesId,
-  withSimilarId,
+  narrowToSimilarId,
 } from '../../../src/state/index.ts';
 import { TEST_RUN_RESULTS, TEST_RUN_STATES, type TestRunRecord, VERDICTS } from '../rules/test-run.ts';
 import {
@@ -38,7 +38,7 @@ const progress = z
     group: groupReference.optional().describe('The group of the test workers, which is cancelled with the run.'),
     counts: verdictCounts.strict(),
     openTests: count.optional(),
-    results: readBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'))
+    results: stringParsedBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'))
       .optional()
       .describe(
         'The root digest of an uploaded tree with the reports and all cases so far. Default: the tree of the previous update.',
@@ -259,7 +259,7 @@ export function testRunListing(state: ClusterState, filter: Filter, sees: Sees):
     narrowings: [
       ...given.map((name) => narrowToTerms(by[name], filter[name])),
       narrowToTerms(by.job, job),
-      search === undefined ? undefined : withSimilarId(by, search),
+      search === undefined ? undefined : narrowToSimilarId(by, search),
     ],
     matches: (run) =>
       given.every((name) => run[name] === filter[name]) &&

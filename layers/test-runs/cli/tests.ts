@@ -24,7 +24,7 @@ import {
   resolvePipelineId,
   type Result,
   type TableLayout,
-  withIds,
+  withResolvedIds,
 } from '../../../node/cli/index.ts';
 import { chooseCluster } from './choose-cluster.ts';
 import { attachmentLines } from './describe-run.ts';
@@ -50,7 +50,9 @@ export const tests: Action<typeof TESTS> = {
     const { project, suite, branch, job, limit } = options;
     const client = connect(context, options);
     const pipeline = options.pipeline === undefined ? undefined : await resolvePipelineId(client, options.pipeline);
-    const page = await client.testRuns.list(await withIds(client, { project, suite, branch, job, pipeline, limit }));
+    const page = await client.testRuns.list(
+      await withResolvedIds(client, { project, suite, branch, job, pipeline, limit }),
+    );
     return pageResult(page, {
       heading: ['TEST RUN', 'STATE', 'STARTED', 'TOOK', 'CASES', 'BRANCH', 'SUITE'],
       rowOf: (run) => [

@@ -23,11 +23,11 @@ import {
   defineLogCommand,
   DONE,
   type JobCaller,
-  NOT_OWN,
+  ONLY_OWN_CHILDREN_REFUSAL,
   ownerOfGroup,
   permitOwnGroup,
   permitWithAccess,
-  refuseNames,
+  refuseNamesOverLimits,
 } from '../../../src/state/layer.ts';
 import {
   nameOfResults,
@@ -163,7 +163,8 @@ export const cancelTestRun = defineLogCommand({
   ...RULE,
   projectsOf: projectsOfRun,
   permitJob: (state, caller, { id }) =>
-    permitWithAccess(state, caller) ?? (state.of(TestRunTables).testRuns.get(id)?.owner === caller.id ? null : NOT_OWN),
+    permitWithAccess(state, caller) ??
+    (state.of(TestRunTables).testRuns.get(id)?.owner === caller.id ? null : ONLY_OWN_CHILDREN_REFUSAL),
   audit: ({ id }) => ({ action: 'cancelTestRun', kind: 'testRun', objects: [id] }),
   apply(changes, { id }, { id: by }) {
     const run = changes.state.of(TestRunTables).testRuns.get(id);
@@ -250,7 +251,7 @@ function refuseProgress(
     return refuse('unknownGroup', `the project of the test run has no group with the id ${group}`, 'group');
   }
   const name = nameResults(run, results);
-  return name === null ? null : refuseNames(state, [name], []);
+  return name === null ? null : refuseNamesOverLimits(state, [name], []);
 }
 
 function recordProgress(changes: ChangeSet, run: TestRunRecord, progress: TestRunProgressUpdate): CommandResult {

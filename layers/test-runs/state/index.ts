@@ -1,7 +1,7 @@
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
 import { TEST_RUN_SPACE } from '../../../src/content/content-name.ts';
-import { defineStateLayer, lostIn } from '../../../src/state/layer.ts';
+import { defineStateLayer, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
 import { cancelTestRun, createTestRun, updateTestRun } from './commands.ts';
 import { TestRunTables } from './tables.ts';
@@ -32,7 +32,7 @@ export const stateLayer = defineStateLayer({
 });
 
 async function dropLost(changes: ChangeSet, lost: LostContent): Promise<RestoreReport> {
-  const runs = await lostIn(changes.state, changes.state.of(TestRunTables).testRuns, lost);
+  const runs = await recordsWithLostContent(changes.state, changes.state.of(TestRunTables).testRuns, lost);
   for (const run of runs.values())
     putTestRun(changes, { ...run, results: null, problem: 'its results were not in the restored backup' });
   const lines = runs.size === 0 ? [] : [`the results of ${formatCount(runs.size, 'test run')}`];

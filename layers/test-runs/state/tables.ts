@@ -1,6 +1,6 @@
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
-import { LISTED, type Rules, Table } from '../../../src/state/layer.ts';
+import { LIST_INDEXES, type IndexRules, Table } from '../../../src/state/layer.ts';
 import { dueTimeOf, type TestRunRecord } from '../rules/test-run.ts';
 
 declare module '../../../src/state/tables/layer-types.ts' {
@@ -14,7 +14,7 @@ declare module '../../../src/state/tables/layer-types.ts' {
 }
 
 const TEST_RUN_INDEXES = {
-  ...LISTED,
+  ...LIST_INDEXES,
   key: { termOf: ({ key }) => key },
   suite: { termOf: ({ suite }) => suite },
   branch: { termOf: ({ branch }) => branch },
@@ -24,7 +24,7 @@ const TEST_RUN_INDEXES = {
   group: { termOf: ({ group }) => group },
   /** The runs in the order in which they give way. */
   leaving: { termOf: ({ project }) => holderOf(project), compare: compareTestRuns },
-} satisfies Rules<TestRunRecord>;
+} satisfies IndexRules<TestRunRecord>;
 
 export class TestRunTables {
   /** The test runs by their ids. When a running one is due, `clock` marks it as lost instead of removing it. */

@@ -3,7 +3,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { type BlobName, formatName, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { readExportHeader } from '../../blobs/index.ts';
-import { isTemporary } from '../../client/retry-request.ts';
+import { isTemporaryError } from '../../client/retry-request.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { readBlob } from '../format/pack-reader.ts';
 
@@ -55,7 +55,7 @@ export async function readFromCluster(
       await reader.read();
     } catch (error) {
       const delay = retryMs[retries];
-      const mayPass = isTemporary(error) || (error instanceof Fault && error.code === 'blobUnavailable');
+      const mayPass = isTemporaryError(error) || (error instanceof Fault && error.code === 'blobUnavailable');
       if (!mayPass || delay === undefined) throw error;
       retries += 1;
       await sleep(delay, { signal });

@@ -3,7 +3,7 @@ import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/dige
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { concat } from '../../blobs/bytes/index.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import { type BackupCatalog, expectFewBlobs } from '../format/catalog.ts';
+import { type BackupCatalog, expectBlobCountWithinLimit } from '../format/catalog.ts';
 import { compactName } from '../format/pack-index.ts';
 import { FOLDER_PACK_BYTES, PackReader } from '../format/pack-reader.ts';
 import { blobsOfState, type ReadFolders } from '../format/state-content.ts';
@@ -11,7 +11,7 @@ import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { type BackupClient, readFromCluster, type ClusterReadOptions, type SentBlob } from './cluster-blobs.ts';
 import { PackWriter } from './pack-writer.ts';
 import { type ReusedTotals, ReusedPacks } from './reused-packs.ts';
-import type { TakenState } from './take-state.ts';
+import type { StateTempFile } from './take-state.ts';
 
 const FILE_PACK_BYTES = 16 * 1024 * 1024;
 const FILES_PER_REQUEST = 1024;
@@ -52,7 +52,7 @@ export interface CopiedContent {
  */
 export async function copyContent(
   dependencies: BackupDependencies,
-  state: Pick<TakenState, 'head' | 'read'>,
+  state: Pick<StateTempFile, 'head' | 'read'>,
   options: CopyOptions,
 ): Promise<CopiedContent> {
   const { checkBytes = LIMITS.backupCheckBytes } = options;
@@ -92,7 +92,7 @@ async function copyAbsent(
     if (use(name)) {
       for await (const _ of blob?.bytes ?? []);
     } else if (blob === null) {
-      expectFewBlobs(missing.set(compactName(name), digest).size);
+      expectBlobCountWithinLimit(missing.set(compactName(name), digest).size);
     } else {
       await writer.add(digest, blob.bytes);
       missing.delete(compactName(name));

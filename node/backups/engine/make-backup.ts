@@ -1,15 +1,15 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
-import { FORMAT, MANIFESTS, MISSING, STATES } from '../format/layout.ts';
+import { BACKUP_FORMAT, MANIFESTS, MISSING, STATES } from '../format/layout.ts';
 import { type Backup, encodeManifest, type BackupManifest } from '../format/manifest.ts';
 import { encodeIndex } from '../format/pack-index.ts';
 import { prepareRepository } from '../format/repository.ts';
 import { sealKeys } from '../format/sealed-keys.ts';
 import type { BackupClient } from './cluster-blobs.ts';
 import { type BackupDependencies, type CopiedContent, copyContent, type CopyOptions } from './copy-content.ts';
-import { takeState, type TakeOptions } from './take-state.ts';
+import { takeState, type StateDownloadOptions } from './take-state.ts';
 
-export interface BackupOptions extends CopyOptions, TakeOptions {
+export interface BackupOptions extends CopyOptions, StateDownloadOptions {
   /** The passphrase that encrypts the keys of the secrets. If it is null, the secrets cannot be restored. */
   readonly passphrase: string | null;
   /** Called once all other objects are written. If it throws, the backup fails. */
@@ -43,7 +43,7 @@ export async function makeBackup(dependencies: BackupDependencies, options: Back
   const list = encodeIndex(missing);
   if (missing.length > 0) await target.put(`${MISSING}${list.id}`, list.bytes);
   const manifest: BackupManifest = {
-    format: FORMAT,
+    format: BACKUP_FORMAT,
     clusterId: head.clusterId,
     version: head.version,
     madeAt: head.madeAt,

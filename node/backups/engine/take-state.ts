@@ -12,7 +12,7 @@ const ARCHIVE_WAIT_MS = [1500, 4000, 10_000];
 /** A log that is still not archived after this time is not waited for, because its machine may never return. */
 const RECENT_LOG_MS = 60_000;
 
-export interface TakeOptions extends ClusterReadOptions {
+export interface StateDownloadOptions extends ClusterReadOptions {
   /** The folder for a copy of the state while the backup runs, so that the node can release its snapshot. */
   readonly tempDir: string;
 }
@@ -22,7 +22,7 @@ export interface DownloadedState extends CheckedState {
   readonly sha256: string;
 }
 
-export interface TakenState extends DownloadedState, AsyncDisposable {
+export interface StateTempFile extends DownloadedState, AsyncDisposable {
   /** The number of attempts that had ended when the backup began, and whose logs were not archived. */
   readonly missingLogs: number;
   read(): AsyncGenerator<Uint8Array, void>;
@@ -34,8 +34,8 @@ export interface TakenState extends DownloadedState, AsyncDisposable {
  */
 export async function takeState(
   client: Pick<BackupClient, 'cluster'>,
-  { tempDir, signal, retryMs = ARCHIVE_WAIT_MS }: TakeOptions,
-): Promise<TakenState> {
+  { tempDir, signal, retryMs = ARCHIVE_WAIT_MS }: StateDownloadOptions,
+): Promise<StateTempFile> {
   let before: ReadonlyMap<string, number> | null = null;
   for (let retries = 0; ; retries += 1) {
     await using stack = new AsyncDisposableStack();

@@ -47,7 +47,7 @@ export class BackupCatalog {
         this.#positions.set(compactName(blob), this.#packs.length * PACK_BLOBS + at);
     }
     this.#packs.push({ id, offsets, used: Buffer.alloc(Math.ceil(blobs.length / 8)) });
-    expectFewBlobs(this.#positions.size);
+    expectBlobCountWithinLimit(this.#positions.size);
   }
 
   find(name: BlobName): PackLocation | null {
@@ -89,7 +89,7 @@ export function hasBit(bits: Uint8Array, at: number): boolean {
  * Checks a number of blobs against the limit `backupBlobs`.
  * @throws Rejection `tooLarge`
  */
-export function expectFewBlobs(count: number): void {
+export function expectBlobCountWithinLimit(count: number): void {
   if (count <= LIMITS.backupBlobs) return;
   const limit = { name: 'backupBlobs', value: LIMITS.backupBlobs };
   const next = 'keep fewer backups there, or use a new target';

@@ -6,7 +6,7 @@
 /** The key of the file that marks a target as one for backups, and states its format. */
 export const MARKER_KEY = 'quorate-backups.json';
 /** The version of the target's format that this program writes, and the highest that it reads. */
-export const FORMAT = 1;
+export const BACKUP_FORMAT = 1;
 /** Matches the part of a key that follows one of the `DATA_PREFIXES`. */
 export const OBJECT_ID = /^[0-9a-f]{64}$/;
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { FORMAT, INDEXES, MISSING, PACKS, STATES } from './layout.ts';
+import { BACKUP_FORMAT, INDEXES, MISSING, PACKS, STATES } from './layout.ts';
 
 const ID_DIGITS = 16;
 /** Matches the ID of a backup: the time of its state, and the beginning of its manifest's SHA-256. IDs sort by time. */
@@ -10,7 +10,7 @@ export const BACKUP_ID = /^\d{8}T\d{9}Z-[0-9a-f]{16}$/;
 const count = z.int().nonnegative();
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const manifestSchema = z.object({
-  format: z.literal(FORMAT),
+  format: z.literal(BACKUP_FORMAT),
   clusterId: z.string(),
   /** The version of the program that wrote the state. */
   version: z.string(),
@@ -52,8 +52,8 @@ export function readVersioned<Value>(schema: z.ZodType<Value>, bytes: Uint8Array
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
     const { format } = z.object({ format: count }).parse(value);
-    if (format <= FORMAT) return schema.parse(value);
-    const known = `this program supports up to ${FORMAT}: install the version that created it, or a newer one`;
+    if (format <= BACKUP_FORMAT) return schema.parse(value);
+    const known = `this program supports up to ${BACKUP_FORMAT}: install the version that created it, or a newer one`;
     throw new Rejection('wrongVersion', `${what} has format ${format}, and ${known}`);
   } catch (error) {
     throw error instanceof Rejection ? error : new Fault('corrupt', `${what} cannot be read`, { cause: error });

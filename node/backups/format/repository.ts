@@ -4,11 +4,11 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import { readObject, type StorageTarget } from '../../platform/object-storage/target.ts';
-import { FORMAT, INDEXES, LOCKS, MANIFESTS, MARKER_KEY, MISSING, RETIRED, STATES } from './layout.ts';
+import { BACKUP_FORMAT, INDEXES, LOCKS, MANIFESTS, MARKER_KEY, MISSING, RETIRED, STATES } from './layout.ts';
 import { type Backup, BACKUP_ID, decodeManifest, type BackupManifest, readVersioned } from './manifest.ts';
 import { decodeIndex, ENTRY_BYTES_MAX, NONCE_BYTES, PACK_BLOBS } from './pack-index.ts';
 
-const MARKER = JSON.stringify({ format: FORMAT });
+const MARKER = JSON.stringify({ format: BACKUP_FORMAT });
 const MARKER_BYTES_MAX = 4096;
 const MANIFEST_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -38,7 +38,7 @@ async function hasMarker(target: StorageTarget): Promise<boolean> {
   const bytes = await readObject(target, MARKER_KEY, MARKER_BYTES_MAX);
   if (bytes === null) return false;
   try {
-    readVersioned(z.object({ format: z.literal(FORMAT) }), bytes, `${target.name}/${MARKER_KEY}`);
+    readVersioned(z.object({ format: z.literal(BACKUP_FORMAT) }), bytes, `${target.name}/${MARKER_KEY}`);
     return true;
   } catch (error) {
     // The marker has no checksum, so damage can also look like a later format.
@@ -93,12 +93,12 @@ export async function findBackups(
   const [first, ...others] = newest.values();
   if (first === undefined) throw new Rejection('notFound', `there is no complete backup in ${target.name}`);
   if (cluster === undefined) return [first, ...others];
-  const clusters = clustersOf([first, ...others]);
+  const clusters = describeClusters([first, ...others]);
   throw new Rejection('notFound', `found no such backup of cluster ${cluster} in ${target.name}, only of ${clusters}`);
 }
 
 /** Describes the clusters and times of backups, for a message. */
-export function clustersOf(backups: readonly Backup[]): string {
+export function describeClusters(backups: readonly Backup[]): string {
   return backups.map(({ clusterId, madeAt }) => `${clusterId} (${madeAt})`).join(', ');
 }
 

@@ -5,7 +5,7 @@ import { contentOf, copiedLogKey, logKey, type StateRecord } from '../../../src/
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { DIRECTORY_BYTES_MAX } from '../../blobs/trees/index.ts';
 import { ALL_RECORDS, type BackupHead, readBackup, readDump, recordOf } from '../../server/storage/index.ts';
-import { expectFewBlobs } from './catalog.ts';
+import { expectBlobCountWithinLimit } from './catalog.ts';
 
 /** Folders above this size are read one at a time, which bounds the memory. */
 const BATCHED_FOLDER_BYTES = 1024 * 1024;
@@ -46,7 +46,7 @@ export async function* blobsOfState(
   const visited = new Set<string>();
   const postponed: BlobName[] = [];
   const read = async (folders: readonly WantedBlob[]): Promise<readonly (Uint8Array | null)[]> => {
-    expectFewBlobs(visited.size);
+    expectBlobCountWithinLimit(visited.size);
     const isAlone = folders.length === 1;
     const all = await readFolders(folders, isAlone ? DIRECTORY_BYTES_MAX : BATCHED_FOLDER_BYTES);
     if (!isAlone) postponed.push(...folders.filter((_, at) => all[at] === 'larger'));

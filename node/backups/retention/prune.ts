@@ -2,7 +2,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { DATA_PREFIXES } from '../format/layout.ts';
 import { neededObjects } from '../format/manifest.ts';
 import {
-  clustersOf,
+  describeClusters,
   damagedObjectFault,
   expectRepository,
   findBackups,
@@ -14,7 +14,7 @@ import { hasRecentLock, Lock, LOCK_TIMES } from './lock.ts';
 import {
   backupsOfCluster,
   type RemovalGuard,
-  guardOf,
+  lockRemovalGuard,
   selectOldBackups,
   type OldBackups,
   removeBackups,
@@ -43,7 +43,7 @@ export async function prune(all: StorageTarget, options: PruneOptions): Promise<
   // Pruning is refused during a backup too, because that backup may fail and delete the newest manifest again.
   if ((await lock.excludedBy(signal)).size > 0) throw inUse(all);
   const target = all.until(AbortSignal.any([signal, lock.signal]));
-  return await pruneWith(target, guardOf(lock, target, signal), options);
+  return await pruneWith(target, lockRemovalGuard(lock, target, signal), options);
 }
 
 /**
@@ -76,7 +76,7 @@ async function chooseOld(
   if (found.length > 1) {
     throw new Rejection(
       'conflict',
-      `${target.name} has backups of the clusters ${clustersOf(found)}: choose one with --cluster ID`,
+      `${target.name} has backups of the clusters ${describeClusters(found)}: choose one with --cluster ID`,
     );
   }
   const [newest] = found;

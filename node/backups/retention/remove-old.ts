@@ -39,7 +39,7 @@ export async function removeOld(
   const target = all.until(AbortSignal.any([signal, lock.signal]));
   const others = await lock.excludedBy(signal);
   if (others.has('removal')) return { kind: 'postponed', backups: [] };
-  const guard = guardOf(lock, target, signal);
+  const guard = lockRemovalGuard(lock, target, signal);
   const ids = await listBackupIds(target);
   if (!ids.includes(newest.id)) throw new Fault('corrupt', `${target.name} does not list the backup ${newest.id}`);
   const own = await backupsOfCluster(target, ids, newest);
@@ -61,7 +61,7 @@ export interface RemovalGuard {
   retire(pack: string): Promise<void>;
 }
 
-export function guardOf(lock: Lock, target: StorageTarget, signal: AbortSignal): RemovalGuard {
+export function lockRemovalGuard(lock: Lock, target: StorageTarget, signal: AbortSignal): RemovalGuard {
   return {
     beforeStep: () => lock.confirm(signal),
     beforeChange: () => lock.expectHeld(),

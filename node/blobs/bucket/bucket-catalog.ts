@@ -2,7 +2,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { Segment } from '../../../src/space/bucket.ts';
 import type { UsedBlob, UsePage, UseQuery } from '../local/blob-index.ts';
-import { blobKey, LETTERS, readName, readUseKey, useKey, usesAt } from '../local/index-format.ts';
+import { blobKey, INDEX_KEY_PREFIXES, readName, readUseKey, useKey, usesAt } from '../local/index-format.ts';
 import { applyChange } from './apply-change.ts';
 import {
   type CatalogChange,
@@ -47,7 +47,7 @@ export interface EntryChange {
 
 const EMPTY: CatalogHead = { position: 0, segment: null, entries: 0, blobs: 0, bytes: 0, damagedBlobs: 0, checksum: 0 };
 /** The head comes directly before the entries, so that one iterator reads both at the same moment. */
-const HEAD_KEY = Buffer.of(LETTERS.blob - 1);
+const HEAD_KEY = Buffer.of(INDEX_KEY_PREFIXES.blob - 1);
 const SCAN_ROWS = 1024;
 const CHECKSUM_RANGE = 2 ** 32;
 
@@ -131,7 +131,7 @@ export class BucketCatalog {
     const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
     return await this.#watchForDamage(async () => {
       const examined: UsedBlob[] = [];
-      for await (const page of this.#table.pages({ ...start, lt: Buffer.of(LETTERS.use + 1) }, limit)) {
+      for await (const page of this.#table.pages({ ...start, lt: Buffer.of(INDEX_KEY_PREFIXES.use + 1) }, limit)) {
         examined.push(...page.slice(0, limit - examined.length).map(([key, value]) => decodeUse(key, value)));
         if (examined.length === limit) break;
       }
@@ -148,7 +148,10 @@ export class BucketCatalog {
     let counted = 0;
     let checksum = 0;
     try {
-      for await (const page of this.#table.pages({ gte: HEAD_KEY, lt: Buffer.of(LETTERS.blob + 1) }, SCAN_ROWS)) {
+      for await (const page of this.#table.pages(
+        { gte: HEAD_KEY, lt: Buffer.of(INDEX_KEY_PREFIXES.blob + 1) },
+        SCAN_ROWS,
+      )) {
         const entries: CatalogEntry[] = [];
         for (const [key, value] of page) {
           if (HEAD_KEY.equals(key)) {

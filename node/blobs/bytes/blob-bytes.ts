@@ -13,7 +13,7 @@ export interface BlobRange {
 }
 
 /** The range that selects a whole blob, because ranges are clamped to the size of their blob. */
-export const WHOLE: BlobRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
+export const WHOLE_BLOB: BlobRange = { start: 0, end: Number.MAX_SAFE_INTEGER };
 
 /**
  * Reads the whole source, passes each chunk to `onChunk` with the size so far, and checks the hash.

@@ -234,7 +234,7 @@ export class Space {
   #missingOnDisk(bytes: number): { readonly missing: number; readonly free: number } {
     const { disk, folder } = this.#dependencies;
     const room = disk.roomNow(folder);
-    return { missing: bytes + reserveOf(room, this.#options.limits) - room.free, free: room.free };
+    return { missing: bytes + reservedDiskBytes(room, this.#options.limits) - room.free, free: room.free };
   }
 }
 
@@ -242,7 +242,7 @@ export class Space {
  * Returns the number of bytes that must stay free on a disk, because a node stops when it cannot write its consensus
  * log.
  */
-export function reserveOf(
+export function reservedDiskBytes(
   { total }: { readonly total: number },
   limits: Pick<BlobLimits, 'reservedBytes' | 'reservedPart'>,
 ): number {

@@ -4,7 +4,7 @@ import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
-import { type BlobRange, concat, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, concat, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { bytesIn } from '../local/pack-files.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -129,7 +129,7 @@ export class ClusterStore {
       const stored = await store();
       const copying = durability.copy([{ name }], async (to) => {
         if (stored.size > this.#options.limits.shortBytes) await peers.requestPull(to, name, stored.size, options);
-        else await peers.pushCopy(to, name, await concat((await local.open(name, WHOLE)).stream), options);
+        else await peers.pushCopy(to, name, await concat((await local.open(name, WHOLE_BLOB)).stream), options);
       });
       const copies = await copying.catch(async (error: unknown) => {
         // A blob that the bucket already keeps may leave this disk before another member has fetched it, so a failed
@@ -317,7 +317,7 @@ export class ClusterStore {
     const { local } = this.#dependencies;
     const [remote] = await Promise.allSettled([this.#remote.fetch(name)]);
     if (remote.status === 'fulfilled' && remote.value) return true;
-    const blob = await this.#findInBucket(name, WHOLE);
+    const blob = await this.#findInBucket(name, WHOLE_BLOB);
     if (blob === null && remote.status === 'rejected') throw remote.reason;
     if (blob !== null) await local.put(name, blob.stream, { size: blob.size, keepUntil: null });
     return blob !== null;

@@ -5,7 +5,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
-import { type BlobRange, clampRange, verified, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, clampRange, verified, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { isDamage } from '../local/stored-blobs.ts';
@@ -81,7 +81,7 @@ export class RemoteBlobs {
   async fetch(name: BlobName): Promise<boolean> {
     const { local, logger } = this.#dependencies;
     for (let damaged = 0; ;) {
-      const found = await this.#search(name, WHOLE);
+      const found = await this.#search(name, WHOLE_BLOB);
       if (found === null) return false;
       const { size } = found.blob;
       try {

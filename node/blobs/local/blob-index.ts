@@ -14,7 +14,7 @@ import {
   encodeTotals,
   hashPrefixKey,
   keyAfterPrefix,
-  LETTERS,
+  INDEX_KEY_PREFIXES,
   noteKey,
   readName,
   readRow,
@@ -276,7 +276,7 @@ export class BlobIndex {
   /** Returns a page of the blobs, the least recently used first. */
   async leastUsed({ limit, after, from = 0, where = () => true }: UseQuery): Promise<UsePage> {
     const start = after === null ? { gte: usesAt(from) } : { gt: useKey(after.name, after.lastUse) };
-    const lt = Buffer.of(LETTERS.use + 1);
+    const lt = Buffer.of(INDEX_KEY_PREFIXES.use + 1);
     const entries = await this.#reading(() => this.#database.iterator({ ...start, lt, limit }).all());
     const uses = entries.flatMap(([key, value]) => {
       const use = readUseKey(key);
@@ -294,8 +294,8 @@ export class BlobIndex {
 
   /** Returns up to `limit` blobs in the order of their names, from the beginning if `after` is null. */
   async listAfter(after: BlobName | null, limit: number): Promise<readonly IndexedBlob[]> {
-    const from = after === null ? { gte: Buffer.of(LETTERS.blob) } : { gt: blobKey(after) };
-    return await this.#indexed({ ...from, lt: Buffer.of(LETTERS.blob + 1), limit });
+    const from = after === null ? { gte: Buffer.of(INDEX_KEY_PREFIXES.blob) } : { gt: blobKey(after) };
+    return await this.#indexed({ ...from, lt: Buffer.of(INDEX_KEY_PREFIXES.blob + 1), limit });
   }
 
   /**

@@ -21,7 +21,7 @@ export interface BlobPutsDependencies {
   readonly files: BlobFiles;
   readonly locks: KeyedLock<BlobName>;
   readonly space: Space;
-  readonly unsynced: Unsynced;
+  readonly unsynced: UnsyncedBlobs;
 }
 
 /**
@@ -40,7 +40,7 @@ export class BlobPuts {
   readonly #space: Space;
   readonly #limits: BlobLimits;
   readonly #putting = new SharedTasks<Stored>();
-  readonly #unsynced: Unsynced;
+  readonly #unsynced: UnsyncedBlobs;
 
   constructor(dependencies: BlobPutsDependencies, limits: BlobLimits) {
     const { stored, disk, index, files, locks, space } = dependencies;
@@ -259,7 +259,7 @@ export interface UnsyncedOptions {
 const SWEEP_PART = 1 / 64;
 
 /** Blobs that were acknowledged before they were durable. A caller that needs durability syncs them first. */
-export class Unsynced {
+export class UnsyncedBlobs {
   readonly #now: () => number;
   readonly #forMs: number;
   /** The time of each write by the name of its blob, oldest first. */

@@ -6,7 +6,7 @@ import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction } from '../../../s
  * endian, so that keys sort by number. A name is the code of its digest function followed by the bytes of its hash. The
  * letters `p` and `o` were used by earlier versions.
  */
-export const LETTERS = { blob: 0x62, bytes: 0x64, use: 0x75, note: 0x6e, pack: 0x6b } as const;
+export const INDEX_KEY_PREFIXES = { blob: 0x62, bytes: 0x64, use: 0x75, note: 0x6e, pack: 0x6b } as const;
 
 const USE_BYTES = 8;
 export const PACK_ID_BYTES = 6;
@@ -50,12 +50,12 @@ const FUNCTION_OF: ReadonlyMap<number, DigestFunction> = new Map(
 );
 
 export function blobKey(name: BlobName): Buffer {
-  return encodeKey(LETTERS.blob, name);
+  return encodeKey(INDEX_KEY_PREFIXES.blob, name);
 }
 
 /** Returns the key of an inline blob's bytes. They are stored apart from the rows, because the rows are scanned. */
 export function bytesKey(name: BlobName): Buffer {
-  return encodeKey(LETTERS.bytes, name);
+  return encodeKey(INDEX_KEY_PREFIXES.bytes, name);
 }
 
 /**
@@ -63,7 +63,10 @@ export function bytesKey(name: BlobName): Buffer {
  * @param digits an even number of hexadecimal digits
  */
 export function hashPrefixKey(digestFunction: DigestFunction, digits: string): Buffer {
-  return Buffer.concat([Buffer.of(LETTERS.blob, DIGEST_FUNCTIONS[digestFunction].code), Buffer.from(digits, 'hex')]);
+  return Buffer.concat([
+    Buffer.of(INDEX_KEY_PREFIXES.blob, DIGEST_FUNCTIONS[digestFunction].code),
+    Buffer.from(digits, 'hex'),
+  ]);
 }
 
 /**
@@ -71,7 +74,7 @@ export function hashPrefixKey(digestFunction: DigestFunction, digits: string): B
  * @param lastUse milliseconds since the epoch
  */
 export function useKey(name: BlobName, lastUse: number): Buffer {
-  const key = encodeKey(LETTERS.use, name, USE_BYTES);
+  const key = encodeKey(INDEX_KEY_PREFIXES.use, name, USE_BYTES);
   writeU64(key, 1, lastUse);
   return key;
 }
@@ -79,7 +82,7 @@ export function useKey(name: BlobName, lastUse: number): Buffer {
 /** Returns the prefix of the keys that `useKey` makes for this time. */
 export function usesAt(lastUse: number): Buffer {
   const head = Buffer.allocUnsafe(1 + USE_BYTES);
-  head.writeUInt8(LETTERS.use, 0);
+  head.writeUInt8(INDEX_KEY_PREFIXES.use, 0);
   head.writeBigUInt64BE(BigInt(lastUse), 1);
   return head;
 }
@@ -92,14 +95,14 @@ export function readUseKey(key: Uint8Array): { readonly name: BlobName; readonly
 }
 
 export function packKey(pack: number): Buffer {
-  const key = Buffer.alloc(1 + PACK_ID_BYTES, LETTERS.pack);
+  const key = Buffer.alloc(1 + PACK_ID_BYTES, INDEX_KEY_PREFIXES.pack);
   key.writeUIntBE(pack, 1, PACK_ID_BYTES);
   return key;
 }
 
 /** Returns the key of a note: a named piece of metadata in the index, such as the id of the store. */
 export function noteKey(name: string): Buffer {
-  return Buffer.concat([Buffer.of(LETTERS.note), Buffer.from(name)]);
+  return Buffer.concat([Buffer.of(INDEX_KEY_PREFIXES.note), Buffer.from(name)]);
 }
 
 /** Returns the first key after all keys with this prefix. */

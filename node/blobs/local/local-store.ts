@@ -10,7 +10,7 @@ import { type Shortage, Space, type SpaceDependencies } from '../bytes/space.ts'
 import { BatchPuts } from './batch-puts.ts';
 import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex, IndexedBlob } from './blob-index.ts';
-import { BlobPuts, Unsynced } from './blob-puts.ts';
+import { BlobPuts, UnsyncedBlobs } from './blob-puts.ts';
 import { Eviction, type EvictionDependencies } from './eviction.ts';
 import { type BlobRow, hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
@@ -140,7 +140,7 @@ export class LocalStore {
       },
       { capacityBytes, limits },
     );
-    const unsynced = new Unsynced({ now, forMs: limits.unsyncedMs });
+    const unsynced = new UnsyncedBlobs({ now, forMs: limits.unsyncedMs });
     const putting = { ...parts, stored: this.#stored, disk, space: this.space, unsynced };
     this.#puts = new BlobPuts(putting, limits);
     const makeDurable = (names: readonly BlobName[]): Promise<void> => this.#puts.makeDurable(names);

@@ -6,7 +6,7 @@ import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { writeDurably } from '../../platform/fs/files.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { checkBeforeOpening, OPENING_BYTES, SUSPECT } from '../../platform/leveldb/check-database.ts';
+import { checkBeforeOpening, OPENING_BYTES, SUSPECT_FILE } from '../../platform/leveldb/check-database.ts';
 import { logNames, readLogFile } from '../../platform/leveldb/log-file.ts';
 import { salvageDatabase } from '../../platform/leveldb/salvage-database.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
@@ -15,7 +15,7 @@ import {
   type BlobRow,
   bytesKey,
   encodeTotals,
-  LETTERS,
+  INDEX_KEY_PREFIXES,
   noteKey,
   readName,
   readRow,
@@ -101,7 +101,7 @@ async function openRebuilt(location: string, now: () => number): Promise<IndexDa
     await database.clear(PACK_RECORDS);
     await database.del(noteKey('store'));
     await database.put(noteKey('totals'), encodeTotals(totals), { sync: true });
-    for (const mark of [SUSPECT, REBUILDING]) await rm(join(location, mark), { force: true });
+    for (const mark of [SUSPECT_FILE, REBUILDING]) await rm(join(location, mark), { force: true });
     return database;
   } catch (error) {
     await database?.close();
@@ -118,7 +118,7 @@ async function openEmpty(location: string): Promise<IndexDatabase> {
 
 /** Gives a row to each inline blob that matches its hash, and removes the others. */
 async function restoreInlineRows(database: IndexDatabase, now: number): Promise<void> {
-  for await (const [key, bytes] of database.iterator(rangeOf(LETTERS.bytes))) {
+  for await (const [key, bytes] of database.iterator(rangeOf(INDEX_KEY_PREFIXES.bytes))) {
     const name = readName(key.subarray(1));
     const [isIntact = false] = name === null ? [] : await areIntact([{ name, bytes }]);
     if (name === null || !isIntact) {
@@ -134,7 +134,7 @@ async function restoreInlineRows(database: IndexDatabase, now: number): Promise<
 /** Removes the rows that lead to no bytes, and gives each of the others its place in the order of use. */
 async function completeRows(database: IndexDatabase): Promise<IndexTotals> {
   const totals = { blobs: 0, bytes: 0 };
-  for await (const [key, value] of database.iterator(rangeOf(LETTERS.blob))) {
+  for await (const [key, value] of database.iterator(rangeOf(INDEX_KEY_PREFIXES.blob))) {
     const name = readName(key.subarray(1));
     const row = rowOrNull(value);
     if (name === null || row === null || lacksBytes(database, name, row)) {

@@ -1,5 +1,5 @@
 import type { Database } from '../../platform/fs/database.ts';
-import { LETTERS, PACK_ID_BYTES, packKey } from './index-format.ts';
+import { INDEX_KEY_PREFIXES, PACK_ID_BYTES, packKey } from './index-format.ts';
 
 export interface PackRecord {
   /** The total size of all blobs that were written to the pack. */
@@ -18,7 +18,7 @@ export type IndexOperation =
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 /** The range of the index's keys that holds the records of packs. */
-export const PACK_RECORDS = { gte: Buffer.of(LETTERS.pack), lt: Buffer.of(LETTERS.pack + 1) };
+export const PACK_RECORDS = { gte: Buffer.of(INDEX_KEY_PREFIXES.pack), lt: Buffer.of(INDEX_KEY_PREFIXES.pack + 1) };
 
 /** The records of the packs in the index, and a copy of them in memory. */
 export class PackRecords {

@@ -3,7 +3,7 @@ import { isNameKind, type SpaceUsage, type UsageKind } from '../../../src/space/
 import type { Age, SpaceHolding } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
-import type { NeededPart } from '../needed/needs.ts';
+import type { BytesByPurpose } from '../needed/needs.ts';
 import { readAccount } from './accounts.ts';
 import type { BlobIndex, BlobUse } from './blob-index.ts';
 import type { RecentBlobs } from './recent-blobs.ts';
@@ -162,13 +162,13 @@ export function holdingKey({ project, kind, age }: Omit<SpaceHolding, 'bytes'>):
  * Estimates this node's part of each need. The Bloom filter of `NeededBlobs` does not say what a blob is needed for, so
  * the needed bytes are divided in the same proportions as the needs of the whole cluster.
  */
-function partsOnThisNode(parts: readonly NeededPart[], neededBytes: number): readonly NeededPart[] {
+function partsOnThisNode(parts: readonly BytesByPurpose[], neededBytes: number): readonly BytesByPurpose[] {
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const factor = Math.min(1, neededBytes / Math.max(1, total));
   return parts.map((part) => ({ ...part, bytes: Math.ceil(part.bytes * factor) }));
 }
 
-function usageOf(holdings: readonly SpaceHolding[], needed: readonly NeededPart[]): SpaceUsage['parts'] {
+function usageOf(holdings: readonly SpaceHolding[], needed: readonly BytesByPurpose[]): SpaceUsage['parts'] {
   const parts = new Map<string, { readonly project: string; readonly kind: UsageKind; bytes: number }>();
   const add = (project: string, kind: UsageKind, bytes: number): void => {
     parts.getOrInsert(`${kind} ${project}`, { project, kind, bytes: 0 }).bytes += bytes;

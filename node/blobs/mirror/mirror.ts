@@ -13,7 +13,7 @@ import { SharedLimit } from '../../platform/shared-limit.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { NO_RETENTION, type OpenBlob, type WrittenFile } from '../api/blob-store.ts';
 import type { Arrival, MirroredContent, MirroredRegistry, RegistryMirror } from '../api/registry-mirror.ts';
-import { type BlobRange, readFile, WHOLE } from '../bytes/blob-bytes.ts';
+import { type BlobRange, readFile, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
@@ -99,7 +99,7 @@ export class Mirror implements RegistryMirror {
     return null;
   }
 
-  async openArrival({ content, at }: Arrival, range = WHOLE): Promise<OpenBlob['stream']> {
+  async openArrival({ content, at }: Arrival, range = WHOLE_BLOB): Promise<OpenBlob['stream']> {
     const { self, peers } = this.#dependencies;
     const opening =
       at === self ? this.openHere(content, range) : peers.readArriving(at, content, range, this.#limits.mirrorFetchMs);

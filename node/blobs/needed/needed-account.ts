@@ -1,14 +1,14 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { HOLDABLE_KINDS, isNameKind } from '../../../src/space/kinds.ts';
 import {
-  type NamesOfKind,
+  type NameSelector,
   type ContentNeed,
-  type NeededPart,
+  type BytesByPurpose,
   type NeededSize,
-  type Precision,
-  PRECISIONS,
+  type MeasurementMode,
+  MEASUREMENT_MODES,
   type UnknownContent,
-  USES,
+  RETENTION_PURPOSES,
 } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededSet, type NeededSetDependencies, type NeededTotals } from './needed-set.ts';
@@ -99,9 +99,9 @@ export class NeededAccount {
    * Reads the trees of new needs, and protects their blobs from eviction.
    * @throws Fault as `readFolder`
    */
-  async read(precision: Precision): Promise<void> {
+  async read(precision: MeasurementMode): Promise<void> {
     const { clock } = this.#dependencies;
-    const { uses, isExact }: { uses: readonly ContentNeed['use'][]; isExact: boolean } = PRECISIONS[precision];
+    const { uses, isExact }: { uses: readonly ContentNeed['use'][]; isExact: boolean } = MEASUREMENT_MODES[precision];
     await this.#lock.run(async () => {
       if (!isExact) {
         await this.#readNew(uses);
@@ -114,7 +114,7 @@ export class NeededAccount {
         else set.retryMissing();
       }
       if (isCut) this.#mayFit = false;
-      await this.#readNew(isCut ? USES : uses);
+      await this.#readNew(isCut ? RETENTION_PURPOSES : uses);
       // A set that has become idle meanwhile was counted although nothing needs it, so with an idle set the excess is
       // not certain.
       const isTooLarge = isCut && this.#isCut() && this.#idleSince.size === 0;
@@ -151,14 +151,14 @@ export class NeededAccount {
   }
 
   /** Returns each project and kind whose content of the `NAME_KINDS` has folders. */
-  namesOfTrees(): readonly NamesOfKind[] {
+  namesOfTrees(): readonly NameSelector[] {
     return [...this.#sets.values()].flatMap(({ project, use, folders }) =>
       isNameKind(use) && folders > 0 ? [{ project, kind: use }] : [],
     );
   }
 
   /** Returns the size of each set, as far as it has been read. */
-  parts(): readonly NeededPart[] {
+  parts(): readonly BytesByPurpose[] {
     return Array.from(this.#sets.values(), ({ project, use, bytes }) => ({ project, use, bytes }));
   }
 

@@ -5,19 +5,19 @@ import { toRejection } from '../../../src/base/refusal.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
-import type { Fill, KeptContent } from '../../../src/state/index.ts';
+import type { LimitFill, KeptContent } from '../../../src/state/index.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { NeededAccount } from './needed-account.ts';
 import type { NeededSetDependencies } from './needed-set.ts';
 import {
-  isExempt,
-  type NamesOfKind,
+  mayUseAllBlobSpace,
+  type NameSelector,
   type ContentNeed,
   type NeededChange,
-  type NeededPart,
+  type BytesByPurpose,
   type NeededSize,
-  type Precision,
+  type MeasurementMode,
   refuseOverSpace,
   type StorageLimits,
   type UnknownContent,
@@ -120,7 +120,7 @@ export class NeededBlobs {
    * Measures the needs of the project's top-level project. While a folder cannot be read, the result lacks what has not
    * been read yet.
    */
-  async measure(project: string, precision: Precision): Promise<NeededSize> {
+  async measure(project: string, precision: MeasurementMode): Promise<NeededSize> {
     const name = topLevelOf(project);
     this.#review();
     const account = this.#accounts.get(name);
@@ -136,9 +136,9 @@ export class NeededBlobs {
   }
 
   /** Measures the needs of all projects, or returns null while the needed blobs are unknown. */
-  async measureAll(precision: Precision): Promise<Omit<KeptContent, 'store'> | null> {
+  async measureAll(precision: MeasurementMode): Promise<Omit<KeptContent, 'store'> | null> {
     if (!this.#isKnown) return null;
-    const shares = new Map<string, Fill>();
+    const shares = new Map<string, LimitFill>();
     const inputs = new Map<string, number>();
     // The keys are copied, so that accounts which are closed and opened again meanwhile do not prolong the loop.
     for (const name of Array.from(this.#accounts.keys())) {
@@ -173,7 +173,7 @@ export class NeededBlobs {
   }
 
   /** Returns the sizes of what is marked. They include dropped needs until `forgetStale` is called. */
-  parts(): readonly NeededPart[] {
+  parts(): readonly BytesByPurpose[] {
     return [...this.#accounts.values()].flatMap((account) => account.parts());
   }
 
@@ -181,7 +181,7 @@ export class NeededBlobs {
    * Returns the projects and kinds whose named content, such as caches, must give way because that project, or all
    * projects together, have more files or folders than a node tracks. As in `parts`, the counts include dropped needs.
    */
-  crowding(): readonly NamesOfKind[] {
+  crowding(): readonly NameSelector[] {
     const { neededFolders } = this.#limits;
     const foldersMax = this.#countFolders() > neededFolders ? neededFolders / 2 / this.#accounts.size : Infinity;
     return [...this.#accounts.values()]
@@ -287,7 +287,7 @@ export class NeededBlobs {
   }
 
   #shareOf(project: string): number {
-    if (isExempt(project, this.#storage.exempt)) return Infinity;
+    if (mayUseAllBlobSpace(project, this.#storage.exempt)) return Infinity;
     return Math.floor(this.#dependencies.space() * this.#limits.projectPart);
   }
 

@@ -2,7 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../src/content/cas/directory.ts';
 import { isNameKind } from '../../../src/space/kinds.ts';
-import { keyOfNeed, type ContentNeed, USES_OF_JOBS } from './needs.ts';
+import { keyOfNeed, type ContentNeed, JOB_PURPOSES } from './needs.ts';
 
 export interface NeededSetDependencies {
   /**
@@ -78,7 +78,7 @@ export class NeededSet {
   }
 
   get isOfNames(): boolean {
-    return !USES_OF_JOBS.includes(this.use);
+    return !JOB_PURPOSES.includes(this.use);
   }
 
   get size(): number {

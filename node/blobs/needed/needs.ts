@@ -9,14 +9,14 @@ import { NAME_KINDS, type NameKind } from '../../../src/space/kinds.ts';
  * Content of the `NAME_KINDS`, such as caches, gives way when space runs out, so it does not count towards the
  * project's share.
  */
-export const USES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
-export const USES_OF_JOBS: readonly ContentNeed['use'][] = ['inputs', 'outputs'];
-const USES_OF_SHARE: readonly ContentNeed['use'][] = ['names', ...USES_OF_JOBS];
+export const RETENTION_PURPOSES = ['names', ...NAME_KINDS, 'inputs', 'outputs'] as const;
+export const JOB_PURPOSES: readonly ContentNeed['use'][] = ['inputs', 'outputs'];
+const USES_OF_SHARE: readonly ContentNeed['use'][] = ['names', ...JOB_PURPOSES];
 
 /** Content that a project keeps from eviction. */
 export interface ContentNeed {
   readonly project: string;
-  readonly use: (typeof USES)[number];
+  readonly use: (typeof RETENTION_PURPOSES)[number];
   /** A `tree` is a folder with everything below it. */
   readonly content: 'tree' | 'blob';
   /** The name of the content, such as `sha256:…`. */
@@ -24,7 +24,7 @@ export interface ContentNeed {
 }
 
 /** The size of all that a project needs for one use, with one copy of each blob. */
-export interface NeededPart extends Pick<ContentNeed, 'project' | 'use'> {
+export interface BytesByPurpose extends Pick<ContentNeed, 'project' | 'use'> {
   readonly bytes: number;
 }
 
@@ -40,7 +40,7 @@ export interface UnknownContent {
 }
 
 /** Selects one project's named content of one kind, such as its caches. */
-export interface NamesOfKind {
+export interface NameSelector {
   readonly project: string;
   readonly kind: NameKind;
 }
@@ -53,7 +53,7 @@ export interface StorageLimits {
 }
 
 /** Returns whether a top-level project may use all blob space instead of a share. */
-export function isExempt(topLevel: string, exempt: StorageLimits['exempt']): boolean {
+export function mayUseAllBlobSpace(topLevel: string, exempt: StorageLimits['exempt']): boolean {
   return exempt === 'all' || (exempt === 'default' && topLevel === DEFAULT_NAME);
 }
 
@@ -67,15 +67,15 @@ export type NeededChange =
  * What each kind of measurement reads. A measurement may skip named content, such as caches, because its trees are slow
  * to read. An inexact measurement reads only what is new, so it may include content that is no longer needed.
  */
-export const PRECISIONS = {
-  jobs: { uses: USES_OF_JOBS, isExact: false },
-  exactJobs: { uses: USES_OF_JOBS, isExact: true },
+export const MEASUREMENT_MODES = {
+  jobs: { uses: JOB_PURPOSES, isExact: false },
+  exactJobs: { uses: JOB_PURPOSES, isExact: true },
   share: { uses: USES_OF_SHARE, isExact: false },
   exactShare: { uses: USES_OF_SHARE, isExact: true },
-  all: { uses: USES, isExact: false },
-  exact: { uses: USES, isExact: true },
+  all: { uses: RETENTION_PURPOSES, isExact: false },
+  exact: { uses: RETENTION_PURPOSES, isExact: true },
 } as const;
-export type Precision = keyof typeof PRECISIONS;
+export type MeasurementMode = keyof typeof MEASUREMENT_MODES;
 
 /**
  * What a top-level project and all projects below it keep from giving way. Sizes are in bytes, with one copy of each

@@ -35,7 +35,7 @@ export type BlobHolding = (typeof HOLDINGS)[number];
 
 /** The store id of each member that a node knows, including itself, or null if the member has not reported one. */
 const view = z.record(text, text.nullable());
-export type View = Readonly<z.output<typeof view>>;
+export type MemberStoreIds = Readonly<z.output<typeof view>>;
 
 /**
  * What a member says about itself with each answer to `have`. Versions before 0.4 send no report, and are trusted to
@@ -63,7 +63,7 @@ const have = defineCall(
     sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
     /** With `written`, the blobs that are marked as used need not be durable. Versions before 0.3 ignore this field. */
     acknowledge: acknowledge.optional(),
-    /** The `View` of the sender. Versions before 0.4 ignore it. */
+    /** The `MemberStoreIds` of the sender. Versions before 0.4 ignore it. */
     view: view.optional(),
   }),
   holderReport.extend({
@@ -93,7 +93,7 @@ const have = defineCall(
  * Requests between members that have a stream of their own on the bulk network
  * (docs/internals/formats.md#blob-requests).
  */
-export const BULK = new MemberProtocol([
+export const BULK_PROTOCOL = new MemberProtocol([
   /**
    * Reads a range of a blob, whose `end` is exclusive. The first chunk of the answer is a `BLOB_HEAD`, and the others
    * are the bytes.
@@ -136,7 +136,7 @@ export const BULK = new MemberProtocol([
    */
   defineStream('readArriving', z.object({ ...mirrored, start: count, end: count })),
 ]);
-export type BulkRequest = ReturnType<typeof BULK.decode>;
+export type BulkRequest = ReturnType<typeof BULK_PROTOCOL.decode>;
 
 /** The first chunk of the answer to a read, with the size of the whole blob. */
 export const BLOB_HEAD = answerCodec(z.object({ size: count }));
@@ -166,7 +166,7 @@ export type Appended = z.output<typeof appended>;
 const empty = z.never();
 
 /** Requests that share one stream, and may contain the bytes of small blobs. */
-export const SHORT = new MemberProtocol([
+export const SHORT_PROTOCOL = new MemberProtocol([
   /** Reads a range of a small blob. `end` is exclusive. */
   defineCall('read', z.object({ name: blobName, start: count, end: count }), shortBlob),
   /**
@@ -207,7 +207,7 @@ export const SHORT = new MemberProtocol([
     }),
     empty,
   ),
-  /** The same request as in `BULK`. Versions before 0.3 answer `invalidRequest` here. */
+  /** The same request as in `BULK_PROTOCOL`. Versions before 0.3 answer `invalidRequest` here. */
   have,
   /** Appends bytes to an upload that the receiver has begun. No version before 0.4 begins such uploads. */
   defineCall('append', append, z.object({ upload: appended })),
@@ -221,4 +221,4 @@ export const SHORT = new MemberProtocol([
   defineCall('readSegment', z.object({ id: text }), z.object({ bytes: bytes.nullable() })),
   // Versions 0.2 and 0.3 also send `assignPieces`, and accept `invalidRequest`.
 ]);
-export type ShortRequest = ReturnType<typeof SHORT.decode>;
+export type ShortRequest = ReturnType<typeof SHORT_PROTOCOL.decode>;

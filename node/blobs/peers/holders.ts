@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../../src/base/ids.ts';
-import type { HolderReport, View } from './bulk-messages.ts';
+import type { HolderReport, MemberStoreIds } from './bulk-messages.ts';
 
 /** A member as reported by the main thread. */
 export interface BlobMember {
@@ -68,12 +68,12 @@ export class Holders {
     return isLost ? 'copiesLost' : 'copiesKept';
   }
 
-  view(): View {
+  view(): MemberStoreIds {
     const { self, store: own } = this.#options;
     return Object.fromEntries([[self, own], ...this.members.map(({ id, store }) => [id, store] as const)]);
   }
 
-  hasView(view: View): boolean {
+  hasView(view: MemberStoreIds): boolean {
     return isDeepStrictEqual(view, this.view());
   }
 
@@ -81,7 +81,7 @@ export class Holders {
    * Returns whether the view of another member has all members that this node knows, and no other store for any of
    * them.
    */
-  agreesWith(view: View): boolean {
+  agreesWith(view: MemberStoreIds): boolean {
     return Object.entries(this.view()).every(
       ([id, store]) => id in view && (store === null || view[id] === null || view[id] === store),
     );

@@ -16,14 +16,14 @@ import {
   type Append,
   type Appended,
   BLOB_HEAD,
-  BULK,
+  BULK_PROTOCOL,
   COPY_PROGRESS,
   type HolderReport,
   type BlobHolding,
   HOLDINGS,
   NAMES_MAX,
-  SHORT,
-  type View,
+  SHORT_PROTOCOL,
+  type MemberStoreIds,
 } from './bulk-messages.ts';
 
 /** Sends requests to members on the bulk network; implemented by `BulkNetwork`. */
@@ -75,21 +75,21 @@ export class Peers {
    * read.
    */
   async read(from: NodeId, name: BlobName, range: BlobRange): Promise<RemoteBlob> {
-    const request = SHORT.encode({ kind: 'read', name: formatName(name), ...range });
+    const request = SHORT_PROTOCOL.encode({ kind: 'read', name: formatName(name), ...range });
     const answer = await this.#network.request(from, request, this.#stallMs).catch(nullIfSharedStreamFails);
     if (answer === null) return await this.#readLong(from, name, range);
-    const { size, bytes } = SHORT.decodeAnswer('read', answer);
+    const { size, bytes } = SHORT_PROTOCOL.decodeAnswer('read', answer);
     return { size, stream: bytes === null ? this.#readLazily(from, name, range) : once(bytes), close: () => {} };
   }
 
   /** Returns the unverified bytes of a batch of small blobs, with null for those that the member lacks. */
   async readMany(from: NodeId, digests: readonly Digest[]): Promise<readonly (Uint8Array | null)[]> {
-    const request = SHORT.encode({
+    const request = SHORT_PROTOCOL.encode({
       kind: 'readMany',
       names: digests.map(formatName),
       sizes: digests.map(({ size }) => size),
     });
-    return SHORT.decodeAnswer('readMany', await this.#network.request(from, request, this.#stallMs)).blobs;
+    return SHORT_PROTOCOL.decodeAnswer('readMany', await this.#network.request(from, request, this.#stallMs)).blobs;
   }
 
   async *#readLazily(from: NodeId, name: BlobName, range: BlobRange): AsyncGenerator<Uint8Array<ArrayBuffer>, void> {
@@ -99,7 +99,7 @@ export class Peers {
   async #readLong(from: NodeId, name: BlobName, { start, end }: BlobRange): Promise<RemoteBlob> {
     return await this.#openBytes(
       from,
-      BULK.encode({ kind: 'read', name: formatName(name), start, end }),
+      BULK_PROTOCOL.encode({ kind: 'read', name: formatName(name), start, end }),
       this.#stallMs,
     );
   }
@@ -114,7 +114,7 @@ export class Peers {
     { start, end }: BlobRange,
     stallMs = this.#stallMs,
   ): Promise<RemoteBlob> {
-    const request = BULK.encode({
+    const request = BULK_PROTOCOL.encode({
       kind: 'readArriving',
       repository,
       content: kind,
@@ -146,11 +146,18 @@ export class Peers {
    * Asks a member about itself, whether it agrees with this view, and whether it has a few blobs, even if it is
    * leaving.
    */
-  async report(at: NodeId, view: View, names: readonly BlobName[]): Promise<HoldingsAnswer> {
+  async report(at: NodeId, view: MemberStoreIds, names: readonly BlobName[]): Promise<HoldingsAnswer> {
     const sizes = names.map(() => null);
     return await this.#holdings(
       at,
-      BULK.encode({ kind: 'have', names: names.map(formatName), keepMs: 0, sizes, acknowledge: 'written', view }),
+      BULK_PROTOCOL.encode({
+        kind: 'have',
+        names: names.map(formatName),
+        keepMs: 0,
+        sizes,
+        acknowledge: 'written',
+        view,
+      }),
     );
   }
 
@@ -175,14 +182,14 @@ export class Peers {
   async #ask<Name extends BlobName>(
     at: NodeId,
     names: readonly Name[],
-    requestFor: (some: readonly Name[]) => Parameters<typeof BULK.encode>[0],
+    requestFor: (some: readonly Name[]) => Parameters<typeof BULK_PROTOCOL.encode>[0],
   ): Promise<HoldingsSummary> {
     const found: BlobHolding[] = [];
     let leaving = false;
     let nearlyFull = false;
     for (let from = 0; from < names.length; from += NAMES_MAX) {
       const some = names.slice(from, from + NAMES_MAX);
-      const answer = await this.#holdings(at, BULK.encode(requestFor(some)));
+      const answer = await this.#holdings(at, BULK_PROTOCOL.encode(requestFor(some)));
       found.push(...some.map((_, position) => answer.found[position] ?? 'none'));
       leaving ||= answer.leaving;
       nearlyFull ||= answer.nearlyFull === true;
@@ -201,7 +208,13 @@ export class Peers {
    */
   async pushCopy(at: NodeId, name: BlobName, bytes: Uint8Array, options: Omit<BlobPutOptions, 'size'>): Promise<void> {
     const { acknowledge = 'durable' } = options;
-    const request = SHORT.encode({ kind: 'give', name: formatName(name), bytes, ...keepingOf(options), acknowledge });
+    const request = SHORT_PROTOCOL.encode({
+      kind: 'give',
+      name: formatName(name),
+      bytes,
+      ...keepingOf(options),
+      acknowledge,
+    });
     const answer = await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails);
     if (answer === null) await this.requestPull(at, name, bytes.length, options);
   }
@@ -217,7 +230,7 @@ export class Peers {
       const { acknowledge = 'durable' } = options;
       const names = blobs.map(({ name }) => formatName(name));
       const bytes = blobs.map((blob) => blob.bytes);
-      const request = SHORT.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
+      const request = SHORT_PROTOCOL.encode({ kind: 'giveMany', names, bytes, ...keepingOf(options), acknowledge });
       if ((await this.#network.request(at, request, this.#stallMs).catch(nullIfSharedStreamFails)) !== null) return;
     }
     await forEachAtOnce(blobs, SENT_AT_ONCE, ({ name, bytes }) => this.pushCopy(at, name, bytes, options));
@@ -225,13 +238,19 @@ export class Peers {
 
   /** Asks a member to fetch the blob from this node. Resolves once it is durable there. */
   async requestPull(at: NodeId, name: BlobName, size: number, options: Keeping): Promise<void> {
-    const request = BULK.encode({ kind: 'take', name: formatName(name), size, ...keepingOf(options), pins: [] });
+    const request = BULK_PROTOCOL.encode({
+      kind: 'take',
+      name: formatName(name),
+      size,
+      ...keepingOf(options),
+      pins: [],
+    });
     if ((await this.#lastChunk(at, request, COPY_PROGRESS.decode)).state !== 'durable') throw truncatedError();
   }
 
   /** Asks a member to fetch content from another registry. Resolves once it is durable there. */
   async mirror(at: NodeId, { repository, kind, name }: MirroredContent, project: string): Promise<void> {
-    const request = BULK.encode({
+    const request = BULK_PROTOCOL.encode({
       kind: 'mirror',
       repository,
       content: kind,
@@ -242,8 +261,8 @@ export class Peers {
   }
 
   async append(at: NodeId, append: Append): Promise<Appended> {
-    const request = SHORT.encode({ kind: 'append', ...append, name: formatName(append.name) });
-    return SHORT.decodeAnswer('append', await this.#network.request(at, request, this.#stallMs)).upload;
+    const request = SHORT_PROTOCOL.encode({ kind: 'append', ...append, name: formatName(append.name) });
+    return SHORT_PROTOCOL.decodeAnswer('append', await this.#network.request(at, request, this.#stallMs)).upload;
   }
 
   /**
@@ -251,18 +270,18 @@ export class Peers {
    * memory.
    */
   async readSegment(from: NodeId, id: string): Promise<Uint8Array | null> {
-    const request = SHORT.encode({ kind: 'readSegment', id });
-    return SHORT.decodeAnswer('readSegment', await this.#network.request(from, request, this.#stallMs)).bytes;
+    const request = SHORT_PROTOCOL.encode({ kind: 'readSegment', id });
+    return SHORT_PROTOCOL.decodeAnswer('readSegment', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
   /** Returns a member's cached result of an action, or null if it has none. */
   async readResult(from: NodeId, key: string): Promise<Uint8Array | null> {
-    const request = SHORT.encode({ kind: 'readResult', key });
-    return SHORT.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
+    const request = SHORT_PROTOCOL.encode({ kind: 'readResult', key });
+    return SHORT_PROTOCOL.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
   async pushResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
-    await this.#network.request(at, SHORT.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
+    await this.#network.request(at, SHORT_PROTOCOL.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
   }
 
   async #lastChunk<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {
@@ -275,7 +294,7 @@ export class Peers {
 
 /** Decodes the answer to `have`. An unknown holding counts as `none`. */
 function decodeHoldings(answer: Uint8Array): HoldingsAnswer {
-  const { holdings, ...report } = BULK.decodeAnswer('have', answer);
+  const { holdings, ...report } = BULK_PROTOCOL.decodeAnswer('have', answer);
   return { found: Array.from(holdings, (position) => HOLDINGS[position] ?? 'none'), ...report };
 }
 

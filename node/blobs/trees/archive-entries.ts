@@ -1,7 +1,13 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import { checkTarget, invalidTreeError } from '../../../src/content/cas/directory.ts';
-import { buildTree, type BuiltTree, checkPath, expectWithin, type TreeEntry } from '../../../src/content/cas/tree.ts';
+import {
+  buildTree,
+  type BuiltTree,
+  checkPath,
+  expectWithinTreeLimit,
+  type TreeEntry,
+} from '../../../src/content/cas/tree.ts';
 import type { SharedLimit } from '../../platform/shared-limit.ts';
 import type { TarEntry } from './read-tar.ts';
 
@@ -60,7 +66,7 @@ export class ArchiveEntries implements Disposable {
       this.#taken += 1;
     }
     this.#entries.set(entry.path, entry);
-    expectWithin('treeEntries', this.#entries.size);
+    expectWithinTreeLimit('treeEntries', this.#entries.size);
   }
 
   /**

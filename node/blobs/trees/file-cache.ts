@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { AMPLE, isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { type InputFile, fileMode, cacheFileName, cacheFileNames, modificationTime } from './file-kinds.ts';
@@ -24,7 +24,7 @@ export interface FileCacheOptions {
 }
 
 /** The suffix of a cached file that is still being written. */
-export const UNFINISHED = '.part';
+export const PARTIAL_FILE_SUFFIX = '.part';
 const PACK = '.pack';
 /** The number of files after which a loop yields to the event loop. */
 export const FILES_PER_TURN = 128;
@@ -190,7 +190,7 @@ export class FileCache {
   async giveWay(removable: number): Promise<void> {
     for (const name of this.#sizes.keys()) {
       const { free, total } = this.room();
-      if (this.#bytes <= this.#maxBytes() && !isFreeBelow({ free: free + removable, total }, AMPLE)) break;
+      if (this.#bytes <= this.#maxBytes() && !isFreeBelow({ free: free + removable, total }, AMPLE_FREE_SPACE)) break;
       await this.remove(name);
     }
     this.expectRoom(0, removable);
@@ -248,7 +248,7 @@ export class FileCache {
   async #load(shard: string): Promise<void> {
     for (const name of await readdir(shard)) {
       const path = `${shard}/${name}`;
-      if (name.endsWith(UNFINISHED)) {
+      if (name.endsWith(PARTIAL_FILE_SUFFIX)) {
         await unlink(path);
         continue;
       }

@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { DiskRoom } from '../../platform/fs/disk-room.ts';
 import type { InputSharing, TreeBlobs } from '../api/job-trees.ts';
-import { FileCache, type FileCacheOptions, FILES_PER_TURN, UNFINISHED } from './file-cache.ts';
+import { FileCache, type FileCacheOptions, FILES_PER_TURN, PARTIAL_FILE_SUFFIX } from './file-cache.ts';
 import { type FileKind, type InputFile, fileMode, cacheFileName, modificationTime } from './file-kinds.ts';
 import { FileWriter } from './file-writer.ts';
 import { expectSize } from './read-directory.ts';
@@ -262,7 +262,7 @@ export class InputFiles {
     await this.#cache.remove(name);
     await this.#cache.makeRoom(file.digest.size);
     this.#cache.makeShard(name);
-    const unfinished = `${this.#cache.pathOf(name)}.${randomUUID()}${UNFINISHED}`;
+    const unfinished = `${this.#cache.pathOf(name)}.${randomUUID()}${PARTIAL_FILE_SUFFIX}`;
     try {
       await this.#blobs.write(file.digest, unfinished);
       setModeAndTime(unfinished, file.kind, 'shared');

@@ -1,6 +1,6 @@
 import { chownSync, existsSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expectWithin } from '../../../src/content/cas/tree.ts';
+import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { FileOwner, LoanTerms, TreePart } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
@@ -20,7 +20,7 @@ export interface InputLoansDependencies {
  * The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes less time than
  * mounting them.
  */
-export const LENT_FROM = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
+export const MIN_LENT_INPUTS = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
 
@@ -51,9 +51,9 @@ export class InputLoans {
     const placed = await this.#outlines.read(parts, source, signal);
     const entries = placed.reduce((sum, { outline }) => sum + outline.entries, 0);
     const bytes = placed.reduce((sum, { outline }) => sum + outline.bytes, 0);
-    expectWithin('treeEntries', entries);
+    expectWithinTreeLimit('treeEntries', entries);
     const copiedBytes = terms.sharing === 'shared' ? 0 : bytes;
-    if (entries < LENT_FROM.entries && copiedBytes < LENT_FROM.copiedBytes) return false;
+    if (entries < MIN_LENT_INPUTS.entries && copiedBytes < MIN_LENT_INPUTS.copiedBytes) return false;
 
     const outline = combineOutlines(placed);
     // A copy that outlasts a failure must not reach the folder of the next try, so each try has a path of its own.

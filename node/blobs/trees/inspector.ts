@@ -27,11 +27,11 @@ const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP']);
 export function listFolder(source: string, path: string, at = source): readonly ScannedEntry[] {
   return readdirSync(at)
     .sort((a, b) => (a < b ? -1 : 1))
-    .map((name) => describeAt(`${source}/${name}`, below(path, name), `${at}/${name}`));
+    .map((name) => describeAt(`${source}/${name}`, childPath(path, name), `${at}/${name}`));
 }
 
 /** Returns the path of a name in a folder, whose path is relative, and empty for the root. */
-export function below(folder: string, name: string): string {
+export function childPath(folder: string, name: string): string {
   return folder === '' ? name : `${folder}/${name}`;
 }
 

@@ -1,7 +1,7 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { posix } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { below, ifExists, type Inspector } from './inspector.ts';
+import { childPath, ifExists, type Inspector } from './inspector.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
 /** The target of a path that leads out of the folder. No path in the folder has this value. */
@@ -79,11 +79,11 @@ export class JobFolder {
         reached = reached.slice(0, Math.max(0, reached.lastIndexOf('/')));
         continue;
       }
-      const entry = this.entryAt(below(reached, name));
+      const entry = this.entryAt(childPath(reached, name));
       if (entry?.kind === 'symlink') {
         const target = [entry.target, ...rest].join('/');
         if (target.startsWith('/')) return this.#follow(this.#onMachine(target), links);
-        return this.targetOf(below(reached, target), links + 1);
+        return this.targetOf(childPath(reached, target), links + 1);
       }
       if (entry === null || (entry.kind !== 'directory' && rest.length > 0)) return null;
       reached = entry.path;

@@ -6,7 +6,7 @@ import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
 import { namesOfPath } from '../../../src/jobs/caches.ts';
 import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
-import { AMPLE, diskUsage, isFreeBelow } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type {
   InputSharing,
@@ -138,7 +138,7 @@ export class DiskJobTrees implements JobTreeStore {
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     await this.#kept.giveWay(() => {
       const { free, total } = this.#files.room();
-      return !isFreeBelow({ free: free + bytes, total }, AMPLE);
+      return !isFreeBelow({ free: free + bytes, total }, AMPLE_FREE_SPACE);
     });
     await this.#files.giveWay(bytes);
     await this.#blobs.checkDisk(bytes);

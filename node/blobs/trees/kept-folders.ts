@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode } from '../../../src/base/errors.ts';
-import { AMPLE, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import type { Outline } from './outlines.ts';
 
@@ -149,7 +149,7 @@ export class KeptFolders {
         this.#bytes <= this.#options.maxBytes &&
         this.#entries <= KEPT_LIMITS.entries &&
         this.#all.size <= KEPT_LIMITS.folders;
-      const hasRoom = !isFreeBelow({ free: free + this.#leavingBytes, total }, AMPLE);
+      const hasRoom = !isFreeBelow({ free: free + this.#leavingBytes, total }, AMPLE_FREE_SPACE);
       if (isWithinLimits && hasRoom && now - folder.keptAt <= KEPT_LIMITS.unusedMs) return;
       this.#evict(folder);
     }

@@ -5,7 +5,13 @@ import { ConditionVariable } from '../../../src/async/wait.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../src/content/cas/directory.ts';
-import { expectWithin, measureTree, type TreeEntry, TreeFolders, walkTree } from '../../../src/content/cas/tree.ts';
+import {
+  expectWithinTreeLimit,
+  measureTree,
+  type TreeEntry,
+  TreeFolders,
+  walkTree,
+} from '../../../src/content/cas/tree.ts';
 import type { TreePart } from '../api/job-trees.ts';
 import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
@@ -57,7 +63,7 @@ export async function materialise(
   let bytes = 0;
   for (const { root } of parts) {
     const size = await measureTree(root, folders);
-    expectWithin('treeEntries', (entries += size.entries));
+    expectWithinTreeLimit('treeEntries', (entries += size.entries));
     bytes += size.bytes;
   }
   await source.expectRoom(bytes, listFiles(parts, folders));
@@ -91,7 +97,7 @@ export async function readLevels(
   let entries = 0;
   const visit = async (folder: BlobName): Promise<void> => {
     const { files, symlinks, directories } = await decoded.get(folder);
-    expectWithin('treeEntries', (entries += files.length + symlinks.length + directories.length));
+    expectWithinTreeLimit('treeEntries', (entries += files.length + symlinks.length + directories.length));
     for (const { digest } of directories) {
       if (digest.size > LIMITS.batchedBlobBytes || seen.has(digest.hash) || skips?.(digest)) continue;
       seen.add(digest.hash);
@@ -102,7 +108,7 @@ export async function readLevels(
     await Promise.all(parts.slice(from, from + LARGE_AT_ONCE).map(({ root }) => visit(root)));
   }
   for (let depth = 1; next.length > 0; depth += 1) {
-    expectWithin('treeDepth', depth);
+    expectWithinTreeLimit('treeDepth', depth);
     const level = next;
     next = [];
     for (const batch of inBatches(level, ({ size }) => size)) {

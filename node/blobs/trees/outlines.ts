@@ -8,7 +8,7 @@ import {
   invalidTreeError,
   type SymlinkNode,
 } from '../../../src/content/cas/directory.ts';
-import { expectWithin, TreeFolders, type TreeSize } from '../../../src/content/cas/tree.ts';
+import { expectWithinTreeLimit, TreeFolders, type TreeSize } from '../../../src/content/cas/tree.ts';
 import type { TreePart } from '../api/job-trees.ts';
 import { DECODED_FOLDERS, type FolderSource, readLevels } from './materialise.ts';
 
@@ -73,7 +73,7 @@ export class Outlines {
     const outlineOf = async (name: BlobName, depth: number): Promise<Outline> => {
       const known = find(name);
       if (known !== undefined) return known;
-      expectWithin('treeDepth', depth);
+      expectWithinTreeLimit('treeDepth', depth);
       const { files, symlinks, directories } = await decoded.get(name);
       const folders = new Map<string, Outline>();
       for (const folder of directories) {
@@ -167,9 +167,9 @@ function createOutline(
 }
 
 function expectWithinLimits({ entries, depth, pathBytes }: Outline): void {
-  expectWithin('treeEntries', entries);
-  expectWithin('treeDepth', depth);
-  expectWithin('treePathBytes', pathBytes);
+  expectWithinTreeLimit('treeEntries', entries);
+  expectWithinTreeLimit('treeDepth', depth);
+  expectWithinTreeLimit('treePathBytes', pathBytes);
 }
 
 function expectDeclaredSize(declared: Digest, outline: Outline): void {

@@ -5,7 +5,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
 import type { OverlayFolders } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { below, ifExists, type Inspector, PLAIN_INSPECTOR } from './inspector.ts';
+import { childPath, ifExists, type Inspector, PLAIN_INSPECTOR } from './inspector.ts';
 import { relativeTo } from './job-folder.ts';
 import type { ScannedEntry } from './scan-folder.ts';
 
@@ -93,7 +93,7 @@ export class OverlayLayers implements Inspector {
     const upper = `${this.#folders.work}/${path}`;
     if (folder.upper === null) mkdirSync(upper, { recursive: true });
     const written = readdirSync(upper, { withFileTypes: true });
-    for (const entry of written) if (entry.isDirectory()) await this.detach(below(path, entry.name), onChange);
+    for (const entry of written) if (entry.isDirectory()) await this.detach(childPath(path, entry.name), onChange);
 
     if (folder.lower !== null) {
       onChange();

@@ -11,7 +11,7 @@ import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
 import { rethrowMissing } from '../trees/read-directory.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { BATCH, digestHeader, READ_AHEAD, sizeHeader, withSizes } from './transfer-format.ts';
+import { WORKER_BATCH_LIMITS, digestHeader, READ_AHEAD_LIMITS, sizeHeader, withSizes } from './transfer-format.ts';
 
 interface Entry {
   readonly content: ProvenRead['content'];
@@ -63,8 +63,11 @@ export class ProvenReads {
       const addressed = read.direct === true && read.offset === 0 ? await this.#addressOf(first) : null;
       return addressed ?? (await this.#open(first, read.offset));
     }
-    if (wanted.reduce((sum, { size }) => sum + (size ?? Infinity), 0) > BATCH.bytes) {
-      throw new Rejection('tooLarge', `several blobs in one request may have at most ${BATCH.bytes} bytes`);
+    if (wanted.reduce((sum, { size }) => sum + (size ?? Infinity), 0) > WORKER_BATCH_LIMITS.bytes) {
+      throw new Rejection(
+        'tooLarge',
+        `several blobs in one request may have at most ${WORKER_BATCH_LIMITS.bytes} bytes`,
+      );
     }
     // All blobs are read first, because a failure could not be reported once the answer has begun.
     const digests = wanted.map(({ function: by, hash, size }) => ({ function: by, hash, size: size ?? 0 }));
@@ -74,7 +77,7 @@ export class ProvenReads {
   /** Returns the root of a tree together with blobs below it, or null if the root alone is too large. */
   async #readAhead({ root, reader }: ProvenRead): Promise<Uint8Array | null> {
     const rootBytes = await this.#blobs.readFolder(root);
-    if (rootBytes.length > READ_AHEAD.bytes) return null;
+    if (rootBytes.length > READ_AHEAD_LIMITS.bytes) return null;
     const below = await this.#ahead.below(reader, root, rootBytes);
     const records = below.flatMap(({ digest, bytes }) => [digestHeader(digest), bytes]);
     return Buffer.concat([sizeHeader(rootBytes.length), rootBytes, ...records]);

@@ -3,7 +3,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
-import { READ_AHEAD } from './transfer-format.ts';
+import { READ_AHEAD_LIMITS } from './transfer-format.ts';
 
 /** A blob that a member sends with the root of a tree, before the worker asks for it. */
 export interface BlobAhead {
@@ -35,15 +35,15 @@ export class ReadAhead {
   }
 
   /**
-   * Chooses and reads blobs below the root, level by level and within `READ_AHEAD`. A folder that was sent before is
+   * Chooses and reads blobs below the root, level by level and within `READ_AHEAD_LIMITS`. A folder that was sent before is
    * skipped with everything below it.
    */
   async below(worker: string, root: BlobName, rootBytes: Uint8Array): Promise<readonly BlobAhead[]> {
     const salt = crc32(worker);
     const chosen = new Set<string>();
-    let room: number = READ_AHEAD.bytes - rootBytes.length;
+    let room: number = READ_AHEAD_LIMITS.bytes - rootBytes.length;
     const choose = ({ digest }: { readonly digest: Digest }): Digest | [] => {
-      const fits = digest.size > 0 && digest.size <= room && chosen.size < READ_AHEAD.blobs;
+      const fits = digest.size > 0 && digest.size <= room && chosen.size < READ_AHEAD_LIMITS.blobs;
       if (!fits || chosen.has(digest.hash) || this.#sent?.[slotOf(digest, salt)] === markOf(digest)) return [];
       chosen.add(digest.hash);
       room -= digest.size;

@@ -11,7 +11,13 @@ import type { CheckedTree, ClaimedTree, Receipt, Transferred, WorkerPut } from '
 import { wrongHash } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
-import { BATCH, combineReceipts, NO_RECEIPT, readDigestHeader, tooLargeForNode } from './transfer-format.ts';
+import {
+  WORKER_BATCH_LIMITS,
+  combineReceipts,
+  NO_RECEIPT,
+  readDigestHeader,
+  tooLargeForNode,
+} from './transfer-format.ts';
 
 // A worker gets a receipt for each blob that it has stored, and a tree is accepted only with the receipts of all its
 // blobs. An accepted tree is therefore complete, and names nothing of which the worker knows only the hash.
@@ -42,10 +48,13 @@ export async function putForWorker(
     const digest = next;
     announced += digest.size;
     if (announced > maxBytes) throw tooLargeForNode();
-    if ((count += 1) > BATCH.blobs || (count > 1 && announced > BATCH.bytes)) {
-      throw new Rejection('tooLarge', `a batch may have at most ${BATCH.blobs} blobs and ${BATCH.bytes} bytes`);
+    if ((count += 1) > WORKER_BATCH_LIMITS.blobs || (count > 1 && announced > WORKER_BATCH_LIMITS.bytes)) {
+      throw new Rejection(
+        'tooLarge',
+        `a batch may have at most ${WORKER_BATCH_LIMITS.blobs} blobs and ${WORKER_BATCH_LIMITS.bytes} bytes`,
+      );
     }
-    if (digest.size > BATCH.bytes) {
+    if (digest.size > WORKER_BATCH_LIMITS.bytes) {
       // A blob of this size is the only one of its request.
       confirm(digest, await blobs.put(digest, nextBytes(reader, digest.size), { ...options, size: digest.size }));
       break;

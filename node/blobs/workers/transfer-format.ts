@@ -6,15 +6,19 @@ import type { ByteReader } from '../../platform/streams/byte-reader.ts';
 // The format in which blobs travel between a worker and a member (docs/internals/formats.md#files-of-workers).
 
 /** The maximum number of blobs in one request, and their maximum total size if there are several. */
-export const BATCH = { blobs: 1024, bytes: 1024 * 1024 } as const;
+export const WORKER_BATCH_LIMITS = { blobs: 1024, bytes: 1024 * 1024 } as const;
 /** The limits of the answer for the root of a tree, if it includes blobs below the root. */
-export const READ_AHEAD = { blobs: 128, bytes: 128 * 1024 } as const;
+export const READ_AHEAD_LIMITS = { blobs: 128, bytes: 128 * 1024 } as const;
 /**
  * The limits for locating the files of a tree in the bucket: the entries of the tree, and the size of the answer. The
  * member and then the worker each cache the answer for `keptMs`, which together is less than the lifetime of its signed
  * URLs.
  */
-export const LOCATED = { entries: 100_000, bytes: 32 * 1024 * 1024, keptMs: 0.4 * LIMITS.bucketAddressMs } as const;
+export const LOCATE_TREE_LIMITS = {
+  entries: 100_000,
+  bytes: 32 * 1024 * 1024,
+  keptMs: 0.4 * LIMITS.bucketAddressMs,
+} as const;
 /** The length of the header that holds the size of a blob, a big-endian u64. */
 export const SIZE_BYTES = 8;
 const HASH_BYTES = 32;

@@ -6,7 +6,7 @@ import { decodeDirectory } from '../../../src/content/cas/directory.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import type { LocatedFiles } from '../api/worker-blobs.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
-import { LOCATED } from './transfer-format.ts';
+import { LOCATE_TREE_LIMITS } from './transfer-format.ts';
 
 export interface TreeLocationsDependencies extends Pick<TreeBlobs, 'readFolder' | 'prefetchFolders'> {
   /** Returns the cluster's bucket, or null if it has none. */
@@ -24,7 +24,7 @@ export class TreeLocations {
   readonly #answers = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
     sizeCalculation: ({ length }) => length,
-    ttl: LOCATED.keptMs,
+    ttl: LOCATE_TREE_LIMITS.keptMs,
     ttlAutopurge: true,
   });
 
@@ -64,18 +64,18 @@ export class TreeLocations {
       }
     };
     await visit(root);
-    while (next.length > 0 && entries <= LOCATED.entries) {
+    while (next.length > 0 && entries <= LOCATE_TREE_LIMITS.entries) {
       const level = next;
       next = [];
       for (const batch of inBatches(level, ({ size }) => size)) {
         await this.#dependencies.prefetchFolders?.(batch.filter(({ size }) => size <= LIMITS.batchedBlobBytes));
         for (const folder of batch) {
           await visit(folder);
-          if (entries > LOCATED.entries) return [];
+          if (entries > LOCATE_TREE_LIMITS.entries) return [];
         }
       }
     }
-    return entries > LOCATED.entries ? [] : [...found.values()];
+    return entries > LOCATE_TREE_LIMITS.entries ? [] : [...found.values()];
   }
 }
 

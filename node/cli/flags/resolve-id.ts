@@ -93,7 +93,7 @@ export async function resolveTreeNode(client: QuorateClient, text: string): Prom
 }
 
 /** Returns the query with the names and short ids in its filters replaced by whole ids. */
-export async function withIds<
+export async function withResolvedIds<
   Query extends { readonly [Name in 'job' | 'parent' | 'group' | 'runner']?: string | undefined },
 >(client: QuorateClient, query: Query): Promise<Query> {
   const { job, parent, group, runner } = query;

@@ -16,7 +16,7 @@ import {
   shellWord,
 } from '../report/finding.ts';
 import { ANSWER_MS } from '../report/reach.ts';
-import { REJOIN } from '../report/warning-repairs.ts';
+import { REJOIN_REPAIR } from '../report/warning-repairs.ts';
 
 const ANSWER_BYTES_MAX = 64 * 1024;
 /** The resolution of the header `Date`, which has whole seconds. */
@@ -46,7 +46,7 @@ export async function checkUrl(url: string, options: UrlOptions): Promise<UrlRes
   const ready = readiness.safeParse(answer.body).data;
   if (ready === undefined) return failed(refusalFinding(url, answer));
   const remedy = ready.missing.includes(KEY_REFUSED)
-    ? REJOIN
+    ? REJOIN_REPAIR
     : repair('check that node on its machine', 'quorate doctor --data FOLDER');
   const findings = [
     ready.ready

@@ -13,7 +13,7 @@ import {
   warningFinding,
   shellWord,
 } from '../report/finding.ts';
-import { forMember, START_OR_REMOVE, treatmentOf } from '../report/warning-repairs.ts';
+import { withMemberId, START_OR_REMOVE_REPAIR, severityAndRepairOf } from '../report/warning-repairs.ts';
 import { bucketFindings } from './bucket-findings.ts';
 import type { ClusterFacts } from './reach-cluster.ts';
 
@@ -68,8 +68,8 @@ function withMember(one: NodeWarningView): NodeWarningView {
   return { ...one, detail: `${one.member}: ${one.detail}` };
 }
 
-function toFinding(one: Parameters<typeof treatmentOf>[0]): Finding {
-  return { check: 'cluster', detail: one.detail, ...treatmentOf(one) };
+function toFinding(one: Parameters<typeof severityAndRepairOf>[0]): Finding {
+  return { check: 'cluster', detail: one.detail, ...severityAndRepairOf(one) };
 }
 
 function warningFindings(view: ClusterView): readonly Finding[] {
@@ -77,7 +77,7 @@ function warningFindings(view: ClusterView): readonly Finding[] {
   const ofNodes = nodeWarnings.map(withMember);
   const found = [...warnings, ...ofNodes, ...advice].map(toFinding);
   for (const { id } of members.filter(({ role, health }) => role !== 'voter' && health === 'unreachable')) {
-    found.push(warningFinding('cluster', `the learner ${id} is unreachable`, forMember(START_OR_REMOVE, id)));
+    found.push(warningFinding('cluster', `the learner ${id} is unreachable`, withMemberId(START_OR_REMOVE_REPAIR, id)));
   }
   if (leader === null && !warnings.some(({ code }) => code === 'quorumLost')) {
     const remedy = repair(

@@ -16,7 +16,7 @@ import {
   warningFinding,
 } from '../report/finding.ts';
 import { ANSWER_MS, peerAddressOf, tryConnect } from '../report/reach.ts';
-import { START_MEMBER } from '../report/warning-repairs.ts';
+import { START_MEMBER_REPAIR } from '../report/warning-repairs.ts';
 import { checkUrl, type UrlOptions } from './check-url.ts';
 
 /** The number of members that are checked concurrently. The check of each may take `ANSWER_MS`. */
@@ -103,7 +103,8 @@ async function checkMember(
   const how = 'if it runs, open the port in the firewall, or let it advertise an address that the others reach';
   const advertise = repair(how, 'quorate up … --advertise HOST:PORT');
   // The member is most likely down, so the findings about its HTTP address would mislead and are omitted.
-  if (health === 'unreachable') return [warningFinding('address', detail, withAlternatives(START_MEMBER, advertise))];
+  if (health === 'unreachable')
+    return [warningFinding('address', detail, withAlternatives(START_MEMBER_REPAIR, advertise))];
   return [...ofHttp, warningFinding('address', detail, advertise)];
 }
 

@@ -16,7 +16,7 @@ import {
   warningFinding,
   shellWord,
 } from '../report/finding.ts';
-import { fromHere, peerAddressOf, tryConnect } from '../report/reach.ts';
+import { localAddressOf, peerAddressOf, tryConnect } from '../report/reach.ts';
 
 const SERVICES = { http: 'HTTP', p2p: 'p2p', grpc: 'gRPC', bulk: 'bulk' } as const;
 type Service = keyof typeof SERVICES;
@@ -91,7 +91,7 @@ export async function checkUsedAddresses(config: Addresses): Promise<readonly Fi
 
 async function checkListener(service: Service, address: Address, dataDir: string): Promise<Finding> {
   const subject = `--${service} ${formatAddress(address)}`;
-  const failure = await tryConnect(fromHere(address));
+  const failure = await tryConnect(localAddressOf(address));
   if (failure === null) return okFinding('address', `${subject} accepts connections`);
   const remedy = repair('stop the node and start it again', `quorate up --data ${shellWord(dataDir)}`);
   return problemFinding('address', `${subject} of the running node: ${failure}`, remedy);

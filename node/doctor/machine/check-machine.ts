@@ -20,7 +20,7 @@ import {
   type CheckName,
   withAlternatives,
   type Finding,
-  moveData,
+  moveDataRepair,
   okFinding,
   orSkipped,
   problemFinding,
@@ -29,7 +29,7 @@ import {
   warningFinding,
   shellWord,
 } from '../report/finding.ts';
-import { type RepairContext, REPORT } from '../report/job-repairs.ts';
+import { type RepairContext, REPORT_BUG_REPAIR } from '../report/job-repairs.ts';
 import { checkClock } from './clock.ts';
 import {
   checkDataFolder,
@@ -124,7 +124,10 @@ async function checkJobs(machine: CheckedMachine, trial: string, signal: AbortSi
     },
     (error: unknown) => {
       const others = JOB_CHECKS.slice(0, -1).map((check) => skippedFinding(check, 'it needs the runner process'));
-      return [problemFinding('jobs', `the runner process does not work: ${String(error)}`, REPORT), ...others];
+      return [
+        problemFinding('jobs', `the runner process does not work: ${String(error)}`, REPORT_BUG_REPAIR),
+        ...others,
+      ];
     },
   );
   return [...trials, ...(await orSkipped(['jobs'], () => checkJobSettings(runner, machine, trial)))];
@@ -226,7 +229,7 @@ export function syncFinding(ms: number, electionMs: number): Finding {
       'sync',
       `${took}, and a leader steps down when one takes ${electionMs} ms`,
       withAlternatives(
-        moveData('a faster disk', 'quorate up'),
+        moveDataRepair('a faster disk', 'quorate up'),
         repair('use a longer election timeout on all nodes', `quorate up … --election ${Math.ceil(ms / 100)}s`),
       ),
     );
@@ -235,6 +238,6 @@ export function syncFinding(ms: number, electionMs: number): Finding {
   return warningFinding(
     'sync',
     `${took}, and every submission waits for one`,
-    moveData('an SSD that is not busy', 'quorate up'),
+    moveDataRepair('an SSD that is not busy', 'quorate up'),
   );
 }

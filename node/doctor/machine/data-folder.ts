@@ -5,7 +5,7 @@ import {
   asRoot,
   withAlternatives,
   type Finding,
-  moveData,
+  moveDataRepair,
   okFinding,
   problemFinding,
   repair,
@@ -81,7 +81,7 @@ export function otherUserFinding(dataDir: string, uid: number, start: string): F
 export function unwritableFinding(dataDir: string, error: unknown, start: string): Finding {
   const code = errorCode(error) ?? String(error);
   const detail = `cannot write in ${nearestExisting(dataDir)} (${code})`;
-  if (code !== 'EACCES') return problemFinding('data', detail, moveData('a writable disk', start));
+  if (code !== 'EACCES') return problemFinding('data', detail, moveDataRepair('a writable disk', start));
   const create = `install -d -m 700 -o ${process.getuid?.()} -g ${process.getgid?.()} ${shellWord(dataDir)}`;
   return problemFinding('data', detail, repair('create the data folder for this user', asRoot(create)));
 }
@@ -92,7 +92,7 @@ export async function checkDataFolder(dataDir: string, start: string): Promise<r
   const unsuitable = UNSUITABLE[statfsSync(nearestExisting(dataDir)).type];
   // Only a node gets this warning, because a worker stores nothing that it cannot fetch again.
   if (unsuitable !== undefined && start === 'quorate up') {
-    const remedy = moveData('a local disk or volume', start);
+    const remedy = moveDataRepair('a local disk or volume', start);
     found.push(warningFinding('data', `${dataDir} is ${unsuitable}`, remedy));
   }
   return found.length > 0

@@ -8,7 +8,7 @@ import {
   asRoot,
   withAlternatives,
   type Finding,
-  moveData,
+  moveDataRepair,
   okFinding,
   problemFinding,
   type SuggestedRepair,
@@ -17,7 +17,7 @@ import {
   warningFinding,
   shellWord,
 } from '../report/finding.ts';
-import { isolationRepair, limitsRepair, type RepairContext, REPORT } from '../report/job-repairs.ts';
+import { isolationRepair, limitsRepair, type RepairContext, REPORT_BUG_REPAIR } from '../report/job-repairs.ts';
 import { nearestExisting } from './data-folder.ts';
 
 /**
@@ -75,14 +75,15 @@ function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFac
   return warningFinding(
     isolation,
     `${JOB[isolation]} ran, but large inputs are written again for each job, because they cannot be mounted as an overlay: ${overlay}`,
-    moveData('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
+    moveDataRepair('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
   );
 }
 
 /** Returns a repair that turns off one isolation. It keeps the others, and never makes the default weaker. */
 function disallow(isolation: 'sandbox' | 'image', { runner, start }: JobFacts): SuggestedRepair {
   const others = runner.isolations.filter((other) => other !== isolation);
-  if (others.length === 0 || defaultIsolationOf(others) !== defaultIsolationOf(runner.isolations)) return REPORT;
+  if (others.length === 0 || defaultIsolationOf(others) !== defaultIsolationOf(runner.isolations))
+    return REPORT_BUG_REPAIR;
   const flags = others.map((other) => `--isolation ${other}`).join(' ');
   return repair(`if you need no ${isolation} jobs here, do not allow them`, `${start} … ${flags}`);
 }
@@ -107,7 +108,7 @@ export async function checkJobSettings(
   const repairOf = (code: NodeWarningCode): SuggestedRepair => {
     if (code === 'jobUserBlocked') {
       const [first, ...rest] = openingCommands(dataDir);
-      const elsewhere = moveData('another data folder, such as one in /var/lib', start);
+      const elsewhere = moveDataRepair('another data folder, such as one in /var/lib', start);
       if (first === undefined) return elsewhere;
       return withAlternatives(repair('let other users pass through', first, ...rest), elsewhere);
     }

@@ -70,7 +70,7 @@ export function repair(how: string, ...commands: SuggestedRepair['commands']): S
  * Returns a repair that moves the data folder. It tells the operator to move existing data, because a start in an empty
  * folder would create a new node, and with `--bootstrap` a new cluster.
  */
-export function moveData(place: string, start: string): SuggestedRepair {
+export function moveDataRepair(place: string, start: string): SuggestedRepair {
   return repair(
     `use ${place}; if there is data already, stop Quorate and move it there first`,
     `${start} … --data FOLDER`,

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { asRoot, moveData, type SuggestedRepair, repair } from './finding.ts';
+import { asRoot, moveDataRepair, type SuggestedRepair, repair } from './finding.ts';
 
 // This file chooses repairs from the reasons that a runner process gives when an isolation or a limit does not work.
 
@@ -25,11 +25,11 @@ const APPARMOR_RESTRICTION = '/proc/sys/kernel/apparmor_restrict_unprivileged_us
 const IN_CONTAINER = ['/.dockerenv', '/run/.containerenv'];
 
 /** The repair for a failure that the operator cannot fix: to send a bug report with a diagnostic bundle. */
-export const REPORT = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
+export const REPORT_BUG_REPAIR = repair('report this with a bundle', 'quorate doctor … --bundle quorate-report.json');
 
 /** Returns the repair for the reason why an isolation does not work, or null if none is known. */
 export function isolationRepair(reason: string, context: RepairContext): SuggestedRepair | null {
-  if (reason.includes('not isolated as promised')) return REPORT;
+  if (reason.includes('not isolated as promised')) return REPORT_BUG_REPAIR;
   const { start, has = existsSync } = context;
   const [, debian, fedora] = PACKAGES.find(([pattern]) => pattern.test(reason)) ?? [];
   if (debian !== undefined) {
@@ -38,7 +38,7 @@ export function isolationRepair(reason: string, context: RepairContext): Suggest
   }
   const usermod = /usermod --add-subuids .*/.exec(reason)?.[0];
   if (usermod !== undefined) return repair('give the user subordinate ids', asRoot(usermod));
-  if (/the data folder (?:is|must)/.test(reason)) return moveData('a folder on a disk', start);
+  if (/the data folder (?:is|must)/.test(reason)) return moveDataRepair('a folder on a disk', start);
   if (/needs? Linux/.test(reason)) {
     return repair('allow only plain processes here', `${start} … --isolation process`);
   }

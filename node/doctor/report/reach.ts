@@ -26,6 +26,6 @@ export function peerAddressOf(text: string): Address {
 }
 
 /** Returns the address at which this machine reaches its own listener, which is loopback for a wildcard host. */
-export function fromHere({ host, port }: Address): Address {
+export function localAddressOf({ host, port }: Address): Address {
   return { host: { '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host, port };
 }

@@ -15,15 +15,15 @@ const SHOW_STORAGE = repair('see what is full', 'quorate storage show');
 const START_VOTERS = repair('start the missing voters', START);
 
 /** The repair for a member that is down. */
-export const START_MEMBER = repair('start it on its machine', START);
-/** The repair for an unreachable member whose machine may be lost. `forMember` fills in its id. */
-export const START_OR_REMOVE = withAlternatives(
-  START_MEMBER,
+export const START_MEMBER_REPAIR = repair('start it on its machine', START);
+/** The repair for an unreachable member whose machine may be lost. `withMemberId` fills in its id. */
+export const START_OR_REMOVE_REPAIR = withAlternatives(
+  START_MEMBER_REPAIR,
   repair('remove the member, if its machine is lost; this needs a majority of the voters', 'quorate cluster remove ID'),
 );
 
 /** The repair for a node whose cluster key the other members refuse. */
-export const REJOIN = repair(
+export const REJOIN_REPAIR = repair(
   'if the key was rotated without that node, get a join token at another member, stop the node, and let it rejoin',
   'quorate cluster add',
   'quorate rejoin --data FOLDER --join TOKEN',
@@ -46,7 +46,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
     repair('start or remove the voters that are missing; if none is, add a machine', 'quorate cluster add'),
   ],
   stateDiffers: ['problem', repair('remove the members whose state is wrong', 'quorate cluster remove ID')],
-  voterUnreachable: ['problem', START_OR_REMOVE],
+  voterUnreachable: ['problem', START_OR_REMOVE_REPAIR],
   evenVoters: ['warning', repair('add a machine', 'quorate cluster add')],
   wishPending: [
     'warning',
@@ -103,7 +103,7 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
       repair('remove them, if their machines are lost', 'quorate cluster remove MEMBER'),
     ),
   ],
-  keyRefused: ['problem', REJOIN],
+  keyRefused: ['problem', REJOIN_REPAIR],
   addressChanged: [
     'problem',
     repair(`${RESTART} with the new address of another member`, 'quorate up … --join HOST:PORT'),
@@ -132,13 +132,13 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
 const UNKNOWN: Treatment = ['warning', repair('run the doctor of its version on its machine', DOCTOR_THERE)];
 
 /** Returns the severity of a warning that the cluster reports, and the repair to suggest for it. */
-export function treatmentOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
+export function severityAndRepairOf({ code, member, detail }: WarningView | AdviceView | NodeWarningView): {
   readonly status: Severity;
   readonly repair: SuggestedRepair;
 } {
   const [status, remedy] = Object.hasOwn(TREATMENTS, code) ? TREATMENTS[code as Code] : UNKNOWN;
   if (remedy === SHOW_STORAGE) return { status, repair: repairOfLimit(detail) };
-  return { status, repair: member === null ? remedy : forMember(remedy, member) };
+  return { status, repair: member === null ? remedy : withMemberId(remedy, member) };
 }
 
 /** Returns the repair for the limit that a warning names. A member of a later version may name an unknown limit. */
@@ -153,7 +153,7 @@ function repairOfLimit(warning: string): SuggestedRepair {
 }
 
 /** Returns the repair with the member's id in place of ID. */
-export function forMember(
+export function withMemberId(
   { how, commands: [first, ...rest], alternatives }: SuggestedRepair,
   member: string,
 ): SuggestedRepair {
@@ -161,5 +161,5 @@ export function forMember(
   const filled = repair(how, fill(first), ...rest.map(fill));
   return alternatives === undefined
     ? filled
-    : withAlternatives(filled, ...alternatives.map((one) => forMember(one, member)));
+    : withAlternatives(filled, ...alternatives.map((one) => withMemberId(one, member)));
 }

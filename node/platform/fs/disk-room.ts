@@ -26,7 +26,7 @@ const STAT_BLOCK_BYTES = 512;
 export const NEARLY_FULL: DiskShare = { part: 0.025, bytes: 256 * MIB };
 
 /** The free space that a machine aims for when it removes cached input files after running out of space. */
-export const AMPLE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
+export const AMPLE_FREE_SPACE: DiskShare = { part: 0.1, bytes: 2048 * MIB };
 
 /** How long `diskUsage` may block the event loop. It uses synchronous calls because they are many times faster. */
 const TURN_MS = 2;

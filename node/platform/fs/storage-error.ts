@@ -2,7 +2,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 
 const FULL: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 /** Errors that any program would get: a lack of disk space, memory or file descriptors, or a broken disk. */
-export const SHORTAGES: ReadonlySet<string> = new Set([...FULL, 'EROFS', 'EIO', 'ENOMEM', 'EMFILE', 'ENFILE']);
+export const SHORTAGE_CODES: ReadonlySet<string> = new Set([...FULL, 'EROFS', 'EIO', 'ENOMEM', 'EMFILE', 'ENFILE']);
 /** The messages that show a full disk, because LevelDB reports only the texts of system errors. */
 const FULL_TEXT = /No space left on device|quota exceeded/i;
 const SHORTAGE_TEXT = /Read-only file system|(Input\/output|I\/O) error|Too many open files|Cannot allocate memory/;
@@ -25,7 +25,7 @@ export function storageError(error: unknown, action: string): Fault | Rejection 
 }
 
 /**
- * Runs `work`, and converts the system errors in `SHORTAGES` with `storageError`. All other errors are thrown
+ * Runs `work`, and converts the system errors in `SHORTAGE_CODES` with `storageError`. All other errors are thrown
  * unchanged.
  */
 export async function withStorageErrors<Result>(action: string, work: () => Promise<Result>): Promise<Result> {
@@ -42,7 +42,7 @@ interface Cause {
 }
 
 function isShortage(causes: readonly Cause[]): boolean {
-  return causes.some(({ code }) => code !== undefined && SHORTAGES.has(code));
+  return causes.some(({ code }) => code !== undefined && SHORTAGE_CODES.has(code));
 }
 
 function chainOf(error: unknown): readonly Cause[] {

@@ -17,9 +17,9 @@ import { damagedBlocks } from './table-file.ts';
  * The suffix of a hard link to a table. The link keeps a table that a compaction has removed until it is verified: if
  * the table is intact then, the compaction has read intact data.
  */
-export const HELD = '.held';
+export const HELD_SUFFIX = '.held';
 /** The name of a marker file. If it exists, all tables are verified the next time the database is opened. */
-export const SUSPECT = 'SUSPECT';
+export const SUSPECT_FILE = 'SUSPECT';
 
 export interface DatabaseKeyRange {
   readonly gte: string;
@@ -48,14 +48,14 @@ export async function checkBeforeOpening(folder: string, scope: OpeningScope): P
   if (manifest === null) return await expectNoTables(folder);
   await expectFiles(folder, manifest);
   await verifyCompacted(folder);
-  const isSuspect = existsSync(join(folder, SUSPECT));
+  const isSuspect = existsSync(join(folder, SUSPECT_FILE));
   let bytesLeft = isSuspect ? Infinity : scope.bytes;
   for (const table of manifest.tables) {
     const isInRange = scope.ranges.some((range) => overlaps(table, range));
     if (!isInRange) bytesLeft -= table.bytes;
     await (isInRange || bytesLeft >= 0 ? verifyTable(join(folder, table.name)) : hold(folder, table));
   }
-  if (isSuspect) await rm(join(folder, SUSPECT));
+  if (isSuspect) await rm(join(folder, SUSPECT_FILE));
 }
 
 /** A part of a pass over all tables, from the newest to the oldest. */
@@ -85,7 +85,7 @@ export async function checkWhileOpen(folder: string, step: PassStep): Promise<Pa
     return result;
   } catch (error) {
     // If the marker file cannot be written, the damage is still found again soon after the next opening.
-    if (error instanceof Fault) await writeFile(join(folder, SUSPECT), '').catch(() => undefined);
+    if (error instanceof Fault) await writeFile(join(folder, SUSPECT_FILE), '').catch(() => undefined);
     throw error;
   }
 }
@@ -132,7 +132,7 @@ function overlaps({ firstKey, lastKey }: LevelDbTable, { gte, lt }: DatabaseKeyR
 }
 
 async function hold(folder: string, { name }: LevelDbTable): Promise<void> {
-  const held = join(folder, name + HELD);
+  const held = join(folder, name + HELD_SUFFIX);
   // A failure is ignored, because the table may have just been compacted, and some file systems have no hard links.
   if (!existsSync(held)) await link(join(folder, name), held).catch(() => undefined);
 }
@@ -146,7 +146,7 @@ async function verifyCompacted(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const held = join(folder, name);
     // Inodes are compared because, in a copy of the folder, the table and its former link are different files.
-    if (!name.endsWith(HELD) || inodeOf(held) === inodeOf(held.slice(0, -HELD.length))) continue;
+    if (!name.endsWith(HELD_SUFFIX) || inodeOf(held) === inodeOf(held.slice(0, -HELD_SUFFIX.length))) continue;
     await verifyTable(held);
     await rm(held, { force: true });
   }

@@ -3,7 +3,7 @@ import { decodeJwt } from 'jose';
 import { z } from 'zod';
 import type { LoginProvider } from '../../../src/api/endpoints/identity-providers.ts';
 import { isSecureUrl } from '../../../src/api/views/identity-provider-view.ts';
-import { errorIn, loginFailed, requestProvider, type SendToProvider } from './provider-request.ts';
+import { parseProviderError, loginFailed, requestProvider, type SendToProvider } from './provider-request.ts';
 
 const RANDOM_BYTES = 32;
 
@@ -183,7 +183,7 @@ function readCode({ provider: { name, issuer } }: OAuthClient, fields: Form): st
   const { code, iss = issuer } = fields;
   // The issuer is checked so that a code is never sent to a provider that did not issue it (RFC 9207).
   if (iss !== issuer) throw loginFailed(name, `the browser came back from another issuer: ${iss}`);
-  const error = errorIn(name, fields);
+  const error = parseProviderError(name, fields);
   if (error !== null) throw error;
   if (code === undefined) throw loginFailed(name, 'the browser came back without a code');
   return code;

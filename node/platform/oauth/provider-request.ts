@@ -50,7 +50,7 @@ export function loginTimedOut(provider: string): Rejection {
 }
 
 /** Returns the error that the fields of a response or redirect describe, or null if they describe none. */
-export function errorIn(provider: string, fields: unknown): ProviderRefusal | Fault | null {
+export function parseProviderError(provider: string, fields: unknown): ProviderRefusal | Fault | null {
   const {
     error_code: quota,
     error = quota,
@@ -99,7 +99,7 @@ export async function requestProvider<Body>(request: ProviderRequest<Body>): Pro
   const { status, body } = await send(request).catch((cause: unknown) => {
     throw loginFailed(provider, `${where}: ${failureOf(cause).reason}`, cause);
   });
-  const error = errorIn(provider, body);
+  const error = parseProviderError(provider, body);
   const isOutage = status >= 500 || status === 429;
   if (error !== null && (!isOutage || isRefusal(error, 'slow_down'))) throw error;
   if (status >= 300) {

@@ -6,7 +6,7 @@ import { type Driver, type DriverContext, EngineError, type EngineMachine, type 
 import type { FleetingEngine } from '../engines.ts';
 import { programEnvironment } from '../run-program.ts';
 import { type GroupCallOptions, DELETED, DELETING, FleetingGroup, type PluginSession } from './group.ts';
-import { CALL_MS, Plugin } from './plugin.ts';
+import { PLUGIN_CALL_MS, Plugin } from './plugin.ts';
 import type { Instance } from './protocol/gen/instance_group_pb.js';
 import { splitAddress, startOverSsh } from './start-over-ssh.ts';
 
@@ -59,7 +59,7 @@ class FleetingDriver implements Driver {
   readonly isAnonymous = true;
   readonly listIntervalMs = LIST_INTERVAL_MS;
   /** Twice the time limit of a call, because a start may wait for an earlier increase. */
-  readonly startCallMs = 2 * CALL_MS;
+  readonly startCallMs = 2 * PLUGIN_CALL_MS;
   readonly startWorker?: NonNullable<Driver['startWorker']>;
   readonly #context: Context;
   readonly #group: FleetingGroup;

@@ -17,13 +17,13 @@ import { type Group, InstanceGroup, type SetupSchema } from './protocol/gen/inst
  * The time limit of a call. It is long because some plugins answer only when the instance runs, and only their process
  * has the instance's key.
  */
-export const CALL_MS: number = 10 * 60_000;
+export const PLUGIN_CALL_MS: number = 10 * 60_000;
 const MAX_ANSWERS = 100_000;
 const MESSAGE_LENGTH = 2000;
 
 type Method<Input, Output> = DescMethod & { readonly input: Input; readonly output: Output };
 
-/** A running plugin. It is killed if a call exceeds `CALL_MS`, and its `FleetingGroup` then starts a new process. */
+/** A running plugin. It is killed if a call exceeds `PLUGIN_CALL_MS`, and its `FleetingGroup` then starts a new process. */
 export class Plugin {
   readonly process: PluginProcess;
   readonly #client: Client;
@@ -87,7 +87,7 @@ export class Plugin {
       (message: MessageShape<Input>) => Buffer.from(toBinary(input, message)),
       (bytes) => fromBinary(output, bytes),
       create(input, request),
-      { deadline: Date.now() + CALL_MS },
+      { deadline: Date.now() + PLUGIN_CALL_MS },
     );
     // Cancelling an abandoned call emits another error event, which must not go unhandled.
     call.on('error', () => undefined);

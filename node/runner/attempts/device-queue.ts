@@ -7,7 +7,7 @@ import {
   DEVICES_WITHHELD,
   deviceVariables,
   hardwareOf,
-  isAlike,
+  areInterchangeable,
   isAndroid,
   isSameDevice,
 } from '../../../src/resources/devices.ts';
@@ -152,7 +152,7 @@ function chooseFree(
 function findAssigned(assigned: readonly AssignedDevice[], among: readonly Device[]): readonly Device[] | null {
   const found: Device[] = [];
   for (const wanted of assigned) {
-    const device = among.find((one) => isAlike(one, wanted) && !found.includes(one));
+    const device = among.find((one) => areInterchangeable(one, wanted) && !found.includes(one));
     if (device === undefined) return null;
     found.push(device);
   }

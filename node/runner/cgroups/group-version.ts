@@ -65,7 +65,7 @@ const CHARGED_BYTES = 2 * 1024 * 1024;
 const QUOTA_MIN_US = 1_000;
 
 /** The files of cgroup v1. */
-export const VERSION_1: GroupVersion = {
+export const CGROUP_V1: GroupVersion = {
   version: 1,
   enter: 'tasks',
   cpuShare: (milli) => ({
@@ -108,7 +108,7 @@ export const VERSION_1: GroupVersion = {
 };
 
 /** The files of cgroup v2. */
-export const VERSION_2: GroupVersion = {
+export const CGROUP_V2: GroupVersion = {
   version: 2,
   enter: 'cgroup.procs',
   cpuShare: (milli) => ({

@@ -4,7 +4,7 @@ import { type AttemptLimits, USUAL_LIMITS } from '../../../src/jobs/attempt-limi
 import type { ProcessLauncher } from '../launch/launcher.ts';
 import { ControlGroup, type GroupHierarchies, type Hierarchy } from './control-group.ts';
 import { findGroups, GROUP_FILES, type GroupFiles, type ProcessGroups } from './group-files.ts';
-import { type CgroupController, CONTROLLERS, VERSION_1, VERSION_2 } from './group-version.ts';
+import { type CgroupController, CONTROLLERS, CGROUP_V1, CGROUP_V2 } from './group-version.ts';
 import { JobGroups, type JobGroupsDependencies } from './job-groups.ts';
 import { newGroupName, recordGroups, removeAbandonedGroups } from './left-groups.ts';
 import { prepareUnified } from './unified-place.ts';
@@ -84,7 +84,7 @@ function findPlace(files: GroupFiles, { byController, unified }: ProcessGroups):
   if (unified === null) throw new Error('no control groups are mounted');
   const { parent, own, controllers } = prepareUnified(files, unified, process.ppid);
   const main = { prefix: `${parent}/${name}`, own };
-  return { version: VERSION_2, main, controllers: new Map(controllers.map((controller) => [controller, main])) };
+  return { version: CGROUP_V2, main, controllers: new Map(controllers.map((controller) => [controller, main])) };
 }
 
 /** Returns the hierarchies of version 1, or null if no controller is mounted in that version. */
@@ -102,7 +102,7 @@ function findVersion1Hierarchies(byController: ProcessGroups['byController'], na
   const others = [...new Set(byController.values())]
     .filter((own) => !hierarchies.has(own) && GROUP_FILES.exists(own))
     .map((own) => ({ prefix: `${own}/${name}`, own }));
-  return main === undefined ? null : { version: VERSION_1, main, controllers, others };
+  return main === undefined ? null : { version: CGROUP_V1, main, controllers, others };
 }
 
 /**

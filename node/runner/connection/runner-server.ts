@@ -41,7 +41,7 @@ export async function startRunnerServer(
 ): Promise<RunnerServer> {
   let current: Socket | null = null;
   let wasConnected = false;
-  const turns = createTurns((message) => {
+  const turns = createMessageQueue((message) => {
     try {
       onMessage(message);
     } catch (err) {
@@ -139,8 +139,8 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
-/** A queue of the node's messages that yields to the event loop between starts. See `createTurns`. */
-export interface Turns {
+/** A queue of the node's messages that yields to the event loop between starts. See `createMessageQueue`. */
+export interface NodeMessageQueue {
   add(message: ToRunner): void;
   /** Discards waiting messages: their node is gone, and the next one sends its own. */
   clear(): void;
@@ -151,7 +151,7 @@ export interface Turns {
  * process blocks it. This lets the node receive ends while further starts are waiting. Other messages are processed at
  * once, so that a lease does not expire while its renewal waits after starts.
  */
-export function createTurns(onMessage: (message: ToRunner) => void): Turns {
+export function createMessageQueue(onMessage: (message: ToRunner) => void): NodeMessageQueue {
   let waiting: ToRunner[] = [];
   let isWorking = false;
 

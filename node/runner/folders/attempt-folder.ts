@@ -11,7 +11,7 @@ import {
 import type { Assignment } from '../protocol/ports.ts';
 
 /** Whether prepared inputs become the work folder (`brought`), or an empty one must be created (`wanted`). */
-export type WorkFolder = 'wanted' | 'brought';
+export type WorkFolderSource = 'wanted' | 'brought';
 
 /** What a newly claimed folder contains: nothing, everything except the work folder, or everything. */
 export type FolderContent = 'bare' | 'withoutWork' | 'complete';
@@ -20,7 +20,7 @@ export type FolderContent = 'bare' | 'withoutWork' | 'complete';
  * Creates what the claimed folder lacks.
  * @throws a system error
  */
-export function completeFolder(layout: AttemptLayout, folder: FolderContent, work: WorkFolder): void {
+export function completeFolder(layout: AttemptLayout, folder: FolderContent, work: WorkFolderSource): void {
   if (folder === 'complete') return;
   if (work === 'wanted') mkdirSync(layout.work, OPEN_FOLDER_MODE);
   if (folder === 'withoutWork') return;

@@ -10,7 +10,7 @@ import {
   OWN_FOLDER_MODE,
 } from '../../platform/attempts/attempt-layout.ts';
 import type { ProcessLauncher } from '../launch/launcher.ts';
-import { completeFolder, type FolderContent, type WorkFolder } from './attempt-folder.ts';
+import { completeFolder, type FolderContent, type WorkFolderSource } from './attempt-folder.ts';
 import { type Ending, markForgotten, writeOutcome } from './outcome-file.ts';
 import type { OutcomeSlots } from './outcome-slots.ts';
 import type { Remover } from './remover.ts';
@@ -96,7 +96,7 @@ export class AttemptStore {
    * Creates the folder of an attempt. That is atomic, so an attempt starts only once, however often the start is
    * requested.
    */
-  claim(attempt: LocalAttempt, work: WorkFolder): Claim {
+  claim(attempt: LocalAttempt, work: WorkFolderSource): Claim {
     const { layout } = attempt;
     let content: FolderContent | EarlierClaim | undefined;
     try {

@@ -5,7 +5,7 @@ import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { identifyProcess, type ProcessIdentity } from '../processes/process-identity.ts';
 
 /** Identifies the first process of a job, so that it can be killed after a crash of the runner process. */
-export interface Meta extends ProcessIdentity {
+export interface JobProcessRecord extends ProcessIdentity {
   readonly incarnation: Incarnation;
 }
 
@@ -39,9 +39,9 @@ export function scheduleMeta(
   return null;
 }
 
-export function readMeta(layout: AttemptLayout): Meta | null {
+export function readMeta(layout: AttemptLayout): JobProcessRecord | null {
   try {
-    const meta = JSON.parse(readFileSync(layout.meta, 'utf8')) as Meta;
+    const meta = JSON.parse(readFileSync(layout.meta, 'utf8')) as JobProcessRecord;
     return Number.isSafeInteger(meta.pid) && meta.pid > 1 ? meta : null;
   } catch {
     // A short job has no such file, and a crash may have left an incomplete one.

@@ -8,7 +8,7 @@ import {
   OWN_FOLDER_MODE,
   type AttemptLayout,
 } from '../../platform/attempts/attempt-layout.ts';
-import type { FolderContent, WorkFolder } from './attempt-folder.ts';
+import type { FolderContent, WorkFolderSource } from './attempt-folder.ts';
 import type { Remover } from './remover.ts';
 
 /** The maximum number of spare folders, which is as many as may be needed at once. */
@@ -27,7 +27,7 @@ export interface SpareFolders {
    * @returns what the folder contains, or null if there is no spare folder
    * @throws a system error, for which `alreadyExists` is true if the attempt already has a folder
    */
-  take(layout: AttemptLayout, work: WorkFolder): FolderContent | null;
+  take(layout: AttemptLayout, work: WorkFolderSource): FolderContent | null;
   /**
    * Restores the initial state of a folder, possibly without a work folder. That removes its outcome.
    * @returns null when it contains other files or there are enough spare folders

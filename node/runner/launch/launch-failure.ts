@@ -1,6 +1,6 @@
 import { errorCode } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { SHORTAGES } from '../../platform/fs/storage-error.ts';
+import { SHORTAGE_CODES } from '../../platform/fs/storage-error.ts';
 
 /**
  * Longer commands are truncated in reasons, which are stored in the consensus log; a command may be as long as a whole
@@ -71,7 +71,7 @@ export function machineFailed(what: string, cause?: unknown): AttemptEnd {
   const reason = cause === undefined ? what : `${what}: ${systemCode(cause)}`;
   const end: AttemptEnd = { outcome: 'lost', exitCode: null, signal: null, reason, usage: null };
   const code = cause === undefined ? '' : systemCode(cause);
-  return code === NO_PROCESS || SHORTAGES.has(code) ? { ...end, causedBy: 'machine' } : end;
+  return code === NO_PROCESS || SHORTAGE_CODES.has(code) ? { ...end, causedBy: 'machine' } : end;
 }
 
 /** Returns the end for a failure that counts against the job, not against its machine. */

@@ -7,10 +7,10 @@ export const NOTIFY = 0x7fc00000;
 export const REFUSE = 0x00050000;
 
 /** The AUDIT_ARCH_* values, which identify the architecture of a system call. */
-export const AUDIT = { x64: 0xc000003e, x86: 0x40000003, arm64: 0xc00000b7 } as const;
+export const AUDIT_ARCH = { x64: 0xc000003e, x86: 0x40000003, arm64: 0xc00000b7 } as const;
 
 /** Offsets in `struct seccomp_data`; of the arguments only the lower half matters here. */
-export const NUMBER = 0;
+export const SYSCALL_NUMBER_OFFSET = 0;
 const ARCHITECTURE = 4;
 export const argument = (index: number): number => 16 + 8 * index;
 

@@ -8,7 +8,7 @@ import type { MirroredRepository } from '../../../src/content/images/image-name.
 import { type OciManifest, mediaTypeOf, parseManifest } from '../../../src/content/images/manifest.ts';
 import { isDigest, nameOfImage } from '../../../src/content/images/repository.ts';
 import { type Command, limitOf } from '../../../src/state/index.ts';
-import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import type { Arrival, BlobStore, MirroredRegistry, RegistryMirror } from '../../blobs/index.ts';
 import type { BlobRange } from '../../blobs/bytes/index.ts';
 import { readImageMetadata } from '../../worker/index.ts';
@@ -108,7 +108,7 @@ export class MirroredImages {
    * digests that images may have.
    */
   #expectLevel(): void {
-    const refusal = refuseBelow(FEATURES.contentNames, this.#member.replica.state);
+    const refusal = refuseBelowLevel(FEATURES.contentNames, this.#member.replica.state);
     if (refusal !== null) throw new Rejection(refusal.code, refusal.message);
   }
 

@@ -8,17 +8,17 @@ import { isInProject, topLevelOf } from '../../../src/projects/project-settings.
 import { isNameKind } from '../../../src/space/kinds.ts';
 import { type Command, type CommandResult, storageOf } from '../../../src/state/index.ts';
 import { findInProjectOrAbove } from '../../../src/state/placement/index.ts';
-import { type NeededSize, type Precision, refuseOverSpace } from '../../blobs/index.ts';
+import { type NeededSize, type MeasurementMode, refuseOverSpace } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { ProposalGate } from '../replica/replica.ts';
 import type { NameRelease } from './name-release.ts';
 import type { NeedFeed } from './need-feed.ts';
-import { type StorageClaim, claimsOf, keptBy } from './storage-claims.ts';
+import { type StorageClaim, claimsOf, contentKeptByCommand } from './storage-claims.ts';
 
 export interface StorageAdmissionDependencies {
   readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseHalf'>;
   readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
-  readonly blobs: { measure(project: string, precision: Precision): Promise<NeededSize> };
+  readonly blobs: { measure(project: string, precision: MeasurementMode): Promise<NeededSize> };
 }
 
 type Propose = Parameters<ProposalGate['pass']>[2];
@@ -46,7 +46,7 @@ export class StorageAdmission implements ProposalGate {
   pass(principal: Principal, commands: readonly Command[], propose: Propose): Promise<readonly CommandResult[]> {
     const mustWait = this.#submitting.has(principal.id) && mayFollowOthers(commands);
     const { state } = this.#member.replica;
-    const keepsContent = commands.some((command) => keptBy(state, command) !== null);
+    const keepsContent = commands.some((command) => contentKeptByCommand(state, command) !== null);
     return mustWait || keepsContent ? this.#pass(principal, commands, propose) : propose(commands);
   }
 

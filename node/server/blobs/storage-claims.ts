@@ -17,7 +17,7 @@ import {
   type NewName,
 } from '../../../src/state/index.ts';
 import { definitionOf, restoredWith } from '../../../src/state/member.ts';
-import { isExempt, type ContentNeed, type StorageLimits } from '../../blobs/index.ts';
+import { mayUseAllBlobSpace, type ContentNeed, type StorageLimits } from '../../blobs/index.ts';
 
 /** The parts of the state that show whether several teams share the cluster. */
 export type TeamsState = Pick<ClusterState, 'projects' | 'tokens' | 'identityProviders'>;
@@ -84,7 +84,7 @@ type NameChange = Extract<KeptByCommand, { readonly kind: 'names' }>;
  * Returns the content that a command keeps from eviction, or null if it keeps none. The firings of a schedule keep
  * nothing, because the schedule keeps their inputs already.
  */
-export function keptBy(state: ClusterState, command: Command): KeptByCommand | null {
+export function contentKeptByCommand(state: ClusterState, command: Command): KeptByCommand | null {
   return definitionOf(state, command)?.keeps?.(command, state) ?? null;
 }
 
@@ -93,14 +93,14 @@ export function keptBy(state: ClusterState, command: Command): KeptByCommand | n
  * its command, and the caller must not learn what the project stores.
  */
 export function claimsOf(state: ClusterState, principal: Principal, command: Command): readonly StorageClaim[] {
-  const kept = keptBy(state, command);
+  const kept = contentKeptByCommand(state, command);
   if (kept === null) return [];
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
   if (isRefusal(caller)) return [];
   const claims =
     kept.kind === 'names' ? claimsOfNames(state, caller, kept) : claimsOfInputs(caller, inputsOf(caller, kept));
   const exempt = exemptProjects(state);
-  return claims.filter(({ project }) => !isExempt(topLevelOf(project), exempt));
+  return claims.filter(({ project }) => !mayUseAllBlobSpace(topLevelOf(project), exempt));
 }
 
 function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): readonly ContentNeed[] {

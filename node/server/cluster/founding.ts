@@ -83,7 +83,7 @@ async function bindCluster(
  * @returns the members that accepted this node, which are the only ones it knows until its log has arrived; empty for
  * the node that created the cluster
  */
-export async function introduce(
+export async function joinIfNeeded(
   folder: DataFolder,
   founding: Founding,
   parts: MemberJoinDependencies,

@@ -10,7 +10,13 @@ import { readIfPresent, writeDurably } from '../../platform/fs/files.ts';
 import { nodeId } from '../../platform/messages/declarations.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import type { Witness } from '../p2p/copy-check.ts';
-import { type CopyKind, type RaftPosition, mergePromises, type Promises, promisesSchema } from '../p2p/log-position.ts';
+import {
+  type CopyKind,
+  type RaftPosition,
+  mergePromises,
+  type RaftPromises,
+  promisesSchema,
+} from '../p2p/log-position.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
 import type { CopyRefusal } from '../recovery/copied-folder.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -53,7 +59,7 @@ interface WitnessMember {
 }
 
 /**
- * Detects members that run on an old copy of their data folder. To do so, it remembers the `Promises` of each other
+ * Detects members that run on an old copy of their data folder. To do so, it remembers the `RaftPromises` of each other
  * member: the term, the vote and the log index that the member has shown. A member cannot know that its own folder was
  * rolled back, so the other members must detect that. Missing data only lets a copy go unnoticed, so the file is
  * written lazily, and is ignored if it is damaged.
@@ -61,7 +67,7 @@ interface WitnessMember {
 export class MemberWitness implements Witness {
   readonly #dependencies: MemberWitnessDependencies;
   readonly #options: MemberWitnessOptions;
-  readonly #promises = new Map<NodeId, Promises>();
+  readonly #promises = new Map<NodeId, RaftPromises>();
   /** When a copy of each member was last refused. */
   readonly #copies = new Map<NodeId, number>();
   readonly #refusal = Promise.withResolvers<CopyRefusal>();
@@ -104,12 +110,12 @@ export class MemberWitness implements Witness {
     return this.#started().replica.position;
   }
 
-  promisesOf(member: NodeId): Promises | null {
+  promisesOf(member: NodeId): RaftPromises | null {
     this.#observeAcknowledgements();
     return this.#promises.get(member) ?? null;
   }
 
-  observe(member: NodeId, promises: Promises): void {
+  observe(member: NodeId, promises: RaftPromises): void {
     this.#promises.set(member, mergePromises(this.#promises.get(member) ?? promises, promises));
   }
 

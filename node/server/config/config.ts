@@ -63,7 +63,7 @@ export interface SettingsHistory {
 }
 
 /** The default number of copies of each blob in the cluster. */
-export const DEFAULT_COPIES = 2;
+export const DEFAULT_BLOB_COPIES = 2;
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];

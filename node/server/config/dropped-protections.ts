@@ -1,6 +1,6 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ISOLATIONS } from '../../../src/jobs/isolation.ts';
-import { DEFAULT_COPIES } from './config.ts';
+import { DEFAULT_BLOB_COPIES } from './config.ts';
 import { FLAG_OF, type SettingName, type NodeSettings } from './settings.ts';
 import type { SettingsSource } from './sources.ts';
 
@@ -14,7 +14,7 @@ const NODE_PROTECTIONS = {
   blobSpace: ({ blobSpace = Infinity }, now) =>
     now.blobSpace === undefined && blobSpace < LIMITS.blobSpaceBytes && 'blobs may now use more disk space',
   blobCopies: ({ blobCopies = 0 }, now) =>
-    now.blobCopies === undefined && blobCopies > DEFAULT_COPIES && 'blobs now have fewer copies',
+    now.blobCopies === undefined && blobCopies > DEFAULT_BLOB_COPIES && 'blobs now have fewer copies',
 } satisfies Partial<Record<SettingName, ProtectionCheck>>;
 
 const JOB_PROTECTIONS = {

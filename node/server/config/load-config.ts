@@ -6,7 +6,13 @@ import { readTlsFiles, type TlsConfig } from '../../platform/net/tls-config.ts';
 import { namedEngines } from '../../pools/index.ts';
 import { SETTINGS_FILE } from '../storage/node-files.ts';
 import { defaultBulkAddress, resolveAddresses, withIpv4Fallback } from './addresses.ts';
-import { DEFAULT_TIMING, type NodeConfig, type SettingsHistory, type TimingConfig, DEFAULT_COPIES } from './config.ts';
+import {
+  DEFAULT_TIMING,
+  type NodeConfig,
+  type SettingsHistory,
+  type TimingConfig,
+  DEFAULT_BLOB_COPIES,
+} from './config.ts';
 import { withLastSettings } from './last-settings.ts';
 import { refuseSetting, runnerConfigOf } from './runner-settings.ts';
 import { FLAG_OF, type RawSettings, type NodeSettings } from './settings.ts';
@@ -86,7 +92,10 @@ async function buildConfig(
       ...settings.engines,
     },
     runner: settings.runner === false ? null : runnerConfigOf(settings),
-    blobs: { spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes, copies: settings.blobCopies ?? DEFAULT_COPIES },
+    blobs: {
+      spaceBytes: settings.blobSpace ?? LIMITS.blobSpaceBytes,
+      copies: settings.blobCopies ?? DEFAULT_BLOB_COPIES,
+    },
     exec: settings.exec === false ? 'disabled' : 'allowed',
     onStop: (settings.killJobs ?? mode === 'dev') ? 'killJobs' : 'keepJobs',
     firstTokens: settings.printTokens === false ? 'files' : 'values',

@@ -6,10 +6,10 @@ type Authenticate = GuardDependencies['authenticate'];
  * How long a successful authentication is cached, and so how much later a member may refuse a revoked token. A follower
  * learns of the revocation with a similar delay.
  */
-export const RECENT_MS = 100;
+export const IDENTITY_CACHE_MS = 100;
 
 /**
- * Caches the result of `authenticate` for up to `RECENT_MS`. A build makes about ten calls for each action, and asking
+ * Caches the result of `authenticate` for up to `IDENTITY_CACHE_MS`. A build makes about ten calls for each action, and asking
  * the main thread is a large part of each call. Refusals are not cached, so only valid tokens use memory.
  * @param clock a monotonic clock in milliseconds
  */
@@ -17,7 +17,7 @@ export function withRecentIdentities(authenticate: Authenticate, clock: () => nu
   let recent = new Map<string | null, ReturnType<Authenticate>>();
   let since = Number.NEGATIVE_INFINITY;
   return (bearer) => {
-    if (clock() - since >= RECENT_MS) {
+    if (clock() - since >= IDENTITY_CACHE_MS) {
       recent = new Map();
       since = clock();
     }

@@ -5,7 +5,7 @@ import { expectInside } from '../../../src/jobs/files.ts';
 import type { Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
-import { type JobTreeStore, reserveOf } from '../../blobs/index.ts';
+import { type JobTreeStore, reservedDiskBytes } from '../../blobs/index.ts';
 import { roomNow } from '../../platform/fs/disk-room.ts';
 import { awaitBucket } from '../../platform/object-storage/await-bucket.ts';
 import { inputParts } from '../../worker/index.ts';
@@ -60,7 +60,7 @@ export class HostedFiles {
    */
   room(): number {
     const room = roomNow(this.#dataDir);
-    return Math.max(0, Math.floor((room.free - reserveOf(room, BLOB_LIMITS)) / 3));
+    return Math.max(0, Math.floor((room.free - reservedDiskBytes(room, BLOB_LIMITS)) / 3));
   }
 
   async remove(folder: string): Promise<void> {

@@ -16,7 +16,7 @@ import { hasTokenEnded, isRunnerToken } from '../identity/token-service.ts';
 import type { LeaseBatcher } from '../leader/lease-batcher.ts';
 import { affectsPlacement } from '../leader/placer.ts';
 import type { DurableEnds } from '../logs/durable-ends.ts';
-import { type Cuts, type PushedLogs, withCuts } from '../logs/pushed-logs.ts';
+import { type TruncatedOutputs, type PushedLogs, withCuts } from '../logs/pushed-logs.ts';
 import type { Member } from '../member/member.ts';
 import { AttemptReports, proposeDirectly } from '../replica/attempt-reports.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
@@ -74,7 +74,7 @@ export interface HostedAttempt {
 
 const UNKNOWN_VALUES =
   'because a secret of the job was changed while it ran, and this node could not mask the old value';
-const WITHHELD: Cuts = new Map([
+const WITHHELD: TruncatedOutputs = new Map([
   ['stdout', UNKNOWN_VALUES],
   ['stderr', UNKNOWN_VALUES],
 ]);
@@ -172,7 +172,7 @@ export class HostedRunners {
    * @throws Rejection `staleAttempt` or `alreadyFinal` if the cluster has ended the attempt itself, or already has this
    * end
    */
-  async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: Cuts = new Map()): Promise<void> {
+  async ended(attempt: HostedAttempt, end: AttemptEnd, cutByRunner: TruncatedOutputs = new Map()): Promise<void> {
     const { replica } = this.#member;
     const { logs } = this.#dependencies;
     const job = replica.state.jobs.get(attempt.job);

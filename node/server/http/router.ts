@@ -6,7 +6,7 @@ import { HttpError } from './requests/problem.ts';
 import type { HttpRoute, RouteProtocol } from './requests/route.ts';
 import type { HttpExchange, Serving } from './requests/serve.ts';
 import { ConsoleFiles } from './routes/console-files.ts';
-import { consoleRoutes, ENTRANCE, isAtEntrance, refusePathPrefix } from './routes/console.ts';
+import { consoleRoutes, CONSOLE_REDIRECT_ROUTE, isBrowserAtRoot, refusePathPrefix } from './routes/console.ts';
 
 const MAX_PARAM_LENGTH = 512;
 /** A type and a subtype, before any parameters (RFC 9110, 8.3.1). */
@@ -30,7 +30,7 @@ export function createRouter(ofApis: readonly HttpRoute[], serving: Serving): Re
     onMaxParamLength: (_, raw, response) =>
       refuse(new Rejection('notFound', 'there is no such path: a segment is too long'), raw, response),
     defaultRoute(raw, response) {
-      if (isAtEntrance(raw)) void serving.serve(ENTRANCE, exchangeOf(raw, response));
+      if (isBrowserAtRoot(raw)) void serving.serve(CONSOLE_REDIRECT_ROUTE, exchangeOf(raw, response));
       else refuse(unknownPath(routes, raw), raw, response);
     },
   });

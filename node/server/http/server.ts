@@ -8,7 +8,7 @@ import type { ReportCertificate } from '../../platform/net/certificate-watch.ts'
 import { listenError } from '../../platform/net/listen-error.ts';
 import type { TlsConfig } from '../../platform/net/tls-config.ts';
 import { createApp, HEADERS_TIMEOUT_MS, type HttpDependencies } from './app.ts';
-import { WILDCARDS } from './requests/guard.ts';
+import { WILDCARD_HOSTS } from './requests/guard.ts';
 import { SecureConnections } from './requests/secure-connections.ts';
 
 export interface HttpOptions {
@@ -91,7 +91,7 @@ export async function createHttpServer(
   app.bind(address);
   const others = address.host === 'localhost' ? await listenAtOtherAddresses(server, address) : [];
   logger.info({ address }, 'http server listening');
-  const isWildcard = WILDCARDS.has(address.host);
+  const isWildcard = WILDCARD_HOSTS.has(address.host);
   const reachable = isWildcard ? { ...address, host: machineAddress(address.host) } : address;
   return {
     address,

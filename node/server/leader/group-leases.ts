@@ -2,7 +2,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Group, heldLeaseMs } from '../../../src/jobs/group.ts';
-import { ALL, type ChangeEvent } from '../../../src/state/index.ts';
+import { SINGLE_TERM, type ChangeEvent } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
 import { Expiries } from './expiries.ts';
 import { LEADER_LIMITS } from './limits.ts';
@@ -27,7 +27,7 @@ export class GroupLeases {
 
   start(): void {
     const { leased } = this.#member.replica.state.groups.by;
-    for (const group of leased.of(ALL).from()) this.#follow(group.id, group);
+    for (const group of leased.of(SINGLE_TERM).from()) this.#follow(group.id, group);
     this.restartAfterSuspension();
   }
 

@@ -4,7 +4,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { isWorkerBelow } from '../../../src/jobs/worker-level.ts';
 import { upgradePolicyOf } from '../../../src/state/cluster/policies.ts';
-import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { LATEST_LEVEL, levelOf, levelOfVersion, refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import type { Member } from '../member/member.ts';
 import type { LevelRequest } from '../p2p/dispatch-messages.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
@@ -141,6 +141,6 @@ export class Upgrader {
 
   #tooOld(level: number): Rejection {
     const { state } = this.#member.replica;
-    return new Rejection('needsUpgrade', refuseBelow(level, state)?.message ?? 'some members are too old');
+    return new Rejection('needsUpgrade', refuseBelowLevel(level, state)?.message ?? 'some members are too old');
   }
 }

@@ -8,7 +8,7 @@ import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import type { LogLocationRecord } from '../../../src/state/member.ts';
 import { BLOB_LIMITS, type Disk } from '../../blobs/bytes/index.ts';
-import { reserveOf } from '../../blobs/index.ts';
+import { reservedDiskBytes } from '../../blobs/index.ts';
 import {
   type AttemptKey,
   attemptLayout,
@@ -106,7 +106,7 @@ export class LogMirror {
   /** Whether there is disk space for copies. The space that blobs leave free is reserved for the consensus log. */
   async #hasRoom(bytes: number): Promise<boolean> {
     const room = await this.#dependencies.disk.room(dirname(this.#folder));
-    return room.free - bytes >= reserveOf(room, BLOB_LIMITS);
+    return room.free - bytes >= reservedDiskBytes(room, BLOB_LIMITS);
   }
 
   /**

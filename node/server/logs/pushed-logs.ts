@@ -8,7 +8,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { AttemptEnd, Job } from '../../../src/jobs/job.ts';
 import { type ChangeEvent, isLive } from '../../../src/state/index.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
-import { reserveOf } from '../../blobs/index.ts';
+import { reservedDiskBytes } from '../../blobs/index.ts';
 import {
   attemptLayout,
   attemptName,
@@ -33,9 +33,9 @@ const SWEEP_MS = 10 * 60 * 1000;
 const POLL_MS = 200;
 
 /** Maps each truncated output to the reason that users see. */
-export type Cuts = ReadonlyMap<keyof LogOffsets, string>;
+export type TruncatedOutputs = ReadonlyMap<keyof LogOffsets, string>;
 
-const NO_CUTS: Cuts = new Map();
+const NO_CUTS: TruncatedOutputs = new Map();
 const WAS_LIVE: ReadonlySet<Job['state'] | null> = new Set(['assigned', 'running']);
 
 export interface PushedLogsDependencies extends Pick<LogArchiverDependencies, 'lacksLog'> {
@@ -125,7 +125,7 @@ export class PushedLogs {
       !cuts.has(stream) && log.from[stream] < Math.min(before[stream], this.#logBytes);
     if (isMissing('stdout') || isMissing('stderr')) return 'gap';
     const room = this.#roomNow(dirname(this.folder));
-    const isFull = room.free < reserveOf(room, BLOB_LIMITS);
+    const isFull = room.free < reservedDiskBytes(room, BLOB_LIMITS);
     for (const piece of pieces) {
       const missing = piece.data.subarray(
         Math.max(0, log.from[piece.stream] - piece.offset),
@@ -149,7 +149,7 @@ export class PushedLogs {
   }
 
   /** Returns the outputs of a running attempt that were cut, with the reasons. */
-  cuts(key: AttemptKey): Cuts {
+  cuts(key: AttemptKey): TruncatedOutputs {
     return this.#cuts.get(attemptName(key)) ?? NO_CUTS;
   }
 
@@ -289,7 +289,7 @@ export class PushedLogs {
 }
 
 /** Returns the end with the truncated outputs and the reasons for their truncation added. */
-export function withCuts(end: AttemptEnd, cuts: Cuts): AttemptEnd {
+export function withCuts(end: AttemptEnd, cuts: TruncatedOutputs): AttemptEnd {
   if (cuts.size === 0) return end;
   const reasons = [...cuts].map(([stream, why]) => `${stream} cut ${why}`);
   const cut = [...new Set([...(end.cut ?? []), ...cuts.keys()])];

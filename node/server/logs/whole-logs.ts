@@ -9,7 +9,7 @@ type RecordedEnd = Pick<EndedAttempt, 'attempt' | 'outcome' | 'logBytes'>;
 /**
  * Whether files of these sizes hold the whole log that the end recorded. For a lost attempt, any part counts as whole.
  */
-export function isWhole({ outcome, logBytes = 0 }: RecordedEnd, { stdout, stderr }: LogOffsets): boolean {
+export function isLogWhole({ outcome, logBytes = 0 }: RecordedEnd, { stdout, stderr }: LogOffsets): boolean {
   return outcome === 'lost' || stdout + stderr >= logBytes;
 }
 
@@ -24,7 +24,7 @@ export function wholeLogs(
   async function expectWhole(key: AttemptKey): Promise<void> {
     const end = (await jobs.find(key.job))?.past.find(({ attempt }) => attempt === key.attempt);
     const { stdout, stderr } = reader.sizes(key);
-    if (end === undefined || isWhole(end, { stdout, stderr })) return;
+    if (end === undefined || isLogWhole(end, { stdout, stderr })) return;
     throw new Fault(
       'logUnavailable',
       `its machine has only ${stdout + stderr} of the ${end.logBytes} bytes of this log`,

@@ -13,7 +13,7 @@ import {
   copyKindSchema,
   type RaftPosition,
   logPositionSchema,
-  type Promises,
+  type RaftPromises,
 } from './log-position.ts';
 
 const POSITION = answerCodec(logPositionSchema);
@@ -27,9 +27,9 @@ export interface Witness {
   /** Returns the position of this node. */
   position(): RaftPosition;
   /** Returns what the member is known to have promised, or null if nothing is known. */
-  promisesOf(member: NodeId): Promises | null;
+  promisesOf(member: NodeId): RaftPromises | null;
   /** Records promises that the member has shown. */
-  observe(member: NodeId, promises: Promises): void;
+  observe(member: NodeId, promises: RaftPromises): void;
   /** Reports that this node has refused a process with the id of this member. */
   foundCopy(member: NodeId, kind: CopyKind): void;
   /** Reports that a member has refused this node. */
@@ -47,7 +47,7 @@ export interface CopyCheckDependencies {
 /**
  * Keeps copies of members out of consensus. Before a connection is used, the process at its other end sends its
  * `RaftPosition`. The process is refused if an earlier process with the same id still answers, or if its position is
- * behind the member's known `Promises`. Members of version 0.4 send no position, and are accepted.
+ * behind the member's known `RaftPromises`. Members of version 0.4 send no position, and are accepted.
  */
 export class CopyCheck {
   readonly #dependencies: CopyCheckDependencies;
@@ -129,7 +129,11 @@ export class CopyCheck {
     }
   }
 
-  async #judge(connection: Connection, position: RaftPosition, promises: Promises | null): Promise<CopyKind | null> {
+  async #judge(
+    connection: Connection,
+    position: RaftPosition,
+    promises: RaftPromises | null,
+  ): Promise<CopyKind | null> {
     const { witness } = this.#dependencies;
     const member = memberAt(connection);
     const rivals = [...this.#accepted]

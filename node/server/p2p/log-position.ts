@@ -11,7 +11,7 @@ export const promisesSchema = z.object({
   /** The entries up to here are committed, so no leader replaces them. */
   index: count,
 });
-export type Promises = z.output<typeof promisesSchema>;
+export type RaftPromises = z.output<typeof promisesSchema>;
 
 /** The promises and the end of the log that one process of a member shows to the others. */
 export const logPositionSchema = promisesSchema.extend({
@@ -30,13 +30,13 @@ export type CopyKind = z.output<typeof copyKindSchema>;
  * run on an outdated copy of the data folder.
  * @param promises must have been known before the position was requested
  */
-export function breaksPromises({ term, vote, lastIndex }: RaftPosition, promises: Promises): boolean {
+export function breaksPromises({ term, vote, lastIndex }: RaftPosition, promises: RaftPromises): boolean {
   if (lastIndex < promises.index || term < promises.term) return true;
   return term === promises.term && promises.vote !== null && vote !== promises.vote;
 }
 
 /** Combines two sets of promises of a member. The result does not depend on the order in which they arrive. */
-export function mergePromises(one: Promises, other: Promises): Promises {
+export function mergePromises(one: RaftPromises, other: RaftPromises): RaftPromises {
   const isOtherLater = other.term > one.term || (other.term === one.term && one.vote === null);
   const { term, vote } = isOtherLater ? other : one;
   return { term, vote, index: Math.max(one.index, other.index) };

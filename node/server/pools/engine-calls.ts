@@ -9,7 +9,7 @@ import type { RunnerRecord } from '../../../src/state/index.ts';
 import type { EngineError, EngineMachine, MachineRequest } from '../../pools/index.ts';
 import type { ComparisonInput, PoolFailure, EngineListing, MachineNotes, MachineStep } from './compare-machines.ts';
 import type { EngineLink } from './engine-link.ts';
-import { MANAGER_LIMITS, MANAGER_TIMES, PAUSES, REPEATS } from './limits.ts';
+import { MANAGER_LIMITS, MANAGER_TIMES, PROBLEM_BACKOFFS, ENGINE_CALL_BACKOFF } from './limits.ts';
 
 export interface EngineCallsDependencies {
   readonly link: () => EngineLink;
@@ -21,7 +21,7 @@ export interface EngineCallsDependencies {
 }
 
 /** The results of the engine calls that have ended since the manager's last round. */
-export interface Outcomes {
+export interface EngineCallOutcomes {
   readonly changes: MachineChange[];
   readonly failures: PoolFailure[];
 }
@@ -42,7 +42,7 @@ export class EngineCalls {
   readonly #stops = new Map<string, Tries>();
   readonly #workerStarts = new Map<string, Tries>();
   readonly #running = { starts: 0, workerStarts: 0, stops: 0, lists: 0 };
-  #outcomes: Outcomes = { changes: [], failures: [] };
+  #outcomes: EngineCallOutcomes = { changes: [], failures: [] };
   #listing: EngineListing | null = null;
   #traits: ComparisonInput['driver'] = {};
   #lastList = { endedAt: -Infinity, failures: 0 };
@@ -82,7 +82,7 @@ export class EngineCalls {
     this.#outcomes.failures.push(failure);
   }
 
-  takeOutcomes(): Outcomes {
+  takeOutcomes(): EngineCallOutcomes {
     const outcomes = this.#outcomes;
     this.#outcomes = { changes: [], failures: [] };
     return outcomes;
@@ -116,7 +116,7 @@ export class EngineCalls {
   listIfDue(intervalMs: number, machines: () => readonly PoolMachine[]): void {
     const { link, now } = this.#dependencies;
     const { endedAt, failures } = this.#lastList;
-    const pauseMs = failures === 0 ? intervalMs : backoffMs(failures - 1, PAUSES.unreachable);
+    const pauseMs = failures === 0 ? intervalMs : backoffMs(failures - 1, PROBLEM_BACKOFFS.unreachable);
     if (this.#running.lists > 0 || now() - endedAt < Math.max(pauseMs, link().traits?.listIntervalMs ?? 0)) return;
     void this.#run('lists', () => this.#list(machines));
   }
@@ -149,7 +149,7 @@ export class EngineCalls {
     const { link, now } = this.#dependencies;
     if (link().traits?.startWorker === undefined || this.#running.workerStarts >= MANAGER_LIMITS.starts) return;
     const { count, endedAt } = this.#workerStarts.get(id) ?? NO_TRIES;
-    if (now() - endedAt < backoffMs(count - 1, REPEATS)) return;
+    if (now() - endedAt < backoffMs(count - 1, ENGINE_CALL_BACKOFF)) return;
     this.#workerStarts.set(id, { count, endedAt: Infinity });
     const asked = request();
     void this.#run('workerStarts', async () => {
@@ -169,7 +169,8 @@ export class EngineCalls {
   stop({ target, machine: name }: Extract<MachineStep, { kind: 'stop' }>): void {
     const { link, now, logger } = this.#dependencies;
     const { count, endedAt } = this.#stops.get(target.id) ?? NO_TRIES;
-    const isDue = now() - endedAt >= backoffMs(count - 1, REPEATS) && (this.#listing?.at ?? Infinity) > endedAt;
+    const isDue =
+      now() - endedAt >= backoffMs(count - 1, ENGINE_CALL_BACKOFF) && (this.#listing?.at ?? Infinity) > endedAt;
     if (!isDue || this.#running.stops >= MANAGER_LIMITS.stops) return;
     this.#stops.set(target.id, { count, endedAt: Infinity });
     if (name === undefined && count === 0) logger.warn({ target }, 'stopping a machine that has no record');

@@ -74,7 +74,7 @@ export const MANAGER_TIMES = {
 } as const;
 
 /** The backoff during which a pool requests no machines after consecutive failures, by the kind of problem. */
-export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
+export const PROBLEM_BACKOFFS: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
   shortage: { minMs: 10_000, maxMs: 3 * 60_000 },
   refused: { minMs: 5_000, maxMs: 5 * 60_000 },
   unreachable: { minMs: 2_000, maxMs: 60_000 },
@@ -82,4 +82,4 @@ export const PAUSES: Readonly<Record<PoolProblem['kind'], BackoffLimits>> = {
 };
 
 /** The backoff for retrying the stop of a machine that is still listed, and for retrying the start of its worker. */
-export const REPEATS: BackoffLimits = { minMs: 500, maxMs: 15_000 };
+export const ENGINE_CALL_BACKOFF: BackoffLimits = { minMs: 500, maxMs: 15_000 };

@@ -15,7 +15,7 @@ import { compareMachines, type PoolFailure, type MachineStep, type WatchedMachin
 import { EngineCalls } from './engine-calls.ts';
 import type { EngineLink } from './engine-link.ts';
 import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
-import { afterFailure, isSolved } from './pool-problem.ts';
+import { afterFailure, isProblemSolved } from './pool-problem.ts';
 
 export interface PoolManagerDependencies {
   readonly replica: Pick<Replica, 'state' | 'propose' | 'barrier'>;
@@ -202,7 +202,7 @@ export class PoolManager {
       if (problem === null || (this.#hasListProblem && listedAt !== null)) return null;
       const { jobsPerMachine } = settings;
       const needsJob = this.#casualties.hasFailed;
-      return isSolved(problem, { now, machines, listedAt, jobsPerMachine, needsJob }) ? null : problem;
+      return isProblemSolved(problem, { now, machines, listedAt, jobsPerMachine, needsJob }) ? null : problem;
     }
     const isFirst = (problem?.failures ?? 0) === 0;
     if (failure.source !== 'job' || isFirst)

@@ -3,10 +3,10 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import { PROVEN_MS } from '../../../src/pools/machine.ts';
 import type { PoolProblem } from '../../../src/pools/pool.ts';
 import type { WatchedMachine, PoolFailure } from './compare-machines.ts';
-import { MANAGER_TIMES, PAUSES } from './limits.ts';
+import { MANAGER_TIMES, PROBLEM_BACKOFFS } from './limits.ts';
 
-/** The observations from which `isSolved` judges a pool. */
-export interface Evidence {
+/** The observations from which `isProblemSolved` judges a pool. */
+export interface PoolEvidence {
   readonly now: Timestamp;
   readonly machines: readonly WatchedMachine[];
   readonly jobsPerMachine: number | undefined;
@@ -31,20 +31,20 @@ export function afterFailure(
     if (problem !== null && before > 0) return problem;
     return { kind, message, since: problem?.since ?? now, failures: 0, retryAt: now };
   }
-  const retryAt = now + backoffMs(before, PAUSES[kind]);
+  const retryAt = now + backoffMs(before, PROBLEM_BACKOFFS[kind]);
   return { kind, message, since: problem?.since ?? now, failures: before + 1, retryAt };
 }
 
 /**
  * Whether the problem can be cleared: the pool has worked since its last failure, or has been quiet for a long time.
  */
-export function isSolved(
+export function isProblemSolved(
   problem: PoolProblem,
-  { now, machines, listedAt, needsJob, jobsPerMachine = Infinity }: Evidence,
+  { now, machines, listedAt, needsJob, jobsPerMachine = Infinity }: PoolEvidence,
 ): boolean {
   if (listedAt === null) return false;
   const failedAt =
-    problem.retryAt - (problem.failures === 0 ? 0 : backoffMs(problem.failures - 1, PAUSES[problem.kind]));
+    problem.retryAt - (problem.failures === 0 ? 0 : backoffMs(problem.failures - 1, PROBLEM_BACKOFFS[problem.kind]));
   const states = new Set(machines.map(({ machine }) => machine.state));
   if (problem.kind === 'unreachable' && listedAt >= problem.retryAt && !states.has('requested')) return true;
   const isSick = machines.some(

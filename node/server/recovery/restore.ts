@@ -14,7 +14,7 @@ import { loadNodeKey, nodeIdOf } from '../../platform/libp2p/identity.ts';
 import { newId } from '../../platform/new-id.ts';
 import { addRestoredKeys } from '../secrets/key-ring.ts';
 import { type BackupHead, type BackupReader, readBackup } from '../storage/backup-codec.ts';
-import { type DataFolder, openDataFolder, RESTORING } from '../storage/data-folder.ts';
+import { type DataFolder, openDataFolder, RESTORING_FOLDER } from '../storage/data-folder.ts';
 import { openLogStore } from '../storage/log-store.ts';
 import type { StateStore } from '../storage/ports.ts';
 import { createSnapshotInbox } from '../storage/snapshot-inbox.ts';
@@ -70,7 +70,7 @@ export async function restore(source: RestoreSource, dataDir: string, options: R
     if (options.storage !== undefined) expectLevelOfBuckets(backup.head);
     const isVolume = await isEmptyVolume(dataDir);
     await mkdir(dirname(dataDir), { recursive: true });
-    const building = isVolume ? join(dataDir, RESTORING) : `${dataDir}${RESTORING}`;
+    const building = isVolume ? join(dataDir, RESTORING_FOLDER) : `${dataDir}${RESTORING_FOLDER}`;
     await removeLeftover(building);
     const folder = await openDataFolder(building);
     try {
@@ -134,7 +134,7 @@ async function isEmptyVolume(dataDir: string): Promise<boolean> {
  */
 async function expectNoData(dataDir: string): Promise<readonly string[]> {
   const names = await readdir(dataDir);
-  if (names.every((name) => name === 'lost+found' || name === RESTORING)) return names;
+  if (names.every((name) => name === 'lost+found' || name === RESTORING_FOLDER)) return names;
   throw new Rejection('conflict', `${dataDir} is not empty: restore into a new folder`);
 }
 

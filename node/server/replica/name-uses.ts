@@ -6,7 +6,7 @@ import type { ClusterState } from '../../../src/state/index.ts';
 import type { StateAccess } from './state-access.ts';
 
 /** The identity with which the cluster uses names on behalf of a job or a client. */
-export const CLUSTER: Identity = { principal: SYSTEM, scopes: [] };
+export const CLUSTER_IDENTITY: Identity = { principal: SYSTEM, scopes: [] };
 
 type DebugLogger = { debug(fields: object, message: string): void };
 
@@ -34,7 +34,7 @@ export class NameUses {
   recordImage(state: Pick<ClusterState, 'names' | 'projects'>, image: ContentName): void {
     const manifest = manifestOf(state.names, image);
     if (manifest === undefined || Date.now() - manifest.usedAt <= unrecordedMs(state, image.project)) return;
-    this.#propose(CLUSTER, manifest);
+    this.#propose(CLUSTER_IDENTITY, manifest);
   }
 
   #propose(identity: Identity, name: ContentName): void {

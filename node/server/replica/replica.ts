@@ -18,7 +18,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { ChangeEvent, ClusterState, Command, CommandResult } from '../../../src/state/index.ts';
 import { neededLevel, proposedPrincipal } from '../../../src/state/member.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
-import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import type { TimingConfig } from '../config/config.ts';
 import type { RaftPosition } from '../p2p/log-position.ts';
 import type { PeerNetwork } from '../p2p/network.ts';
@@ -206,7 +206,7 @@ export class Replica {
   }
 
   /**
-   * The position that this node reports to other members for `CopyCheck`. The applied index serves as `Promises.index`,
+   * The position that this node reports to other members for `CopyCheck`. The applied index serves as `RaftPromises.index`,
    * because a node applies only entries that are committed and on its own disk.
    */
   get position(): RaftPosition {
@@ -237,7 +237,7 @@ export class Replica {
     validity?: ProposalValidity,
   ): Promise<readonly CommandResult[]> {
     for (const command of commands) {
-      const tooNew = refuseBelow(neededLevel(this.state, command), this.state);
+      const tooNew = refuseBelowLevel(neededLevel(this.state, command), this.state);
       if (tooNew !== null) return Promise.reject(new Rejection(tooNew.code, tooNew.message));
     }
     const propose = (admitted: readonly Command[]): Promise<readonly CommandResult[]> =>

@@ -6,7 +6,7 @@ import { FEATURES } from '../../../src/base/features.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { keysOf } from '../../../src/state/member.ts';
-import { refuseBelow } from '../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../cluster/member-inquiry.ts';
 import type { Member } from '../member/member.ts';
 import { dispatch, type KeyRequest } from '../p2p/dispatch-messages.ts';
@@ -52,7 +52,7 @@ export async function requestRotation(
 ): Promise<RotatedKey> {
   const { replica } = member;
   await replica.barrier();
-  const tooOld = refuseBelow(FEATURES.keyRotation, replica.state);
+  const tooOld = refuseBelowLevel(FEATURES.keyRotation, replica.state);
   if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
   await expectAllMembers(member, inquiry);
   throwIfRefused(await replica.propose(principal, [{ kind: 'rotateKey' }]));

@@ -23,7 +23,7 @@ const FORMAT_FILE = 'format.json';
  * The name of the folder in which a restore builds a data folder inside a volume. While it exists, the rest of the
  * volume is incomplete.
  */
-export const RESTORING = '.restoring';
+export const RESTORING_FOLDER = '.restoring';
 
 export interface FolderFormat {
   readonly version: number;
@@ -103,7 +103,7 @@ function noNode(path: string): Rejection {
  *   Fault `corrupt`, `diskFull`, `diskFailed`
  */
 export async function openDataFolder(path: string): Promise<DataFolder> {
-  if (existsSync(join(path, RESTORING)))
+  if (existsSync(join(path, RESTORING_FOLDER)))
     throw new Rejection('conflict', `a restore into ${path} has not finished: wait for it, or run it again`);
   const lock = await withFolderInError(path, () => lockFolder(path, 'node'));
   try {

@@ -4,7 +4,7 @@ import { BUILD_LABEL } from '../../../src/jobs/action-labels.ts';
 import { isFinalState } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { IdSet } from './id-walk.ts';
-import { termPrefix, TERMS } from './job-terms.ts';
+import { termPrefix, JOB_SEARCH_TERMS } from './job-terms.ts';
 import type { JobsAmong, StoredJobSearch } from './ports.ts';
 import { indexPrefix } from './state-index.ts';
 import { FINAL_JOB_PREFIX, TABLE_PREFIXES } from './state-keys.ts';
@@ -85,12 +85,12 @@ function propertiesOf({ group, parent, awaitedBy, schedule, label, queue }: JobL
 
 function termsOf({ shortId, name, label = {}, runner, queue }: JobListFilter): string[] {
   const terms: string[] = [];
-  if (shortId !== undefined) terms.push(TERMS.shortId(shortId));
-  if (name !== undefined) terms.push(TERMS.name(name));
+  if (shortId !== undefined) terms.push(JOB_SEARCH_TERMS.shortId(shortId));
+  if (name !== undefined) terms.push(JOB_SEARCH_TERMS.name(name));
   const labels = Object.entries(label).filter(([labelName]) => labelName !== BUILD_LABEL);
-  for (const [labelName, value] of labels.slice(0, LABELS_MAX)) terms.push(TERMS.label(labelName, value));
-  if (runner !== undefined) terms.push(TERMS.runner(runner));
-  if (queue === DEFAULT_NAME) terms.push(TERMS.defaultQueue);
+  for (const [labelName, value] of labels.slice(0, LABELS_MAX)) terms.push(JOB_SEARCH_TERMS.label(labelName, value));
+  if (runner !== undefined) terms.push(JOB_SEARCH_TERMS.runner(runner));
+  if (queue === DEFAULT_NAME) terms.push(JOB_SEARCH_TERMS.defaultQueue);
   return terms;
 }
 
@@ -103,8 +103,8 @@ function inProjects(patterns: readonly string[], withTerms: (finalJobs: IdSet) =
   const named: IdSet[] = [];
   const terms: IdSet[] = [];
   for (const pattern of patterns) {
-    if (pattern === DEFAULT_NAME) terms.push(ofTerm(TERMS.defaultProject));
-    else if (pattern.endsWith('/*')) terms.push(ofTerm(TERMS.belowProject(pattern.split('/').slice(0, -1))));
+    if (pattern === DEFAULT_NAME) terms.push(ofTerm(JOB_SEARCH_TERMS.defaultProject));
+    else if (pattern.endsWith('/*')) terms.push(ofTerm(JOB_SEARCH_TERMS.belowProject(pattern.split('/').slice(0, -1))));
     else if (pattern.endsWith('*')) return null;
     else named.push(ofProperty({ by: 'project', value: pattern }));
   }

@@ -18,7 +18,7 @@ export const TERM_ROWS = { gte: '#t', lt: '#u' } as const;
 const PROJECT_DEPTH = 4;
 
 /** The texts of the search terms, by the property that they index. */
-export const TERMS = {
+export const JOB_SEARCH_TERMS = {
   defaultProject: 'default project',
   defaultQueue: 'default queue',
   name: (name: string): string => `name ${name}`,
@@ -41,17 +41,18 @@ export function termKeysOf(job: FinalJob): string[] {
 }
 
 function termsOf({ id, spec, plan, past }: FinalJob): string[] {
-  const terms = [TERMS.shortId(id)];
-  if (plan.project === DEFAULT_NAME) terms.push(TERMS.defaultProject);
-  if (plan.queue === DEFAULT_NAME) terms.push(TERMS.defaultQueue);
-  if (spec.name !== undefined) terms.push(TERMS.name(spec.name));
+  const terms = [JOB_SEARCH_TERMS.shortId(id)];
+  if (plan.project === DEFAULT_NAME) terms.push(JOB_SEARCH_TERMS.defaultProject);
+  if (plan.queue === DEFAULT_NAME) terms.push(JOB_SEARCH_TERMS.defaultQueue);
+  if (spec.name !== undefined) terms.push(JOB_SEARCH_TERMS.name(spec.name));
   for (const [name, value] of Object.entries(spec.labels ?? {})) {
     // `BUILD_LABEL` needs no term, because it has rows in state-index.ts.
-    if (name !== BUILD_LABEL) terms.push(TERMS.label(name, value));
+    if (name !== BUILD_LABEL) terms.push(JOB_SEARCH_TERMS.label(name, value));
   }
   const runner = past.at(-1)?.runner;
-  if (runner !== undefined) terms.push(TERMS.runner(runner));
+  if (runner !== undefined) terms.push(JOB_SEARCH_TERMS.runner(runner));
   const ancestors = plan.project.split('/').slice(0, -1).slice(0, PROJECT_DEPTH);
-  for (let depth = 1; depth <= ancestors.length; depth += 1) terms.push(TERMS.belowProject(ancestors.slice(0, depth)));
+  for (let depth = 1; depth <= ancestors.length; depth += 1)
+    terms.push(JOB_SEARCH_TERMS.belowProject(ancestors.slice(0, depth)));
   return terms;
 }

@@ -179,7 +179,7 @@ export async function countRows(database: StateDatabase, range: Pick<RowRange, '
  * Returns the stored versions of jobs whose old index rows cannot be derived from these records. Only purged and
  * revived jobs leave such rows.
  */
-export async function readFormer(
+export async function readFormerJobs(
   database: StateDatabase,
   records: Iterable<StateRecord>,
 ): Promise<ReadonlyMap<string, Job>> {
@@ -201,7 +201,7 @@ export async function readFormer(
 /**
  * Adds the database operations for a record. A job that becomes final moves to the table of final jobs, and one that
  * is retried moves back.
- * @param formerJobs the result of `readFormer`
+ * @param formerJobs the result of `readFormerJobs`
  */
 export function addOperations(
   operations: StateOperation[],

@@ -23,7 +23,7 @@ import {
   type StateOperation,
   readApplied,
   readCompared,
-  readFormer,
+  readFormerJobs,
   readJobRows,
   readParts,
   readRows,
@@ -215,7 +215,7 @@ function createStateStore(
   }
 
   async function writeGroup(group: WriteGroup): Promise<void> {
-    const former = await readFormer(database, group.records.values());
+    const former = await readFormerJobs(database, group.records.values());
     const cluster = group.records.get(CLUSTER_KEY);
     if (cluster?.table === 'cluster') format = formatFor(cluster.value);
     const operations: StateOperation[] = [];

@@ -85,7 +85,7 @@ export class TermIndex {
 
   /**
    * Adds the term changes of these records, and the build's progress, to a batch.
-   * @param formerJobs the result of `readFormer`
+   * @param formerJobs the result of `readFormerJobs`
    */
   addOperations(
     operations: StateOperation[],

@@ -3,14 +3,14 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import { clusterImage, type MirroredRepository, mirroredImage } from '../../../src/content/images/image-name.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { fullImageName, imagesWantedBy } from '../../worker/index.ts';
-import type { TicketedBlob, Sealed, TicketKind, UploadOwner } from '../../worker/protocol/index.ts';
+import type { TicketedBlob, SealedTree, TicketKind, UploadOwner } from '../../worker/protocol/index.ts';
 import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
 /**
- * Builds the `Right.reason` strings. A reason names the part of a job's spec, such as its inputs or a cache, that
+ * Builds the `BlobReadRight.reason` strings. A reason names the part of a job's spec, such as its inputs or a cache, that
  * justifies reading a blob.
  */
-export const REASONS = {
+export const READ_REASONS = {
   inputs: (root: string): string => `inputs ${root}`,
   outputs: (job: string): string => `outputs ${job}`,
   cache: (project: string, key: string): string => `cache ${project} ${key}`,
@@ -26,14 +26,14 @@ export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): reado
     const pushed = clusterImage(name);
     const mirrored = mirroredImage(fullImageName(name));
     return [
-      ...(pushed === null ? [] : [REASONS.pushed(pushed.repository.name, pushed.reference)]),
-      ...(credentials === undefined ? [REASONS.mirrored(mirrored.repository, mirrored.reference)] : []),
+      ...(pushed === null ? [] : [READ_REASONS.pushed(pushed.repository.name, pushed.reference)]),
+      ...(credentials === undefined ? [READ_REASONS.mirrored(mirrored.repository, mirrored.reference)] : []),
     ];
   });
   return [
-    ...(rootDigest === undefined ? [] : [REASONS.inputs(rootDigest)]),
-    ...outputsOf.map(({ job }) => REASONS.outputs(job)),
-    ...caches.filter(({ mode }) => mode !== 'write').map(({ key }) => REASONS.cache(plan.project, key)),
+    ...(rootDigest === undefined ? [] : [READ_REASONS.inputs(rootDigest)]),
+    ...outputsOf.map(({ job }) => READ_REASONS.outputs(job)),
+    ...caches.filter(({ mode }) => mode !== 'write').map(({ key }) => READ_REASONS.cache(plan.project, key)),
     ...images,
   ];
 }
@@ -42,7 +42,7 @@ export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): reado
  * A worker's permission to read a blob. It is valid only while `reasonsOf` returns `reason` for one of the worker's
  * jobs.
  */
-export interface Right {
+export interface BlobReadRight {
   readonly kind: TicketKind;
   readonly reason: string;
 }
@@ -61,10 +61,10 @@ export class FileMacs {
   }
 
   /**
-   * Returns a ticket: a signed `Right` that lets this worker read this blob. The ticket names the blob itself, because
+   * Returns a ticket: a signed `BlobReadRight` that lets this worker read this blob. The ticket names the blob itself, because
    * the tag or cache key that led to it may point elsewhere by the time of the read.
    */
-  ticket(worker: NodeId, name: string, right: Right): string {
+  ticket(worker: NodeId, name: string, right: BlobReadRight): string {
     return this.#ticket(keyAt(this.#keys), worker, name, right);
   }
 
@@ -72,7 +72,7 @@ export class FileMacs {
    * Returns the rights in those tickets of a blob whose MAC is valid.
    * @param jobs the worker's jobs; a retired key stays valid while one of them was assigned before the key's retirement
    */
-  rightsIn(worker: NodeId, { name, tickets }: TicketedBlob, jobs: readonly LiveJob[]): readonly Right[] {
+  rightsIn(worker: NodeId, { name, tickets }: TicketedBlob, jobs: readonly LiveJob[]): readonly BlobReadRight[] {
     const keys = keysSince(this.#keys, Math.min(...jobs.map(({ current }) => current.assignedAt)));
     return tickets.flatMap((ticket) => {
       const [kind, , ...words] = ticket.split(' ');
@@ -85,16 +85,16 @@ export class FileMacs {
     return new Uint8Array(this.#mac(keyAt(this.#keys, current.assignedAt), 'receipts', id, current.attempt, kind));
   }
 
-  seal({ id, current }: LiveJob, kind: UploadOwner['kind'], { root, bytes }: Omit<Sealed, 'seal'>): string {
+  seal({ id, current }: LiveJob, kind: UploadOwner['kind'], { root, bytes }: Omit<SealedTree, 'seal'>): string {
     const key = keyAt(this.#keys, current.assignedAt);
     return this.#mac(key, 'seal', id, current.attempt, kind, root, bytes).toString('base64url');
   }
 
-  isSealed(job: LiveJob, kind: UploadOwner['kind'], sealed: Sealed): boolean {
+  isSealed(job: LiveJob, kind: UploadOwner['kind'], sealed: SealedTree): boolean {
     return isSame(sealed.seal, this.seal(job, kind, sealed));
   }
 
-  #ticket(key: Uint8Array, worker: NodeId, name: string, { kind, reason }: Right): string {
+  #ticket(key: Uint8Array, worker: NodeId, name: string, { kind, reason }: BlobReadRight): string {
     return `${kind} ${this.#mac(key, 'ticket', worker, name, kind, reason).toString('base64url')} ${reason}`;
   }
 

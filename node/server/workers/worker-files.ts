@@ -3,16 +3,16 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseDuration } from '../../../src/base/units.ts';
-import { formatDigest, formatName, parseFileName, parseName } from '../../../src/content/cas/digest.ts';
+import { formatDigest, formatName, parseFileBlobName, parseName } from '../../../src/content/cas/digest.ts';
 import { CACHE_TTL } from '../../../src/content/content-name.ts';
 import { type OciManifest, parseManifest } from '../../../src/content/images/manifest.ts';
 import { repositoryOf } from '../../../src/content/images/repository.ts';
-import { type JobCache, UNNAMED_MS } from '../../../src/jobs/caches.ts';
+import { type JobCache, UNNAMED_CACHE_KEPT_MS } from '../../../src/jobs/caches.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import {
   type AddressedBlob,
-  BATCH,
+  WORKER_BATCH_LIMITS,
   type BlobPart,
   type BlobStore,
   type CheckedTree,
@@ -31,12 +31,12 @@ import type {
   FileCallRequest,
   TicketedBlob,
   readRequest,
-  Sealed,
+  SealedTree,
   UploadOwner,
   WriteAnswer,
   writeQuery,
 } from '../../worker/protocol/index.ts';
-import { type FileMacs, REASONS, reasonsOf, type Right } from './file-rights.ts';
+import { type FileMacs, READ_REASONS, reasonsOf, type BlobReadRight } from './file-rights.ts';
 
 export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'images' | 'mirror'> {
   /** The jobs that are assigned to a worker or run on it, according to this replica. */
@@ -104,13 +104,17 @@ export class WorkerFiles {
   ): Promise<WriteAnswer> {
     const { blobs } = this.#dependencies;
     const { job, added, limit, put } = await this.#termsOf(worker, owner);
-    const terms = { ...put, maxBytes: limit - added.bytes, root: root === undefined ? undefined : parseFileName(root) };
+    const terms = {
+      ...put,
+      maxBytes: limit - added.bytes,
+      root: root === undefined ? undefined : parseFileBlobName(root),
+    };
     let arrived = 0;
     let charged = 0;
     // Charge bytes as they arrive, so that concurrent requests cannot exceed the limit together.
     const count = (bytes: Uint8Array): Uint8Array => {
       arrived += bytes.length;
-      if ((added.bytes += bytes.length) > limit + BATCH.bytes) throw tooLargeForNode();
+      if ((added.bytes += bytes.length) > limit + WORKER_BATCH_LIMITS.bytes) throw tooLargeForNode();
       return bytes;
     };
     const counting = async function* (source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
@@ -124,7 +128,7 @@ export class WorkerFiles {
       return { receipt, ...(tree !== null && { sealed: this.#seal(job, owner.kind, tree) }) };
     } catch (error) {
       // Charge up to one batch even on failure, because some of its blobs may have been stored.
-      charged = Math.min(arrived, BATCH.bytes);
+      charged = Math.min(arrived, WORKER_BATCH_LIMITS.bytes);
       throw error;
     } finally {
       added.bytes += charged - arrived;
@@ -163,7 +167,7 @@ export class WorkerFiles {
     const put = {
       key: this.#dependencies.macs.receiptKey(job, kind),
       project: plan.project,
-      keepUntil: isCache ? Date.now() + UNNAMED_MS : keepOutputsUntil(job, Date.now()),
+      keepUntil: isCache ? Date.now() + UNNAMED_CACHE_KEPT_MS : keepOutputsUntil(job, Date.now()),
       acknowledge: isCache || shared === undefined ? 'durable' : 'written',
     } as const;
     return { job, owner, added, limit: this.#treeBytes * (isCache ? (spec.caches?.length ?? 0) : 1), put };
@@ -175,7 +179,7 @@ export class WorkerFiles {
     placement: async () => ({ value: await this.#dependencies.blobs.placement() }),
 
     findOutputs: async (worker, { job: id }) => {
-      const reason = await this.#requireReason(worker, REASONS.outputs(id));
+      const reason = await this.#requireReason(worker, READ_REASONS.outputs(id));
       const job = await this.#dependencies.findJob(id as JobId);
       const rootDigest = job?.past.at(-1)?.outputs?.rootDigest ?? null;
       const tickets = rootDigest === null ? [] : [this.#ticket(worker, rootDigest, { kind: 'tree', reason })];
@@ -188,7 +192,7 @@ export class WorkerFiles {
       await this.#requireCache(worker, project, fits);
       const value = await this.#dependencies.caches.find(project, { name, fallbacks });
       if (value?.content !== 'tree') return { value };
-      const right = { kind: 'tree', reason: REASONS.cache(project, name) } as const;
+      const right = { kind: 'tree', reason: READ_REASONS.cache(project, name) } as const;
       return { value, tickets: [this.#ticket(worker, value.digest, right)] };
     },
 
@@ -216,11 +220,11 @@ export class WorkerFiles {
       const { blobs, macs } = this.#dependencies;
       const job = await this.#requireWriter(worker, owner);
       // Only a cache may reuse the blobs of a stored tree, because they may expire sooner than outputs must.
-      const mayBeKnown = ({ kind }: Right): boolean => kind === 'tree' && owner.kind === 'cache';
+      const mayBeKnown = ({ kind }: BlobReadRight): boolean => kind === 'tree' && owner.kind === 'cache';
       if (stored !== null) await this.#rightTo(worker, stored, mayBeKnown);
       const checked = await blobs.checkTree({
-        root: parseFileName(root),
-        stored: stored === null ? null : parseFileName(stored.name),
+        root: parseFileBlobName(root),
+        stored: stored === null ? null : parseFileBlobName(stored.name),
         key: macs.receiptKey(job, owner.kind),
         receipt,
         path,
@@ -229,7 +233,7 @@ export class WorkerFiles {
     },
 
     findImage: async (worker, { repository, reference }) => {
-      const reason = await this.#requireReason(worker, REASONS.pushed(repository, reference));
+      const reason = await this.#requireReason(worker, READ_REASONS.pushed(repository, reference));
       const found = await this.#dependencies.images.find(repositoryOf(repository), reference);
       const manifest = found.manifest === null ? null : formatName(found.manifest);
       const tickets = manifest === null ? [] : [this.#ticket(worker, manifest, { kind: 'manifest', reason })];
@@ -250,9 +254,9 @@ export class WorkerFiles {
     hasMirror: async (_worker, { registry }) => ({ value: await this.#dependencies.mirror.has(registry) }),
 
     mirrorManifest: async (worker, { repository, reference, blob }) => {
-      const isHere = ({ kind, reason }: Right): boolean =>
-        kind === 'manifest' && reason.startsWith(REASONS.mirrored(repository, ''));
-      const named = { kind: 'manifest', reason: REASONS.mirrored(repository, reference) } as const;
+      const isHere = ({ kind, reason }: BlobReadRight): boolean =>
+        kind === 'manifest' && reason.startsWith(READ_REASONS.mirrored(repository, ''));
+      const named = { kind: 'manifest', reason: READ_REASONS.mirrored(repository, reference) } as const;
       const listed = blob?.name === reference ? this.#rightsIn(worker, blob) : [];
       const rights = await this.#currentRights(worker, [named, ...listed.filter(isHere)]);
       const { name, ...found } = await this.#dependencies.mirror.manifest(repository, reference);
@@ -260,20 +264,20 @@ export class WorkerFiles {
     },
 
     mirrorBlob: async (worker, { repository, blob }) => {
-      await this.#rightTo(worker, blob, ({ reason }) => reason.startsWith(REASONS.mirrored(repository, '')));
+      await this.#rightTo(worker, blob, ({ reason }) => reason.startsWith(READ_REASONS.mirrored(repository, '')));
       await this.#dependencies.mirror.provide(repository, 'blob', parseName(blob.name));
       return { value: null };
     },
   };
 
-  #seal(job: LiveJob, kind: UploadOwner['kind'], { root, bytes }: CheckedTree): Sealed {
+  #seal(job: LiveJob, kind: UploadOwner['kind'], { root, bytes }: CheckedTree): SealedTree {
     const tree = { root: formatName(root), bytes };
     return { ...tree, seal: this.#dependencies.macs.seal(job, kind, tree) };
   }
 
   #manifest(
     worker: NodeId,
-    rights: readonly Right[],
+    rights: readonly BlobReadRight[],
     { name, bytes, manifest }: { readonly name: string; readonly bytes: Uint8Array; readonly manifest: OciManifest },
   ): FileAnswer<'readManifest'> & FileAnswer<'mirrorManifest'> {
     const [kind, parts] =
@@ -287,16 +291,16 @@ export class WorkerFiles {
     return { value: { name, base64: Buffer.from(bytes).toString('base64') }, tickets };
   }
 
-  #ticket(worker: NodeId, name: string, right: Right): readonly [string, string] {
+  #ticket(worker: NodeId, name: string, right: BlobReadRight): readonly [string, string] {
     return [name, this.#dependencies.macs.ticket(worker, name, right)];
   }
 
-  #rightsIn(worker: NodeId, blob: TicketedBlob): readonly Right[] {
+  #rightsIn(worker: NodeId, blob: TicketedBlob): readonly BlobReadRight[] {
     const { macs, jobsOf } = this.#dependencies;
     return macs.rightsIn(worker, blob, jobsOf(worker));
   }
 
-  async #rightTo(worker: NodeId, blob: TicketedBlob, fits: (right: Right) => boolean): Promise<Right> {
+  async #rightTo(worker: NodeId, blob: TicketedBlob, fits: (right: BlobReadRight) => boolean): Promise<BlobReadRight> {
     return (await this.#rightsTo(worker, blob, fits))[0];
   }
 
@@ -304,9 +308,9 @@ export class WorkerFiles {
   #rightsTo(
     worker: NodeId,
     blob: TicketedBlob,
-    fits: (right: Right) => boolean,
-  ): Promise<readonly [Right, ...Right[]]> {
-    const inputs = { kind: 'tree', reason: REASONS.inputs(blob.name) } as const;
+    fits: (right: BlobReadRight) => boolean,
+  ): Promise<readonly [BlobReadRight, ...BlobReadRight[]]> {
+    const inputs = { kind: 'tree', reason: READ_REASONS.inputs(blob.name) } as const;
     return this.#currentRights(worker, [inputs, ...this.#rightsIn(worker, blob)].filter(fits));
   }
 
@@ -316,7 +320,10 @@ export class WorkerFiles {
   }
 
   /** Keeps the rights that one of the worker's current jobs justifies. Throws if none remains. */
-  #currentRights(worker: NodeId, rights: readonly Right[]): Promise<readonly [Right, ...Right[]]> {
+  #currentRights(
+    worker: NodeId,
+    rights: readonly BlobReadRight[],
+  ): Promise<readonly [BlobReadRight, ...BlobReadRight[]]> {
     return this.#find(worker, (jobs) => {
       const reasons = new Set(jobs.flatMap(reasonsOf));
       const [first, ...others] = rights.filter(({ reason }) => reasons.has(reason));

@@ -11,7 +11,7 @@ import type { JobFiles } from '../files/job-files.ts';
 import { PlannedEnd } from './planned-end.ts';
 import { Reports } from './reports.ts';
 import { StartQueue } from './start-queue.ts';
-import { isToStop, Starter, type StarterDependencies, type StarterOptions } from './starter.ts';
+import { shouldStopAttempt, Starter, type StarterDependencies, type StarterOptions } from './starter.ts';
 
 export interface LifecycleDependencies
   extends
@@ -88,7 +88,7 @@ export class AttemptLifecycle {
     const { self, runner } = this.#dependencies;
     if (job.state !== 'assigned' && job.state !== 'running') return this.#unassigned(job, before);
     if (job.current.runner !== self || job.current.incarnation !== runner.incarnation()) return;
-    if (isToStop(job)) return this.#cancel(job);
+    if (shouldStopAttempt(job)) return this.#cancel(job);
     if (job.state === 'assigned' && !this.#awaitsReconcile(job)) this.#startQueue.assigned(job);
   }
 
@@ -232,8 +232,8 @@ export class AttemptLifecycle {
       const name = attemptName(attemptOf(job));
       wanted.add(name);
       if (heldHere.has(name)) this.#startQueue.found(job, 'held');
-      else if (!isToStop(job) && runner.hasLease()) this.#startQueue.found(job, 'notHeld');
-      if (isToStop(job)) this.#cancel(job);
+      else if (!shouldStopAttempt(job) && runner.hasLease()) this.#startQueue.found(job, 'notHeld');
+      if (shouldStopAttempt(job)) this.#cancel(job);
     }
     for (const attempt of held) {
       if (!wanted.has(attemptName(attempt)) && !this.#storing.has(attemptName(attempt)))

@@ -6,7 +6,7 @@ import type { LiveJob } from '../../../src/jobs/job.ts';
 import { isLive } from '../../../src/state/index.ts';
 import { Backoff } from '../../../src/base/backoff.ts';
 import { type Assignments, attemptOf, type ReportSink } from '../control/control.ts';
-import { isToStop } from './starter.ts';
+import { shouldStopAttempt } from './starter.ts';
 
 /**
  * An attempt that waits longer than this for its predecessor is handed back to the queue: another runner may have
@@ -129,7 +129,8 @@ export class StartQueue {
     const job = this.#dependencies.assignments.job(attempt.job);
     // The predecessor has ended, but the runner process did not start the attempt, which had waited for too long or was
     // dropped with a broken connection. So the attempt is begun here.
-    if (this.#started.has(attemptName(attempt)) && job?.state === 'assigned' && !isToStop(job)) return this.#begin(job);
+    if (this.#started.has(attemptName(attempt)) && job?.state === 'assigned' && !shouldStopAttempt(job))
+      return this.#begin(job);
     const waiting = this.#waiting.get(attempt.job);
     if (waiting?.since !== null) return;
     this.#remove(attempt.job);

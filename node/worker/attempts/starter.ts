@@ -207,7 +207,7 @@ export class Starter {
     return (
       now?.state === 'assigned' &&
       now.current.attempt === current.attempt &&
-      !isToStop(now) &&
+      !shouldStopAttempt(now) &&
       current.incarnation === this.#options.incarnation()
     );
   }
@@ -221,7 +221,7 @@ export class Starter {
 }
 
 /** Whether the cluster wants the attempt stopped, because its job is cancelled or preempted. */
-export function isToStop({ cancel, preempt }: LiveJob): boolean {
+export function shouldStopAttempt({ cancel, preempt }: LiveJob): boolean {
   return cancel !== null || preempt !== undefined;
 }
 

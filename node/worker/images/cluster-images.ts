@@ -12,7 +12,7 @@ import {
 } from '../../../src/content/images/image-name.ts';
 import {
   type ImageIndex,
-  isForeign,
+  isForeignLayer,
   type ImageManifest,
   type OciManifest,
   parseManifest,
@@ -131,7 +131,7 @@ export class ClusterImages {
     const image = await this.#forThisMachine(read, name);
     const { config, layers } = image.manifest;
     const fetches = new Semaphore(CONCURRENT_FETCHES);
-    const parts = new Set([config, ...layers.filter((layer) => !isForeign(layer))].map(({ digest }) => digest));
+    const parts = new Set([config, ...layers.filter((layer) => !isForeignLayer(layer))].map(({ digest }) => digest));
     await Promise.all([...parts].map((part) => fetches.run(() => mirror.provide(repository, 'blob', parseName(part)))));
     return image;
   }

@@ -2,7 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BlobName, type Digest, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../src/content/cas/directory.ts';
-import { type Descriptor, type ImageManifest, isForeign, mediaTypeOf } from '../../../src/content/images/manifest.ts';
+import {
+  type Descriptor,
+  type ImageManifest,
+  isForeignLayer,
+  mediaTypeOf,
+} from '../../../src/content/images/manifest.ts';
 import type { BlobStore, JobTreeStore, TreePart } from '../../blobs/index.ts';
 import { digester } from '../../blobs/bytes/index.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
@@ -97,7 +102,7 @@ function withOciType<Part extends Descriptor>(part: Part): Part {
  * have URLs.
  */
 async function storedLayers(blobs: LayoutBlobs, { layers }: ImageManifest): Promise<readonly Descriptor[]> {
-  const optional = layers.filter(isForeign);
+  const optional = layers.filter(isForeignLayer);
   if (optional.length === 0) return layers;
   const missing = (await blobs.missing(optional.map(({ digest }) => parseName(digest)))).map(formatName);
   return layers.filter(({ digest }) => !missing.includes(digest));

@@ -13,7 +13,7 @@ import {
 } from './image-calls.ts';
 import { fullImageName, type ImageEngine, nameInRegistry } from './image-engine.ts';
 import { imageFrom, layersOf } from './inspected-image.ts';
-import { LeftoverLayers, LOADING } from './leftover-layers.ts';
+import { LeftoverLayers, LOADING_IMAGE_NAME } from './leftover-layers.ts';
 
 /** The names of podman's storage and run root within the folder for images. */
 const STORAGE = 'storage';
@@ -78,14 +78,14 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
     async load(name, folder, signal) {
       // Before version 5, podman names the image after the path, which must not contain a colon in any version. So the
       // folder gets a fixed name, and is passed as a relative path.
-      const path = join(dirname(folder), LOADING);
+      const path = join(dirname(folder), LOADING_IMAGE_NAME);
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
       await leftoverLayers.runPull(async () => {
-        const id = (await call(['pull', '--quiet', `oci:${LOADING}:${name}`], limits)).trim();
+        const id = (await call(['pull', '--quiet', `oci:${LOADING_IMAGE_NAME}:${name}`], limits)).trim();
         await call(['tag', id, name]);
         // From podman 5 on, the image does not have this name, so a failure is ignored.
-        await call(['untag', id, `localhost/${LOADING}`]).catch(() => undefined);
+        await call(['untag', id, `localhost/${LOADING_IMAGE_NAME}`]).catch(() => undefined);
       });
     },
     remove: async (id) => void (await call(['image', 'rm', '--force', id])),

@@ -7,8 +7,8 @@ import type { ImageEngineCall } from './image-calls.ts';
 
 const NAME = 'quorate-left';
 /** The path, and so the name, of an image while it is loaded from a folder. */
-export const LOADING = 'quorate-loading';
-const UNFINISHED = [NAME, LOADING].map((name) => `localhost/${name}:latest`);
+export const LOADING_IMAGE_NAME = 'quorate-loading';
+const UNFINISHED = [NAME, LOADING_IMAGE_NAME].map((name) => `localhost/${name}:latest`);
 
 interface Layer {
   readonly id: string;

@@ -13,7 +13,7 @@ const BACKOFF_RESET_MS = 10 * 60_000;
 const TIMEOUT_MS = 30_000;
 
 /** The job that checks a machine. It runs Node itself, the one program that exists on every machine of a cluster. */
-export const CHECK = { command: [process.execPath, '--version'] };
+export const MACHINE_CHECK_SPEC = { command: [process.execPath, '--version'] };
 
 export interface MachineCheckDependencies {
   readonly assignments: Pick<Assignments, 'pauseReason'>;
@@ -109,7 +109,7 @@ export class MachineCheck {
     this.#checks.add(job);
     try {
       const how = { timeoutMs: TIMEOUT_MS, idleTimeoutMs: null, ...this.#options.enclosure };
-      this.#dependencies.supervisor.start({ job, attempt: 1, incarnation, spec: CHECK, env: {}, ...how });
+      this.#dependencies.supervisor.start({ job, attempt: 1, incarnation, spec: MACHINE_CHECK_SPEC, env: {}, ...how });
     } catch (err) {
       this.#checks.delete(job);
       this.#dependencies.logger.info({ err }, 'this machine could not be checked yet');

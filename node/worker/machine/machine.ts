@@ -5,7 +5,7 @@ import { platformName, RUNNER_LABEL } from '../../../src/resources/constraint.ts
 import { type Device, deviceAmounts, deviceLabels } from '../../../src/resources/devices.ts';
 import { mapAmounts, type Resources, toMilli } from '../../../src/resources/resources.ts';
 import { divideDisk } from '../../../src/resources/worker-reserve.ts';
-import { AMPLE } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE } from '../../platform/fs/disk-room.ts';
 import type { Address } from '../../platform/net/address.ts';
 import { DEFAULT_RUNNER_OPTIONS, readProcessLimits, type RunnerOptions } from '../../runner/index.ts';
 
@@ -89,7 +89,7 @@ export function workerDisk(
   const parts = divideDisk(Math.min(freeBytes, diskLimitBytes ?? Infinity));
   const { disk, kept } = DEFAULT_RUNNER_OPTIONS;
   // The free space that the runner requires is lowered on a small disk, so that the machine does not count as faulty.
-  const neededBytes = Math.max(disk.low.bytes, Math.min(AMPLE.bytes, parts.jobsBytes / 2));
+  const neededBytes = Math.max(disk.low.bytes, Math.min(AMPLE_FREE_SPACE.bytes, parts.jobsBytes / 2));
   const cacheBytes = Math.min(
     blobSpaceBytes ?? parts.cacheBytes,
     diskLimitBytes === null ? Infinity : parts.cacheBytes,
@@ -99,7 +99,7 @@ export function workerDisk(
     cacheBytes,
     inputsBytes: diskLimitBytes === null ? Infinity : parts.jobsBytes + parts.cacheBytes,
     runner: {
-      disk: { ...disk, needed: { ...AMPLE, bytes: neededBytes } },
+      disk: { ...disk, needed: { ...AMPLE_FREE_SPACE, bytes: neededBytes } },
       diskLimit: diskLimitBytes === null ? null : { bytes: diskLimitBytes, dataDir, scratch: SCRATCH_FOLDERS },
       kept: { ...kept, bytes: WORKER_KEPT_LOG_BYTES },
     },

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type ContentName, contentName } from '../../../src/content/content-name.ts';
-import { BATCH, type BlobPlacement, type ProofStep } from '../../blobs/index.ts';
+import { WORKER_BATCH_LIMITS, type BlobPlacement, type ProofStep } from '../../blobs/index.ts';
 import { count, defineCall, type ReceivedPart } from '../../platform/messages/declarations.ts';
 
 /** The requests of a worker for files and images. Each is a POST to `FILES_PATH/NAME`. */
@@ -9,7 +9,7 @@ export const FILES_PATH = '/v1/workers/files';
 /** The maximum number of tickets for one blob: several jobs of a worker may need it for different reasons. */
 export const TICKETS_MAX = 8;
 /** The maximum number of `ProofStep`s in one request. */
-export const STEPS_MAX = 8 * BATCH.blobs;
+export const STEPS_MAX = 8 * WORKER_BATCH_LIMITS.blobs;
 /** The requests that one worker may have in progress at a member. */
 export const REQUESTS_MAX = 32;
 
@@ -42,7 +42,7 @@ function isStep(step: unknown): boolean {
 export const readRequest = z.object({
   root: held,
   steps: listOf<ProofStep>(isStep, 0, STEPS_MAX),
-  wanted: listOf<number>(Number.isInteger, 1, BATCH.blobs),
+  wanted: listOf<number>(Number.isInteger, 1, WORKER_BATCH_LIMITS.blobs),
   offset: count,
   /** `ahead` and `direct` are as in `ProvenRead`. Versions before 0.5 ignore them. */
   ahead: z.literal(true).optional(),
@@ -60,11 +60,11 @@ export const writeQuery = uploadOwner.extend({ root: text.optional() });
 
 /** A tree that a member has checked. The _seal_ is the member's proof that the whole tree is stored. */
 const sealed = z.object({ root: text, bytes: count, seal: text });
-export type Sealed = z.output<typeof sealed>;
+export type SealedTree = z.output<typeof sealed>;
 
 export interface WriteAnswer {
   readonly receipt: string;
-  readonly sealed?: Sealed;
+  readonly sealed?: SealedTree;
 }
 
 const manifest = z.object({ name: text, base64: z.string() });

@@ -11,7 +11,7 @@ export {
   locateRequest,
   readRequest,
   REQUESTS_MAX,
-  type Sealed,
+  type SealedTree,
   type TicketKind,
   uploadOwner,
   type UploadOwner,

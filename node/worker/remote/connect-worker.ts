@@ -7,7 +7,7 @@ import * as core from '../protocol/core.ts';
 import type { MemberAddresses } from './link/member-addresses.ts';
 import { MemberSession, type SessionOptions } from './link/member-session.ts';
 import { RemoteAssignments } from './remote-assignments.ts';
-import { RemoteReports, type WorkerLimits } from './remote-reports.ts';
+import { RemoteReports, type WorkerLifetime } from './remote-reports.ts';
 
 /** The parts of `Control` that concern jobs. They need neither a runner process nor a folder. */
 export interface ConnectedWorker {
@@ -26,7 +26,7 @@ export interface ConnectedWorker {
  */
 export async function connectWorker(
   dependencies: { readonly addresses: MemberAddresses; readonly logger: Logger },
-  options: SessionOptions & WorkerLimits,
+  options: SessionOptions & WorkerLifetime,
   signal?: AbortSignal,
 ): Promise<ConnectedWorker> {
   const session: MemberSession = new MemberSession({ ...dependencies, index: () => assignments.index }, options);

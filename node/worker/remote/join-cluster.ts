@@ -10,7 +10,7 @@ import { withPlace } from '../protocol/places.ts';
 import { type ConnectedWorker, connectWorker } from './connect-worker.ts';
 import { admit } from './link/admit.ts';
 import type { MemberAddresses } from './link/member-addresses.ts';
-import type { WorkerLimits } from './remote-reports.ts';
+import type { WorkerLifetime } from './remote-reports.ts';
 import type { WorkerFolder } from './worker-folder.ts';
 
 export interface WorkerJoinDependencies {
@@ -19,7 +19,7 @@ export interface WorkerJoinDependencies {
   readonly logger: Logger;
 }
 
-export interface JoinOptions extends WorkerLimits {
+export interface JoinOptions extends WorkerLifetime {
   /** The token of a pool, or null if only the stored credential can be used. */
   readonly poolToken: string | null;
   readonly name: string;

@@ -7,7 +7,7 @@ import * as core from '../protocol/core.ts';
 import type { MemberSession } from './link/member-session.ts';
 
 /** The limits on a worker's lifetime and its lease, sent when it registers. */
-export interface WorkerLimits {
+export interface WorkerLifetime {
   /** Returns the time until the worker ends its jobs. Absent if that is not known. */
   readonly remainingMs?: (() => number) | undefined;
   /** The number of attempts after which the cluster drains the worker. Absent if there is no limit. */
@@ -22,14 +22,14 @@ const FINAL_REFUSALS: ReadonlySet<string> = new Set(['forbidden', 'tooLarge', 'i
 /** Sends the reports of a worker to whichever member it is connected to. */
 export class RemoteReports implements ReportSink {
   readonly #link: Pick<MemberSession, 'connection'>;
-  readonly #limits: WorkerLimits;
+  readonly #limits: WorkerLifetime;
   readonly #refused = Promise.withResolvers<Rejection>();
   /** The registrations in progress. A stop or leave must not overtake one, which would undo it. */
   #registering: Promise<unknown> = Promise.resolve();
   #registered: Incarnation | null = null;
   #jobs: 'wanted' | 'unwanted' = 'wanted';
 
-  constructor(link: Pick<MemberSession, 'connection'>, limits: WorkerLimits) {
+  constructor(link: Pick<MemberSession, 'connection'>, limits: WorkerLifetime) {
     this.#link = link;
     this.#limits = limits;
   }

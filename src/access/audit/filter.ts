@@ -1,5 +1,5 @@
 import { endsId, isUuidEnd } from '../../base/object-names.ts';
-import { isLaterLine } from '../../base/ids.ts';
+import { isLaterBatchLine } from '../../base/ids.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { type AuditEntry, type AuditKind, canonicalKind } from './entry.ts';
 
@@ -39,5 +39,5 @@ function concerns({ objects, through }: AuditEntry, object: string): boolean {
   if (objects.some((one) => endsId(one, object))) return true;
   const [first = ''] = objects;
   const id = isUuidEnd(object) ? first.slice(0, -object.length) + object : object;
-  return through !== null && id <= through && isLaterLine(first, id);
+  return through !== null && id <= through && isLaterBatchLine(first, id);
 }

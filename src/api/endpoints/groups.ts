@@ -7,7 +7,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { formatDuration } from '../../base/units.ts';
 import type { Group } from '../../jobs/group.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
-import { type ClusterState, type RecordListing, matchesId, withSimilarId } from '../../state/index.ts';
+import { type ClusterState, type RecordListing, matchesId, narrowToSimilarId } from '../../state/index.ts';
 import {
   consistency,
   durationMs,
@@ -95,7 +95,7 @@ export function groupListing(
     by,
     sees,
     project: undefined,
-    narrowings: [search === undefined ? undefined : [...withSimilarId(by, search), by.name.of(search)]],
+    narrowings: [search === undefined ? undefined : [...narrowToSimilarId(by, search), by.name.of(search)]],
     matches: ({ id, name }) => search === undefined || name === search || matchesId(id, search),
     before: ({ id }) => cursor === undefined || id < cursor,
   };

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { readBy } from '../../base/fields.ts';
+import { stringParsedBy } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import {
@@ -32,7 +32,7 @@ const ownSpace = space
     'The kind of name. Changing a `cache` also needs the scope `jobs:write`. In a full store, a `cache` can be deleted, and so can a name in `pipeline` that equals its digest.',
   );
 /** The HTTP API serves only SHA-256 blobs. */
-const blob = readBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'));
+const blob = stringParsedBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'));
 
 /** Names are in the query and not in the path: they may contain any text, such as `..`, which clients would resolve. */
 const nameQuery = z.strictObject({ space: ownSpace, project, name: contentName });

@@ -150,7 +150,7 @@ export function toSettings({
 }
 
 /** The settings that a new schedule gets for the fields that its request omits. */
-export const DEFAULT_SETTINGS = {
+export const DEFAULT_SCHEDULE_SETTINGS = {
   timeZone: DEFAULT_TIME_ZONE,
   overlap: 'skip',
   catchUpMs: DEFAULT_CATCH_UP_MS,

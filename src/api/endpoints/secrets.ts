@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { secretKey, secretName, secretValue } from '../../access/secret.ts';
 import { Rejection } from '../../base/errors.ts';
 import { identifier } from '../../base/fields.ts';
-import { ALL } from '../../state/index.ts';
+import { SINGLE_TERM } from '../../state/index.ts';
 import { consistency, pageSchema, projectField as project } from '../fields/fields.ts';
 import { secretView, toSecretView } from '../views/secret-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
@@ -18,7 +18,7 @@ export const listSecrets = endpoint({
   responses: { 200: { description: 'The secrets, without their values.', schema: pageSchema(secretView) } },
   answer({ secrets }, { query }, { sees }) {
     const wanted = secrets.by.ordinary
-      .of(ALL)
+      .of(SINGLE_TERM)
       .from()
       .filter(({ project: own }) => sees(own) && (query.project === undefined || own === query.project))
       .toArray();

@@ -4,7 +4,7 @@ import { type ClusterState, oldestQueued, queueSettingsOf } from '../../state/in
 import { count, time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { toTime } from './job-view.ts';
-import { CONDITIONS, runnerSummary, type RunnerSummary, toRunnerSummary } from './runner-summary.ts';
+import { RUNNER_CONDITIONS, runnerSummary, type RunnerSummary, toRunnerSummary } from './runner-summary.ts';
 
 /** The maximum length of the lists in the view. */
 const EXAMPLES = 8;
@@ -21,7 +21,7 @@ export const loadView = z.object({
     .describe(`The paused queues with the most queued jobs, at most ${EXAMPLES}.`),
   runners: z
     .object({
-      counts: z.record(z.enum(CONDITIONS), count),
+      counts: z.record(z.enum(RUNNER_CONDITIONS), count),
       cpu: z.number().describe('The number of processors of the runners that are not lost.'),
       busiest: z
         .array(runnerSummary)

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { allows, allowsIn, isAmong, type Rights } from '../../access/grants.ts';
+import { allows, allowsIn, matchesAnyName, type Rights } from '../../access/grants.ts';
 import { type PoolMachine, MACHINE_STATES } from '../../pools/machine.ts';
 import { machineAgeMs, DRIVER_KINDS, indexOfPool, type Pool, PROBLEM_KINDS } from '../../pools/pool.ts';
 import { currentPoolProblem } from '../../pools/problem.ts';
@@ -119,7 +119,10 @@ function visibleOf(rights: Rights, projects: readonly string[]): string[] {
   if (allows(rights.scopes, 'jobs:read')) return [...projects];
   const own = (rights.grants ?? []).flatMap((grant) => (grant.scopes.includes('jobs:read') ? grant.projects : []));
   return [
-    ...new Set([...projects.filter((name) => isAmong(own, name)), ...own.filter((name) => isAmong(projects, name))]),
+    ...new Set([
+      ...projects.filter((name) => matchesAnyName(own, name)),
+      ...own.filter((name) => matchesAnyName(projects, name)),
+    ]),
   ];
 }
 

@@ -5,8 +5,8 @@ import { count } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { runnerName } from '../../base/object-names.ts';
 
-export const CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
-export type RunnerCondition = (typeof CONDITIONS)[number];
+export const RUNNER_CONDITIONS = ['busy', 'idle', 'draining', 'stopped', 'paused', 'lost'] as const;
+export type RunnerCondition = (typeof RUNNER_CONDITIONS)[number];
 
 export const runnerSummary = z.object({
   id: z.string(),
@@ -16,7 +16,7 @@ export const runnerSummary = z.object({
     .describe('The name of the runner, or null if it has none. For a member, this is its label `host`.'),
   pool: z.string().nullable().describe('The label `pool` of the runner, or null if it has none.'),
   condition: z
-    .enum(CONDITIONS)
+    .enum(RUNNER_CONDITIONS)
     .describe(
       'The condition of the runner; if several apply, the last in this list. Only `busy` and `idle` runners get jobs.',
     ),

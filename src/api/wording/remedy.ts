@@ -1,4 +1,4 @@
-import { DEVICE_SET_UP, NOT_EXPOSED, WITHOUT_LEFTOVERS } from '../../resources/devices.ts';
+import { DEVICE_SET_UP, NOT_EXPOSED_CONSTRAINT, WITHOUT_LEFTOVERS } from '../../resources/devices.ts';
 import type { ExplanationView } from '../views/views.ts';
 import { isolationIn, isTooOld, nameAmount, nameRequirement } from './describe-obstacles.ts';
 import { formatCommand } from './format.ts';
@@ -98,7 +98,7 @@ function adviceForRunners({ kind, obstacles }: RunnerLack): string {
     return `remove the apps and files of the other project from the device, as in ${DEVICE_SET_UP}`;
   if (kind === 'busy') return 'wait until running jobs end, or add a machine';
   if (obstacles.some(isTooOld)) return 'upgrade the workers (docs/operations/upgrading.md)';
-  if (obstacles.some((other) => other.kind === 'constraint' && other.constraint === NOT_EXPOSED))
+  if (obstacles.some((other) => other.kind === 'constraint' && other.constraint === NOT_EXPOSED_CONSTRAINT))
     return `connect the Android devices as in ${DEVICE_SET_UP}: isolated jobs get none while other jobs could reach them`;
   if (kind === 'unsuitable' && obstacles.length > 1) return 'add a machine that has all of these, or request less';
   const obstacle = obstacles.findLast((other) => other.kind !== 'endingSoon') ?? obstacles[0];

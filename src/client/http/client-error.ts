@@ -43,7 +43,7 @@ const PROXY_CAUSES: Readonly<Record<number, string>> = {
  * Describes an answer that did not come from a node. Its body is left out, because a page may repeat the request's
  * token.
  */
-export function foreignAnswer(host: string, status: number): string {
+export function describeProxyAnswer(host: string, status: number): string {
   const cause = PROXY_CAUSES[status] ?? 'check the URL, and that it forwards requests without a login or a redirect';
   return `a proxy or another server at ${host} answered with ${status} instead of a node: ${cause}`;
 }

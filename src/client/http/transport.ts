@@ -5,7 +5,7 @@ import { unreachable } from '../../base/errors.ts';
 import {
   ApiError,
   type FailedAddress,
-  foreignAnswer,
+  describeProxyAnswer,
   isMisrouted,
   isQuorumLoss,
   OutcomeUnknownError,
@@ -232,7 +232,7 @@ export class Transport {
       if (timeoutMs < this.#options.answerTimeoutMs) progressed();
       if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
         await response.body?.getReader().cancel();
-        throw new ProtocolError(foreignAnswer(new URL(url).host, response.status));
+        throw new ProtocolError(describeProxyAnswer(new URL(url).host, response.status));
       }
       if (response.ok) return { kind: 'answered', value: await read(response) };
       const error = new ApiError(await readProblem(response, request.method, url), url);
@@ -326,7 +326,7 @@ async function readProblem(response: FetchedResponse, method: ApiRequest['method
     title: problem?.title ?? fallback,
     status,
     code: code ?? 'badAnswer',
-    detail: problem?.detail ?? (code === undefined ? foreignAnswer(new URL(url).host, status) : fallback),
+    detail: problem?.detail ?? (code === undefined ? describeProxyAnswer(new URL(url).host, status) : fallback),
   };
 }
 

@@ -9,7 +9,7 @@ import type { JobQuery, JobsClient } from '../resources/jobs-client.ts';
 import type { PipelinesClient } from '../resources/pipelines-client.ts';
 import type { InvocationsClient, TestRunsClient } from '../resources/result-clients.ts';
 import {
-  BLANK,
+  TREE_NODE_DEFAULTS,
   buildNode,
   describeAttempts,
   describeExit,
@@ -248,7 +248,7 @@ function pipelineLevel(project: string, { stages, items }: Pick<PipelineJobsView
       const known = path.length === 0 ? stages.find((stage) => stage.name === name) : undefined;
       const state = known?.status ?? statusOf(jobs);
       const children = foldLevel(jobs.map(nodeOf));
-      return [{ ...BLANK, kind: 'stage', id: null, project, name, state, ...timesOf(jobs), children }];
+      return [{ ...TREE_NODE_DEFAULTS, kind: 'stage', id: null, project, name, state, ...timesOf(jobs), children }];
     });
     return { nodes, folded: null };
   }
@@ -258,7 +258,7 @@ function pipelineLevel(project: string, { stages, items }: Pick<PipelineJobsView
     const allowed = status === 'failed' && allowFailure ? 'allowed to fail' : null;
     const below = kind === 'script' && job.job !== null ? null : NO_CHILDREN;
     return {
-      ...BLANK,
+      ...TREE_NODE_DEFAULTS,
       id: job.job,
       project,
       startedAt,

@@ -51,7 +51,14 @@ export type Counts = Readonly<Record<string, number>>;
 export const NO_CHILDREN: TreeLevel = { nodes: [], folded: null };
 
 /** The defaults of the fields that only some kinds of nodes have. */
-export const BLANK = { detail: null, startedAt: null, finishedAt: null, counts: {}, group: null, children: null };
+export const TREE_NODE_DEFAULTS = {
+  detail: null,
+  startedAt: null,
+  finishedAt: null,
+  counts: {},
+  group: null,
+  children: null,
+};
 
 /** The number of characters of the command that serve as the name of a job without one. */
 const COMMAND_LENGTH = 60;
@@ -81,7 +88,7 @@ export function jobNode(job: JobView): TreeNode {
   const end = finalAt === null ? [] : [signal ?? describeExit(exitCode), reason];
   const lastAttempt = lastAttemptTimes(attempts);
   return {
-    ...BLANK,
+    ...TREE_NODE_DEFAULTS,
     kind: 'job',
     id,
     project,
@@ -111,7 +118,7 @@ export function groupNode({
   finishedAt,
 }: GroupView): TreeNode {
   return {
-    ...BLANK,
+    ...TREE_NODE_DEFAULTS,
     kind: 'group',
     id,
     project,
@@ -127,7 +134,7 @@ export function groupNode({
 export function pipelineNode(pipeline: PipelineView): TreeNode {
   const { id, project, name, ref, status, problem, counts, createdAt, finishedAt } = pipeline;
   return {
-    ...BLANK,
+    ...TREE_NODE_DEFAULTS,
     kind: 'pipeline',
     id,
     project,
@@ -144,7 +151,7 @@ export function pipelineNode(pipeline: PipelineView): TreeNode {
 export function testRunNode(run: TestRunView): TreeNode {
   const { id, project, suite, state, problem, counts, openTests, group, startedAt, finishedAt } = run;
   return {
-    ...BLANK,
+    ...TREE_NODE_DEFAULTS,
     kind: 'testRun',
     id,
     project,
@@ -161,7 +168,7 @@ export function testRunNode(run: TestRunView): TreeNode {
 export function buildNode(build: InvocationView): TreeNode {
   const { id, project, command, state, exitCode, actions, cacheHits, startedAt, finishedAt } = build;
   return {
-    ...BLANK,
+    ...TREE_NODE_DEFAULTS,
     kind: 'build',
     id,
     project,

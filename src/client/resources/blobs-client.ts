@@ -1,4 +1,4 @@
-import { patience } from '../../async/retry.ts';
+import { retryBudget } from '../../async/retry.ts';
 import { type AnswerOf, type CallOptions, type Calls, type DownloadOptions, toRequest } from '../http/calls.ts';
 import { ApiError, isMisrouted, UnreachableError } from '../http/client-error.ts';
 import { readJson, readNothing } from '../http/read-body.ts';
@@ -86,7 +86,7 @@ export class BlobsClient {
         },
       );
     const retries = () => {
-      const hasTime = patience(reconnectMs, () => performance.now());
+      const hasTime = retryBudget(reconnectMs, () => performance.now());
       let round = 0;
       return async (error: unknown) => {
         const mayPass =

@@ -99,7 +99,7 @@ export function parseName(text: string): BlobName {
  * Parses the name of a blob that is not part of an image.
  * @throws Rejection `invalidRequest`
  */
-export function parseFileName(text: string): BlobName {
+export function parseFileBlobName(text: string): BlobName {
   const name = parseName(text);
   if (FILE_FUNCTIONS.includes(name.function)) return name;
   throw new Rejection('invalidRequest', `${name.function} is supported only for images: use ${FILE_FUNCTIONS[0]}:…`);
@@ -112,5 +112,5 @@ export function parseDigest(text: string): Digest {
   if (!Number.isSafeInteger(size) || rest.length > 0) {
     throw new Rejection('invalidRequest', 'a digest must be FUNCTION:HASH/SIZE, with the size in bytes');
   }
-  return { ...parseFileName(name), size };
+  return { ...parseFileBlobName(name), size };
 }

@@ -49,7 +49,7 @@ export function buildTree(entries: Iterable<TreeEntry>, digestOf: (bytes: Uint8A
   let count = 0;
   for (const entry of entries) {
     count += 1;
-    expectWithin('treeEntries', count);
+    expectWithinTreeLimit('treeEntries', count);
     checkPathLength(entry.path);
     const nameStart = entry.path.lastIndexOf('/') + 1;
     const parentPath = entry.path.slice(0, nameStart);
@@ -141,16 +141,16 @@ export async function measureTree(root: BlobName, folders: TreeFolders): Promise
   const measure = async (folder: BlobName, depth: number): Promise<TreeSize> => {
     const known = sizes.get(folder.hash);
     if (known !== undefined) return known;
-    expectWithin('treeDepth', depth);
+    expectWithinTreeLimit('treeDepth', depth);
     const { files, symlinks, directories } = await folders.get(folder);
     let entries = files.length + symlinks.length + directories.length;
     let bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
-    expectWithin('treeEntries', entries);
+    expectWithinTreeLimit('treeEntries', entries);
     for (const { digest } of directories) {
       const inside = await measure(digest, depth + 1);
       entries += inside.entries;
       bytes += inside.bytes;
-      expectWithin('treeEntries', entries);
+      expectWithinTreeLimit('treeEntries', entries);
     }
     const size = { entries, bytes };
     sizes.set(folder.hash, size);
@@ -180,8 +180,8 @@ export async function* walkTree(
     const pathOf = (name: string): string => joinPath(parent, name);
     const { files, symlinks, directories } = directory;
     count += files.length + symlinks.length + directories.length;
-    expectWithin('treeEntries', count);
-    if (directories.length > 0) expectWithin('treeDepth', depth + 1);
+    expectWithinTreeLimit('treeEntries', count);
+    if (directories.length > 0) expectWithinTreeLimit('treeDepth', depth + 1);
     /** Returns how many entries of a list to skip, and subtracts that number from `toSkip`. */
     const firstOf = ({ length }: { readonly length: number }): number => {
       const first = Math.min(toSkip, length);
@@ -214,7 +214,7 @@ function joinPath(parent: string, name: string): string {
 }
 
 function checkPathLength(path: string): void {
-  if (path.length > LIMITS.treePathBytes / 4) expectWithin('treePathBytes', utf8.encode(path).length);
+  if (path.length > LIMITS.treePathBytes / 4) expectWithinTreeLimit('treePathBytes', utf8.encode(path).length);
 }
 
 /** @throws Rejection `invalidTree` or `tooLarge` if no entry of a tree can have this path */
@@ -225,7 +225,7 @@ export function checkPath(path: string): void {
 function namesIn(path: string): string[] {
   checkPathLength(path);
   const names = path.split('/');
-  expectWithin('treeDepth', names.length);
+  expectWithinTreeLimit('treeDepth', names.length);
   return names;
 }
 
@@ -264,7 +264,7 @@ function emptyFolder(): Folder {
  * Checks a measure of a tree against its limit.
  * @throws Rejection `tooLarge`
  */
-export function expectWithin(name: Extract<LimitName, `tree${string}`>, value: number): void {
+export function expectWithinTreeLimit(name: Extract<LimitName, `tree${string}`>, value: number): void {
   const limit = LIMITS[name];
   if (value <= limit) return;
   throw new Rejection('tooLarge', `the tree exceeds the limit ${name} of ${limit}`, {

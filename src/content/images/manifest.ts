@@ -112,6 +112,6 @@ export function mediaTypeOf({ kind, mediaType }: OciManifest, announced: string 
 }
 
 /** Whether clients may get a layer elsewhere, so that its registry need not store it. */
-export function isForeign({ urls }: Descriptor): boolean {
+export function isForeignLayer({ urls }: Descriptor): boolean {
   return (urls ?? []).length > 0;
 }

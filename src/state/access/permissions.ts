@@ -108,7 +108,7 @@ export function withoutAccess(job: LiveJob): JobCaller {
 }
 
 /** The refusal for a job that uses its token on anything other than its own children and groups. */
-export const NOT_OWN = refuse('forbidden', 'a job may do this only to its own children and groups');
+export const ONLY_OWN_CHILDREN_REFUSAL = refuse('forbidden', 'a job may do this only to its own children and groups');
 
 /**
  * Returns why the caller may not propose a command, or null if it may.
@@ -156,7 +156,7 @@ export function isAdmin(caller: Caller): boolean {
 }
 
 /** Returns whether the caller is a token with rights only in some projects. */
-export function isLimited(caller: Caller): boolean {
+export function isTokenLimitedToProjects(caller: Caller): boolean {
   return caller.kind === 'token' && (caller.grants ?? []).length > 0 && !allows(caller.scopes, 'jobs:read');
 }
 

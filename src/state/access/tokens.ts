@@ -21,7 +21,7 @@ interface Created {
  * Returns the given tokens and all tokens and join tokens that were created with them, directly or indirectly. The
  * token `kept` and the tokens that it created are left out.
  */
-export function withCreated(
+export function withCreatedTokens(
   { tokens, joinTokens }: ClusterState,
   ids: Iterable<TokenId>,
   kept: TokenId | null,
@@ -85,7 +85,7 @@ export function refuseLastAdmin({ cluster, tokens }: ClusterState, ending: Reado
  * Refuses a login as the owner of long-lived work, such as a schedule or a GitLab connection. A login expires after
  * some hours, and the work would stop with it.
  */
-export function refuseLogin(state: ClusterState, caller: Caller): Refusal | null {
+export function refuseLoginAsOwner(state: ClusterState, caller: Caller): Refusal | null {
   if (!clusterHas(state, 'schedulesRefuseLogins') || caller.kind !== 'token' || !isOfLogin(state, caller.token))
     return null;
   const remedy = 'use a token that an administrator created with: quorate token create';

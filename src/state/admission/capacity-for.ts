@@ -7,7 +7,7 @@ import type { JobSpec } from '../../jobs/spec.ts';
 import { requestedKinds, suitableDevices } from '../../matching/device-choice.ts';
 import { accepts, couldHold, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
-import { declaredBy, jobsOnMachine, poolsFor, type WantedOfPool } from '../../matching/pool-fit.ts';
+import { declaredBy, jobsOnMachine, poolsFor, type PoolJobRequirements } from '../../matching/pool-fit.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
 import type { Pool } from '../../pools/pool.ts';
 import { type Device, deviceCount, devicesOf } from '../../resources/devices.ts';
@@ -135,7 +135,7 @@ export interface PoolRoom {
 }
 
 /** Returns the pools that could run a job with these requirements and have fewer than their `max` of ready machines. */
-export function roomInPools({ pools, machines, runners }: ClusterState, wanted: WantedOfPool): PoolRoom[] {
+export function roomInPools({ pools, machines, runners }: ClusterState, wanted: PoolJobRequirements): PoolRoom[] {
   const fitting = pools.size === 0 ? [] : poolsFor(pools.values(), wanted);
   if (fitting.length === 0) return [];
   const ready = new Map<string, number>();

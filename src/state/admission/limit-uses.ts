@@ -8,12 +8,12 @@ import { limitOf } from '../tables/limit-of.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** How much of a limit is used. */
-export interface Fill {
+export interface LimitFill {
   readonly used: number;
   readonly max: number;
 }
 
-export interface LimitUse extends Fill {
+export interface LimitUse extends LimitFill {
   readonly limit: FillingLimit;
   /** The project that the limit applies to, or null for a limit of the cluster or of a member. */
   readonly project: string | null;
@@ -25,14 +25,14 @@ export interface KeptContent {
    * The bytes of each top-level project, counting one copy of each blob. `max` is the project's share, and infinite if
    * it has none.
    */
-  readonly shares: ReadonlyMap<string, Fill>;
+  readonly shares: ReadonlyMap<string, LimitFill>;
   /** The bytes in the inputs of jobs and schedules, for each project that has any. */
   readonly inputs: ReadonlyMap<string, number>;
   /**
    * The unevictable bytes that this member holds, and its capacity. With a bucket, these are the unevictable bytes of
    * the whole cluster and the space of the bucket.
    */
-  readonly store: Fill;
+  readonly store: LimitFill;
 }
 
 /**
@@ -42,7 +42,7 @@ export interface KeptContent {
 export interface Measurements {
   readonly content: KeptContent | null;
   /** The used and the maximum size of the heap, in bytes. */
-  readonly heap: Fill | null;
+  readonly heap: LimitFill | null;
   readonly finalJobs: number | null;
 }
 
@@ -110,7 +110,7 @@ export function byUrgency(a: LimitUse, b: LimitUse): number {
 }
 
 /** Returns the used fraction of a limit. A limit of 0 counts as full. */
-export function usedPart({ used, max }: Fill): number {
+export function usedPart({ used, max }: LimitFill): number {
   return max === 0 ? 1 : used / max;
 }
 

@@ -1,14 +1,14 @@
 import {
   allowsIn,
-  areWithin,
+  areLimitsWithin,
   type Grant,
-  isAmong,
+  matchesAnyName,
   type JobLimits,
   grantedJobLimits,
   privilegedGrants,
   ROLES,
   scopeNotHeld,
-  SEPARATED,
+  DEFAULT_ALLOWED_ISOLATIONS,
   submissionGrants,
 } from '../../access/grants.ts';
 import { ACCESS_SCOPES, refuseWithoutAccess } from '../../access/job-access.ts';
@@ -64,7 +64,7 @@ export function limitJob(caller: Caller, spec: JobSpec): LimitedJob | Refusal {
   }
   const hidden = refuseImages(spec, (owner) => owner === project || allowsIn(caller, 'blobs:read', owner));
   if (hidden !== null) return hidden;
-  const limits = others.reduce((widest, next) => (areWithin(next, widest) ? next : widest), first);
+  const limits = others.reduce((widest, next) => (areLimitsWithin(next, widest) ? next : widest), first);
   return { spec: complete(spec, limits), limits };
 }
 
@@ -93,7 +93,7 @@ export function limitedRightsOf(state: ClusterState, caller: Caller, project: st
  * Limits that allow everything. Having limits at all keeps the jobs of a pipeline that a job starts, and their
  * descendants, in the project of that job.
  */
-const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...SEPARATED, 'process'] };
+const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...DEFAULT_ALLOWED_ISOLATIONS, 'process'] };
 
 /** Returns the rights for work that is submitted on behalf of a job, which may do no more than the job's children. */
 function rightsOfParent(
@@ -136,8 +136,8 @@ function narrowerOf(
   { priority: second, ...other }: JobLimits,
 ): JobLimits | null {
   let limits: JobLimits | null = null;
-  if (areWithin(other, one)) limits = one;
-  else if (areWithin(one, other)) limits = other;
+  if (areLimitsWithin(other, one)) limits = one;
+  else if (areLimitsWithin(one, other)) limits = other;
   const priority = Math.min(first ?? Infinity, second ?? Infinity);
   // If limits name no highest priority, priorities above the default count only within the project.
   const isConfined = (first === undefined || second === undefined) && priority > DEFAULT_PRIORITY;
@@ -171,7 +171,10 @@ function refuseMalformed(spec: JobSpec): Refusal | null {
 }
 
 /** Fills in the settings that the spec omits, so that the job is within the limits. */
-function complete(spec: JobSpec, { priority = DEFAULT_PRIORITY, isolation = SEPARATED, pools }: JobLimits): JobSpec {
+function complete(
+  spec: JobSpec,
+  { priority = DEFAULT_PRIORITY, isolation = DEFAULT_ALLOWED_ISOLATIONS, pools }: JobLimits,
+): JobSpec {
   const isLowered = spec.priority === undefined && priority < DEFAULT_PRIORITY;
   const isSeparated = isolationOf(spec) === null && !isolation.includes('process');
   const { constraints = [] } = spec;
@@ -190,7 +193,7 @@ function constraintTo(pools: readonly string[]): string {
 }
 
 /** Returns the spec of a job without the constraint on pools that its limits have added. */
-export function withoutPools({ spec, limits }: Pick<Job, 'spec' | 'limits'>): JobSpec {
+export function withoutPoolConstraint({ spec, limits }: Pick<Job, 'spec' | 'limits'>): JobSpec {
   const { constraints, ...rest } = spec;
   if (constraints === undefined || limits?.pools === undefined) return spec;
   const inPools = constraintTo(limits.pools);
@@ -203,14 +206,14 @@ type Refuse<Limit> = (limit: Limit | undefined, spec: JobSpec) => Refusal | null
 /** For each limit, a function that returns why a job is not within it, or null. */
 const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits[Name]> } = {
   queues(queues, { queue = DEFAULT_NAME }) {
-    if (queues === undefined || isAmong(queues, queue)) return null;
+    if (queues === undefined || matchesAnyName(queues, queue)) return null;
     return refuse('forbidden', `queue: only ${queues.join(', ')} may be used here`, 'queue');
   },
   priority(highest = Infinity, { priority = 0 }) {
     if (priority <= highest) return null;
     return refuse('forbidden', `priority: at most ${highest} may be used here`, 'priority');
   },
-  isolation(allowed = SEPARATED, spec) {
+  isolation(allowed = DEFAULT_ALLOWED_ISOLATIONS, spec) {
     // A job that chooses no isolation runs in a sandbox, unless it may be a plain process.
     const chosen = isolationOf(spec) ?? (allowed.includes('process') ? 'process' : 'sandbox');
     if (allowed.includes(chosen)) return null;
@@ -218,7 +221,7 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
     return refuse('forbidden', `${field}: only ${allowed.join(', ')} may be used here`, field);
   },
   images(images, spec) {
-    const other = images && imagesOf(spec).find((image) => !isAmong(images, qualifiedImageName(image)));
+    const other = images && imagesOf(spec).find((image) => !matchesAnyName(images, qualifiedImageName(image)));
     if (images === undefined || other === undefined) return null;
     return refuse(
       'forbidden',
@@ -227,7 +230,7 @@ const REFUSALS: { readonly [Name in keyof Required<JobLimits>]: Refuse<JobLimits
     );
   },
   secrets(secrets, spec) {
-    const other = secrets && secretsOf(spec).find(({ name }) => !isAmong(secrets, name));
+    const other = secrets && secretsOf(spec).find(({ name }) => !matchesAnyName(secrets, name));
     if (secrets === undefined || other === undefined) return null;
     return refuse('forbidden', `secrets: only ${secrets.join(', ')} may be used here, not ${other.name}`, other.field);
   },

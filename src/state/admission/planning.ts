@@ -9,7 +9,7 @@ import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { couldHold, takesJobs, type Wanted } from '../../matching/feasibility.ts';
+import { couldHold, takesJobs, type JobRequirements } from '../../matching/feasibility.ts';
 import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
 import { outlasts } from '../../matching/pool-fit.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
@@ -153,7 +153,7 @@ const FEW = 32;
  */
 export function someRunnerCouldHold(
   { runners, runnerIndex, recentlyFound }: ClusterState,
-  wanted: Wanted,
+  wanted: JobRequirements,
   condition: (runner: RunnerRecord) => boolean = () => true,
 ): boolean {
   const holds = (runner: RunnerRecord | undefined): boolean =>

@@ -7,7 +7,7 @@ import { refuseIfExpired } from '../../jobs/group.ts';
 import { FINAL_STATES, type FinalState, type UnfinishedJob } from '../../jobs/job.ts';
 import { depthOf } from '../../jobs/nesting.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
-import { type Caller, isLimited, mayIn } from '../access/permissions.ts';
+import { type Caller, isTokenLimitedToProjects, mayIn } from '../access/permissions.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -44,7 +44,7 @@ export function findRelatedJobs(
   const outcomes = new Map<JobId, FinalState>();
   for (const { job } of plan.dependsOn) {
     const live = state.jobs.get(job);
-    const seesAll = submittingJob === null && !isLimited(by);
+    const seesAll = submittingJob === null && !isTokenLimitedToProjects(by);
     const outcome = live === undefined ? findOutcome(state, job, known, seesAll) : null;
     const isInFamily = submittingJob === null || job === submittingJob || live?.plan.parent === submittingJob;
     const isKnown = live === undefined ? outcome !== null : maySee(live.plan.project) && isInFamily;

@@ -1,4 +1,4 @@
-import { isAmong } from '../../access/grants.ts';
+import { matchesAnyName } from '../../access/grants.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { demandsByResource } from '../../matching/feasibility.ts';
 import type { WorkerTerms } from '../../matching/worker.ts';
@@ -41,7 +41,7 @@ export function workerTermsOf(
 
 function intersect(a: readonly string[] | undefined, b: readonly string[] | undefined): readonly string[] | undefined {
   if (a === undefined || b === undefined) return a ?? b;
-  return [...new Set([...a.filter((name) => isAmong(b, name)), ...b.filter((name) => isAmong(a, name))])];
+  return [...new Set([...a.filter((name) => matchesAnyName(b, name)), ...b.filter((name) => matchesAnyName(a, name))])];
 }
 
 /**

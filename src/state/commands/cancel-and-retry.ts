@@ -32,10 +32,10 @@ import { cancelJob, isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.t
 import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
 import { ownerFor, submitterOf } from '../access/delegation.ts';
-import { type Caller, NOT_OWN } from '../access/permissions.ts';
+import { type Caller, ONLY_OWN_CHILDREN_REFUSAL } from '../access/permissions.ts';
 import { projectsOfJob } from '../access/projects.ts';
 import { isJobLimits, isPast, isSpec } from '../admission/field-checks.ts';
-import { limitStoredJob, scopePriority, withoutPools } from '../admission/limited-jobs.ts';
+import { limitStoredJob, scopePriority, withoutPoolConstraint } from '../admission/limited-jobs.ts';
 import { isolateForQueue, planOrRefuse } from '../admission/planning.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
@@ -45,7 +45,7 @@ import { hooksOf, type PreparedChange } from '../tables/layer-hooks.ts';
 import { followUpKey } from '../tables/records.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { findJob, isJob, putStep } from './attempts.ts';
-import { defineLogCommand, keptBySpec } from './definition.ts';
+import { defineLogCommand, contentKeptBySpec } from './definition.ts';
 import { refuseIfPurgedSince } from './purge.ts';
 
 export const cancel = defineLogCommand({
@@ -54,7 +54,8 @@ export const cancel = defineLogCommand({
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfJob,
-  permitJob: ({ jobs }, caller, { job }) => (jobs.get(job)?.plan.parent === caller.job.id ? null : NOT_OWN),
+  permitJob: ({ jobs }, caller, { job }) =>
+    jobs.get(job)?.plan.parent === caller.job.id ? null : ONLY_OWN_CHILDREN_REFUSAL,
   audit: ({ job }) => ({ action: 'cancelJob', kind: 'job', objects: [job] }),
   /** Cancels the job and its children. The children are cancelled even if the job is already final. */
   apply(changes, { job: id, mode }, { id: by }) {
@@ -120,9 +121,9 @@ export const retry = defineLogCommand({
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { record }) => [record.spec.project ?? DEFAULT_NAME],
-  permitJob: (_, caller, { record }) => (record.spec.parent === caller.job.id ? null : NOT_OWN),
+  permitJob: (_, caller, { record }) => (record.spec.parent === caller.job.id ? null : ONLY_OWN_CHILDREN_REFUSAL),
   audit: ({ job }) => ({ action: 'retryJob', kind: 'job', objects: [job] }),
-  keeps: ({ record }) => keptBySpec(record.spec),
+  keeps: ({ record }) => contentKeptBySpec(record.spec),
   apply(changes, { job: id, record, outcomes = [], readAt = Infinity }, caller) {
     const { state, now } = changes;
     // The job may have been deleted since it was read. It would return with outputs that its project is no longer
@@ -144,7 +145,7 @@ export const retry = defineLogCommand({
     const tooMany = refuseMoreJobs(state, record.spec);
     if (tooMany !== null) return tooMany;
     const written = clusterHas(state, 'keptJobLimits') ? record.limits : undefined;
-    const limited = limitStoredJob(caller, withoutPools(record), written);
+    const limited = limitStoredJob(caller, withoutPoolConstraint(record), written);
     if (isRefusal(limited)) return limited;
     // A caller without limits leaves those of the job unchanged.
     const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);

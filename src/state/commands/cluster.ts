@@ -1,7 +1,7 @@
 import { anyOf, isId, isNodeId, isPositive, isTime, oneOf, optional, orNull, textUpTo } from '../../base/checks.ts';
 import { levelHas } from '../../base/features.ts';
 import { refuse } from '../../base/refusal.ts';
-import { unfinishedOf } from '../../jobs/group.ts';
+import { countUnfinishedJobs } from '../../jobs/group.ts';
 import { restartRotation } from '../cluster/keys.ts';
 import { VOTER_COUNTS, voterPolicyOf } from '../cluster/policies.ts';
 import { abandonMachines, removeMember } from '../cluster/removal.ts';
@@ -85,7 +85,7 @@ export const raiseLevel = defineLogCommand({
     // Groups that became idle at level 1 have no `idleSince`, and get it now. They are put in the order of their ids,
     // because the order of the table may differ between replicas, and that of the events must not.
     const idle = [...state.groups.values()].filter(
-      (group) => group.state === 'open' && group.idleSince === undefined && unfinishedOf(group) === 0,
+      (group) => group.state === 'open' && group.idleSince === undefined && countUnfinishedJobs(group) === 0,
     );
     for (const group of idle.toSorted((a, b) => (a.id < b.id ? -1 : 1))) changes.putGroup(group);
     if (!levelHas(before, 'keptJobLimits') && levelHas(level, 'keptJobLimits')) noteLimitsOfSchedules(changes);

@@ -41,7 +41,7 @@ export type KeptByCommand =
     };
 
 /** Returns the inputs that a command with this job spec protects from eviction, or null if the spec has none. */
-export function keptBySpec(spec: JobSpec | undefined): KeptByCommand | null {
+export function contentKeptBySpec(spec: JobSpec | undefined): KeptByCommand | null {
   return spec?.inputs?.rootDigest === undefined ? null : { kind: 'spec', spec };
 }
 

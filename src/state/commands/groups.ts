@@ -13,7 +13,7 @@ import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { createGroup as newGroup, endLease, heldLeaseMs, type Group, type GroupSpec } from '../../jobs/group.ts';
-import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
+import { type JobCaller, ONLY_OWN_CHILDREN_REFUSAL } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import { isLabels } from '../admission/field-checks.ts';
 import { limitedRightsOf } from '../admission/limited-jobs.ts';
@@ -130,5 +130,5 @@ function findGroup({ groups }: ClusterState, id: GroupId): Group | Refusal {
 
 /** Refuses a job that wants to change a group which it did not create. */
 export function permitOwnGroup({ groups }: ClusterState, caller: JobCaller, id: GroupId): Refusal | null {
-  return groups.get(id)?.createdBy === caller.id ? null : NOT_OWN;
+  return groups.get(id)?.createdBy === caller.id ? null : ONLY_OWN_CHILDREN_REFUSAL;
 }

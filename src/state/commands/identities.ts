@@ -26,7 +26,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { projectsIn, refuseSimilarProjects } from '../access/projects.ts';
-import { withCreated } from '../access/tokens.ts';
+import { withCreatedTokens } from '../access/tokens.ts';
 import { isGrant } from '../admission/field-checks.ts';
 import { chargedTo, refuseOverShare } from '../admission/quotas.ts';
 import { removeTokens } from '../cluster/removal.ts';
@@ -116,7 +116,7 @@ export const deleteIdentityProvider = defineLogCommand({
     if (!identityProviders.has(name)) return refuse('notFound', `there is no identity provider ${name}`);
     changes.put(identityProviders, name, null);
     const own = [...tokens.values()].filter(({ provider }) => provider === name).map(({ id }) => id);
-    removeTokens(changes, withCreated(state, own, null));
+    removeTokens(changes, withCreatedTokens(state, own, null));
     return DONE;
   },
 });

@@ -106,7 +106,7 @@ export const changeNames = defineLogCommand({
       const known = state.names.get(nameKey(name));
       return known !== undefined && (name.digest === undefined || name.digest === known.digest);
     });
-    const refusal = refuseNames(state, set, leaving);
+    const refusal = refuseNamesOverLimits(state, set, leaving);
     if (refusal !== null) return refusal;
     const formerImages = trackedImages(state, [...leaving, ...set]).flatMap(
       (name) => state.names.get(nameKey(name)) ?? [],
@@ -144,7 +144,7 @@ function isKnownImage({ names }: ClusterState, name: NewName): boolean {
 }
 
 /** Refuses a change of names for which the cluster or a project has no room. */
-export function refuseNames(
+export function refuseNamesOverLimits(
   state: ClusterState,
   set: readonly NewName[],
   deleted: readonly NameReference[],

@@ -27,7 +27,7 @@ import {
 import { toPrincipal } from '../access/delegation.ts';
 import { identify, mayIn } from '../access/permissions.ts';
 import { projectOfSpec, projectsOfSchedule } from '../access/projects.ts';
-import { refuseLogin } from '../access/tokens.ts';
+import { refuseLoginAsOwner } from '../access/tokens.ts';
 import { isSpec } from '../admission/field-checks.ts';
 import { limitJob, limitStoredJob } from '../admission/limited-jobs.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
@@ -36,7 +36,7 @@ import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.t
 import { clusterHas } from '../tables/cluster-level.ts';
 import { featuresOfName, nameAtLevel } from '../tables/project-table.ts';
 import type { ClusterState } from '../tables/state.ts';
-import { defineLogCommand, keptBySpec } from './definition.ts';
+import { defineLogCommand, contentKeptBySpec } from './definition.ts';
 
 const SETTINGS_FIELDS = {
   cron: textUpTo(LIMITS.cronLength),
@@ -58,7 +58,7 @@ export const createSchedule = defineLogCommand({
   system: 'mayNot',
   projectsOf: (_, { settings }) => [projectOfSpec(settings.spec)],
   audit: ({ name }) => ({ action: 'createSchedule', kind: 'schedule', objects: [name], effect: 'createOnly' }),
-  keeps: ({ settings }) => keptBySpec(settings.spec),
+  keeps: ({ settings }) => contentKeptBySpec(settings.spec),
   /** Creates the schedule. Creating the same schedule again changes nothing. */
   apply(changes, { name, settings }, caller) {
     const { state, now } = changes;
@@ -76,7 +76,7 @@ export const createSchedule = defineLogCommand({
         : refuse('conflict', `a different schedule named ${name} already exists`, 'name');
     }
     const refusal =
-      refuseLogin(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
+      refuseLoginAsOwner(state, caller) ?? refuseOverShare(state, 'schedules', [projectOfSpec(settings.spec), 1]);
     if (refusal !== null) return refusal;
     const schedule = newSchedule(name, pickSettings(settings), toPrincipal(caller), now);
     changes.putSchedule(withLimits(state, schedule, limited.limits));
@@ -105,7 +105,7 @@ export const setSchedule = defineLogCommand({
     ...(spec === undefined ? [] : [projectOfSpec(spec)]),
   ],
   audit: ({ name }) => ({ action: 'setSchedule', kind: 'schedule', objects: [name] }),
-  keeps: ({ change }) => keptBySpec(change.spec),
+  keeps: ({ change }) => contentKeptBySpec(change.spec),
   apply(changes, { change, ifIndex, ...name }, caller) {
     const schedule = findSchedule(changes.state, name);
     if (isRefusal(schedule)) return schedule;
@@ -117,7 +117,7 @@ export const setSchedule = defineLogCommand({
     const kept = change.spec === undefined ? schedule.limits : undefined;
     const limited = limitStoredJob(caller, change.spec ?? schedule.spec, isTakeover ? kept : undefined);
     if (isRefusal(limited)) return limited;
-    const refusal = refuseLogin(changes.state, caller);
+    const refusal = refuseLoginAsOwner(changes.state, caller);
     // A login may not replace the job. It may pause the schedule or change its times, and the schedule keeps its owner.
     if (refusal !== null && change.spec !== undefined) return refusal;
     const from = projectOfSpec(schedule.spec);

@@ -7,7 +7,7 @@ import { isAdmin } from '../access/permissions.ts';
 import { refuseOverShare } from '../admission/quotas.ts';
 import { DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
-import { refuseChange } from '../tables/secrets.ts';
+import { refuseSecretChange } from '../tables/secrets.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** Checks an encrypted value. It is in base64, which is longer than the value itself. */
@@ -33,7 +33,7 @@ export const setSecret = defineLogCommand({
     const key = secretKey({ project, name });
     const known = secrets.get(key);
     const refusal =
-      known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseChange(known, by);
+      known === undefined ? refuseOverShare(changes.state, 'secrets', [project, 1]) : refuseSecretChange(known, by);
     if (refusal !== null) return refusal;
     const createdAt = known?.createdAt ?? now.at;
     const mayBeForPools = project === POOL_SECRETS_PROJECT && by === 'admin' && clusterHas(changes.state, 'pools');
@@ -57,7 +57,7 @@ export const deleteSecret = defineLogCommand({
     if (!secrets.has(key)) {
       return refuse('notFound', `the project ${project} has no secret ${name}`, 'name');
     }
-    const refusal = refuseChange(secrets.get(key), isAdmin(caller) ? 'admin' : 'other');
+    const refusal = refuseSecretChange(secrets.get(key), isAdmin(caller) ? 'admin' : 'other');
     if (refusal !== null) return refusal;
     changes.put(secrets, key, null);
     return DONE;

@@ -4,7 +4,7 @@ import type { JobId } from '../../base/ids.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { UnfinishedJob } from '../../jobs/job.ts';
 import { shareJob } from '../../jobs/lifecycle.ts';
-import { type JobCaller, NOT_OWN } from '../access/permissions.ts';
+import { type JobCaller, ONLY_OWN_CHILDREN_REFUSAL } from '../access/permissions.ts';
 import { projectsOfJob } from '../access/projects.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
@@ -66,7 +66,7 @@ function changeWaiters(changes: ChangeSet, id: JobId, change: 'add' | 'remove', 
 /** Refuses a job that wants to wait for anything but its own children. */
 function permitWaiter(state: ClusterState, caller: JobCaller, { job }: { readonly job: JobId }): Refusal | null {
   const { parent = caller.job.id } = state.jobs.get(job)?.plan ?? {};
-  return caller.access !== undefined && parent === caller.job.id ? null : NOT_OWN;
+  return caller.access !== undefined && parent === caller.job.id ? null : ONLY_OWN_CHILDREN_REFUSAL;
 }
 
 function isBeingCancelled(job: UnfinishedJob): boolean {

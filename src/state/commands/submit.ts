@@ -40,7 +40,7 @@ import { hooksOf, ownerOfGroup } from '../tables/layer-hooks.ts';
 import { withoutPastRestarts } from '../tables/restarting-workers.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { isJob, runnerNamesAt } from './attempts.ts';
-import { type CommandOf, defineLogCommand, keptBySpec } from './definition.ts';
+import { type CommandOf, defineLogCommand, contentKeptBySpec } from './definition.ts';
 import { joinShared, repeatedShare } from './shared-jobs.ts';
 
 /** Creates a job, and assigns it at once if its proposer has found room for it. */
@@ -76,7 +76,7 @@ export const submit = defineLogCommand({
   projectsOf: (_, { spec }) => [spec.project ?? DEFAULT_NAME],
   permitJob: permitChild,
   audit: ({ id }) => ({ action: 'submitJob', kind: 'job', objects: [id], effect: 'createOnly' }),
-  keeps: ({ spec }) => keptBySpec(spec),
+  keeps: ({ spec }) => contentKeptBySpec(spec),
   apply(changes, command, caller): CommandResult {
     const limited = limitSubmission(changes.state, command, caller);
     if (isRefusal(limited)) return limited;

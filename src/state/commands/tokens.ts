@@ -29,9 +29,9 @@ import {
   moveUses,
   permitControl,
   refuseLastAdmin,
-  refuseLogin,
+  refuseLoginAsOwner,
   usesOf,
-  withCreated,
+  withCreatedTokens,
 } from '../access/tokens.ts';
 import { isGrant, isLabels } from '../admission/field-checks.ts';
 import { refuseWiderPriority } from '../admission/limited-jobs.ts';
@@ -169,7 +169,7 @@ export const revokeToken = defineLogCommand({
     }
     // An administrator may replace a token and revoke the old one with the new one, which must stay.
     const own = 'token' in caller ? caller.token : null;
-    const revoked = created === undefined ? new Set([id]) : withCreated(state, [id], own);
+    const revoked = created === undefined ? new Set([id]) : withCreatedTokens(state, [id], own);
     const last = clusterHas(state, 'lastAdminProtection') ? refuseLastAdmin(state, revoked) : null;
     if (last !== null) return last;
     removeTokens(changes, revoked, token.createdWith);
@@ -252,7 +252,7 @@ function refuseRotation(
     (caller.kind === 'token' ? permitControl(caller, old) : null) ??
     permitDelegation(caller, { scopes: [], expiresAt }) ??
     refuseWiderPriority(state, caller, old.grants) ??
-    (hasLastingUses ? refuseLogin(state, caller) : null) ??
+    (hasLastingUses ? refuseLoginAsOwner(state, caller) : null) ??
     (expiresAt === null ? null : refuseLastAdmin(state, new Set([old.id])))
   );
 }
@@ -263,7 +263,7 @@ function refuseRotation(
  */
 function chooseCreator(state: ClusterState, caller: Caller, old: TokenRecord): TokenId | undefined {
   const own = caller.kind === 'token' ? caller.token : null;
-  return own === null || withCreated(state, [old.id], null).has(own) ? old.createdWith : own;
+  return own === null || withCreatedTokens(state, [old.id], null).has(own) ? old.createdWith : own;
 }
 
 /**

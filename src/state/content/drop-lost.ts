@@ -37,10 +37,10 @@ const LOST_INPUTS = 'its inputs were not in the restored backup';
  */
 export async function dropLost(changes: ChangeSet, { lost, lacksOutputs }: DropDependencies): Promise<Dropped> {
   const { state, now } = changes;
-  const names = withIndexes(state.names, await lostIn(state, state.names, lost));
+  const names = withIndexes(state.names, await recordsWithLostContent(state, state.names, lost));
   for (const key of names.keys()) changes.put(state.names, key, null);
 
-  const schedules = [...(await lostIn(state, state.schedules, lost)).values()];
+  const schedules = [...(await recordsWithLostContent(state, state.schedules, lost)).values()];
   for (const schedule of schedules) {
     const lastError = { at: now.at, code: 'gone', message: LOST_INPUTS } as const;
     changes.putSchedule({ ...changeSchedule(schedule, { mode: 'paused' }, schedule.owner, now), lastError });
@@ -60,7 +60,7 @@ export async function dropLost(changes: ChangeSet, { lost, lacksOutputs }: DropD
 }
 
 /** Returns the records of a table that refer to lost content. */
-export async function lostIn<Name extends StateTable, Key extends string>(
+export async function recordsWithLostContent<Name extends StateTable, Key extends string>(
   { layers }: ClusterState,
   table: Table<Name, Key, StateTables[Name]>,
   lost: LostContent,

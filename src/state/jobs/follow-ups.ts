@@ -1,7 +1,7 @@
 import { assert, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { isRefusal } from '../../base/refusal.ts';
-import { isUnmet, type UnfinishedJob } from '../../jobs/job.ts';
+import { waitsForDependencies, type UnfinishedJob } from '../../jobs/job.ts';
 import { cancelJob, dependsOnEnd, isRecordedCount, meetDependency } from '../../jobs/lifecycle.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { loseWithRunner, staleAttempts } from './lost-attempts.ts';
@@ -99,7 +99,7 @@ function isAffected({ state }: ChangeSet, record: FollowUpRecord, { sequence }: 
  * its wait ends. In those cases all remaining dependencies count.
  */
 function costOf(record: FollowUpRecord, job: UnfinishedJob | undefined): number {
-  if (job === undefined || !isUnmet(job)) return 1;
+  if (job === undefined || !waitsForDependencies(job)) return 1;
   const isStep = record.kind === 'dependents' && !isRecordedCount(job.missing.length - 1);
   if (isStep && dependsOnEnd(job, record.job, record.outcome)) return 1;
   return Math.ceil(job.missing.length / DEPENDENCIES_PER_FOLLOW_UP);

@@ -4,12 +4,12 @@ export { hasDevicesBeside, hasFreeDevices, holdingsAt } from './held-devices.ts'
 export {
   acceptsLoan,
   asHost,
-  type Counted,
+  type UseCounter,
   findLimit,
   fitsWithLoan,
   hostsOf,
   lendersAmong,
-  lends,
+  clusterHasLending,
   permitsWithLoans,
   type RunnerVacancy,
   withoutLent,
@@ -24,6 +24,6 @@ export {
   holdersToStop,
   isEndingSoon,
   MAX_VICTIMS,
-  type Spared,
+  type PreemptionExemption,
   sparedBecause,
 } from './victims.ts';

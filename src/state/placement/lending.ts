@@ -19,7 +19,7 @@ import { countingOf, findInProjectOrAbove, ownLimitInTheWay } from './project-li
  * itself. The deepest jobs can therefore always start, and the jobs of each depth together stay within the capacity
  * (docs/internals/scheduling.md#lending).
  */
-export function lends(state: Pick<ClusterState, 'cluster'>): boolean {
+export function clusterHasLending(state: Pick<ClusterState, 'cluster'>): boolean {
   return clusterHas(state, 'lending');
 }
 
@@ -92,10 +92,10 @@ export function acceptsLoan({ record, claims }: Allocation, lenders: readonly Li
  * Returns the part of a use that counts against a limit.
  * @param covers whether the limit applies to a job with this plan
  */
-export type Counted = (use: ResourceUse, covers: (plan: JobPlan) => boolean) => ResourceUse;
+export type UseCounter = (use: ResourceUse, covers: (plan: JobPlan) => boolean) => ResourceUse;
 
 /** Returns a way of counting that leaves out what these lenders lend. Lenders keep their memory. */
-export function withoutLent(lenders: () => readonly LiveJob[]): Counted {
+export function withoutLent(lenders: () => readonly LiveJob[]): UseCounter {
   return (use, covers) => {
     const lent = { ...NO_USE, taken: { ...ZERO } };
     for (const { plan } of lenders()) {
@@ -117,7 +117,7 @@ export interface HeldByLimit extends LimitInTheWay {
 }
 
 /** Returns the first limit of a queue or project that one more job would exceed, or null if there is none. */
-export function findLimit(state: ClusterState, plan: JobPlan, counted: Counted): HeldByLimit | null {
+export function findLimit(state: ClusterState, plan: JobPlan, counted: UseCounter): HeldByLimit | null {
   const { queue, project, demand } = plan;
   const settings = queueSettingsOf(state, queue);
   function inQueue(

@@ -17,10 +17,13 @@ const ENDS_WITHIN_MS = 30_000;
  * Why an attempt is not stopped for a job of higher priority. `ending` means that it is already being stopped, or that
  * it ends soon because it has a successor or is one.
  */
-export type Spared = 'queue' | 'retryNever' | 'preemptions' | 'ending';
+export type PreemptionExemption = 'queue' | 'retryNever' | 'preemptions' | 'ending';
 
 /** Returns why an attempt may not be preempted, or null if it may. */
-export function sparedBecause(state: Pick<ClusterState, 'queues' | 'successors'>, job: LiveJob): Spared | null {
+export function sparedBecause(
+  state: Pick<ClusterState, 'queues' | 'successors'>,
+  job: LiveJob,
+): PreemptionExemption | null {
   if (job.cancel !== null || job.preempt !== undefined || isInSuccession(state, job)) return 'ending';
   if (queueSettingsOf(state, job.plan.queue).preemption !== 'requeue') return 'queue';
   if (job.spec.retry === 'never') return 'retryNever';

@@ -7,7 +7,7 @@ import {
   type AuditEntry,
   NO_AUDIT,
 } from '../../access/audit/entry.ts';
-import { isLaterLine } from '../../base/ids.ts';
+import { isLaterBatchLine } from '../../base/ids.ts';
 import type { Moment } from '../../base/time.ts';
 import { isPrivileged } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';
@@ -123,7 +123,7 @@ function reserve(changes: TableChanges, newest: ReservedEntry): void {
 function addTo(draft: Draft, object: string): boolean {
   const { objects, through } = draft;
   const [first = ''] = objects;
-  const isSameBatch = draft.kind === 'job' && objects.length === 1 && isLaterLine(first, object);
+  const isSameBatch = draft.kind === 'job' && objects.length === 1 && isLaterBatchLine(first, object);
   if (isSameBatch) draft.through = through === null || object > through ? object : through;
   else if (through === null && objects.length < AUDIT_OBJECTS_MAX) objects.push(object);
   else return false;

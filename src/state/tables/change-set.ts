@@ -17,7 +17,7 @@ import {
   type PreemptionClaim,
   type FinalJob,
   isFinal,
-  isUnmet,
+  waitsForDependencies,
   type Job,
   type LiveJob,
   type UnmetJob,
@@ -104,7 +104,7 @@ export class ChangeSet extends TableChanges {
     const isEntering = before === null || isFinal(before);
     assert(!isEntering || !this.state.jobs.has(next.id), 'a new or revived job replaces no unfinished one');
     const job = before !== null && isLive(before) ? this.#applyInterruption(before, next) : next;
-    if (before !== null && isUnmet(before) && isUnmet(job) && before.shared === job.shared) {
+    if (before !== null && waitsForDependencies(before) && waitsForDependencies(job) && before.shared === job.shared) {
       return this.#putMetDependency(before, job);
     }
     const after = this.#replaceInMemory(before, job);

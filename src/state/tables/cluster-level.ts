@@ -47,7 +47,7 @@ export function levelOfVersion(version: string): number {
 }
 
 /** Returns the refusal of something that needs a higher level than the cluster has; null when the cluster has it. */
-export function refuseBelow(
+export function refuseBelowLevel(
   level: number,
   state: ClusterPart & { readonly nodes: ReadonlyMap<NodeId, NodeRecord> },
 ): Refusal | null {

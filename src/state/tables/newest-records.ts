@@ -1,11 +1,11 @@
 import TinyQueue from 'tinyqueue';
 import type { Sees } from '../../access/grants.ts';
 import { beginsId, endsId } from '../../base/object-names.ts';
-import { ALL, BEGINNING_LENGTH, hashPrefixTerm, idEndTerm } from './index-rules.ts';
+import { SINGLE_TERM, HASH_PREFIX_LENGTH, hashPrefixTerm, idEndTerm } from './index-rules.ts';
 import type { IndexTerm, RecordIndex, IndexSelection } from './record-index.ts';
 import type { OrderBoundary } from './sorted-keys.ts';
 
-export interface Listed {
+export interface ListedRecord {
   readonly id: string;
   readonly project: string;
 }
@@ -40,14 +40,16 @@ export interface Examined<Value> {
  * @param after the last record of an earlier iteration, which may have been removed since, or null to begin with the
  *   newest
  */
-export function newestRecords<Value extends Listed>(
+export function newestRecords<Value extends ListedRecord>(
   { by, sees, project, narrowings, matches, before, compare = compareIds }: RecordListing<Value>,
   after: Value | null,
 ): IteratorObject<Examined<Value>, undefined> {
   const projects = project === undefined ? by.project.terms().map(String).toArray() : [project];
   const visible = projects.filter((name) => sees(name));
   const seesAll = project === undefined && visible.length === projects.length;
-  let narrowest: readonly Source<Value>[] = seesAll ? [by.all.of(ALL)] : visible.map((name) => by.project.of(name));
+  let narrowest: readonly Source<Value>[] = seesAll
+    ? [by.all.of(SINGLE_TERM)]
+    : visible.map((name) => by.project.of(name));
   for (const sources of narrowings) {
     if (sources !== undefined && sizeOf(sources) < sizeOf(narrowest)) narrowest = sources;
   }
@@ -72,9 +74,9 @@ export function narrowToTerms<Value>(
  * Returns the narrowing for a filter that accepts all hashes with a prefix. The terms of the index come from
  * `hashPrefixTerm`.
  */
-export function beginningWith<Value>(index: RecordIndex<Value>, text: string | undefined): Narrowing<Value> {
+export function narrowToHashPrefix<Value>(index: RecordIndex<Value>, text: string | undefined): Narrowing<Value> {
   if (text === undefined) return undefined;
-  if (text.length >= BEGINNING_LENGTH) return [index.of(hashPrefixTerm(text))];
+  if (text.length >= HASH_PREFIX_LENGTH) return [index.of(hashPrefixTerm(text))];
   return narrowToTerms(
     index,
     index
@@ -90,13 +92,13 @@ export function matchesId(id: string, text: string): boolean {
 }
 
 /** Returns the narrowing for `matchesId`, in a table that is ordered by id. */
-export function withSimilarId<Value extends Listed>(
+export function narrowToSimilarId<Value extends ListedRecord>(
   by: Readonly<Record<'all' | 'idEnd', RecordIndex<Value>>>,
   text: string,
 ): readonly Source<Value>[] {
   function* withBeginning(place: OrderBoundary<Value> = () => true): Generator<Value, undefined> {
     const isUpToBeginning = ({ id }: Value): boolean => id < text || id.startsWith(text);
-    for (const value of by.all.of(ALL).before((record) => place(record) && isUpToBeginning(record))) {
+    for (const value of by.all.of(SINGLE_TERM).before((record) => place(record) && isUpToBeginning(record))) {
       if (!beginsId(value.id, text)) return;
       yield value;
     }
@@ -126,7 +128,7 @@ function* mergeDescending<Value>(
   }
 }
 
-function compareIds(a: Listed, b: Listed): number {
+function compareIds(a: ListedRecord, b: ListedRecord): number {
   return Number(a.id > b.id) - Number(a.id < b.id);
 }
 

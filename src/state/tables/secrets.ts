@@ -56,7 +56,7 @@ export function refusePrivateSecrets({ secrets = [], inCi }: Parent, child: JobS
 }
 
 /** Refuses to set or delete a secret that belongs to something else. */
-export function refuseChange(secret: Secret | undefined, by: 'admin' | 'other'): Refusal | null {
+export function refuseSecretChange(secret: Secret | undefined, by: 'admin' | 'other'): Refusal | null {
   if (secret?.forPools && by !== 'admin')
     return refuse('forbidden', `the secret ${secret.name} is for pools, so this needs the scope admin`, 'name');
   if (secret?.partOf === undefined) return null;

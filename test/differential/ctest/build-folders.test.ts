@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { detectFramework } from '../../../layers/test-runs/run/detect-framework.ts';
 import { locateProject } from '../../../layers/test-runs/run/project/locate-project.ts';
-import { TIMES } from '../../../layers/test-runs/run/project/relocate.ts';
+import { TIMES_SCRIPT_FILE } from '../../../layers/test-runs/run/project/relocate.ts';
 import { scriptInWork } from '../../../layers/test-runs/run/workers/job-layout.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -39,7 +39,7 @@ describe('with CTest', needs('cmake'), () => {
       'project/CMakeLists.txt': LISTS,
       'project/CMakePresets.json': JSON.stringify({ version: 3, configurePresets, testPresets }),
       'project/test.sh': script,
-      [TIMES]: '',
+      [TIMES_SCRIPT_FILE]: '',
     });
     const ended = await runOnWorker(['sh', 'test.sh'], path, join(path, 'project'), `export OTHER=${other.path}`);
     expect(ended).toEqual([code, expect.stringContaining(message)]);
@@ -49,7 +49,11 @@ describe('with CTest', needs('cmake'), () => {
     ['uploaded', 0, '100% tests passed'],
     ['older', 1, 'another version of ./data'],
   ])("another machine with the %s files at the user's path ends with %d", async (data, code, message) => {
-    const { path } = await projectFolder({ 'user/CMakeLists.txt': LISTS, 'user/data': 'uploaded', [TIMES]: '' });
+    const { path } = await projectFolder({
+      'user/CMakeLists.txt': LISTS,
+      'user/data': 'uploaded',
+      [TIMES_SCRIPT_FILE]: '',
+    });
     const upload = `cmake -S user -B user/build && cp -R user base && cp -R user project && printf ${data} >user/data`;
     execFileSync('sh', ['-c', upload], { cwd: path, stdio: 'ignore' });
     const ended = await runOnWorker(['ctest', '--test-dir', 'build'], path, join(path, 'user'), 'uname() { :; }');

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { HOLD, holderOf, untilRunning } from '../../../node/client/held-job.ts';
+import { KEEP_ALIVE_SCRIPT, heldJobSpec, untilRunning } from '../../../node/client/held-job.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -183,9 +183,11 @@ describe('quorate test on three nodes', () => {
 
   // That happens to the commands of a killed client after `execResumeMs`.
   it('leaves no job when the command that holds it is hung up', async () => {
-    const { id } = await client.jobs.submit(holderOf({}));
+    const { id } = await client.jobs.submit(heldJobSpec({}));
     await untilRunning(client, id, new AbortController().signal);
-    const session = await client.jobs.exec(id, { command: ['sh', '-c', `${HOLD}; echo held; exec sleep 600`] });
+    const session = await client.jobs.exec(id, {
+      command: ['sh', '-c', `${KEEP_ALIVE_SCRIPT}; echo held; exec sleep 600`],
+    });
     await session.output.next();
     session.close();
     expect(await client.jobs.wait(id)).toMatchObject({ state: 'failed', exitCode: 129 });

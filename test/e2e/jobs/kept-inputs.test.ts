@@ -3,7 +3,7 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { LENT_FROM } from '../../../node/blobs/trees/input-loans.ts';
+import { MIN_LENT_INPUTS } from '../../../node/blobs/trees/input-loans.ts';
 import { downloadOutputs, uploadFolder } from '../../../node/client/files.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { hostSystem } from '../../node/runner/isolation/host-image.ts';
@@ -51,7 +51,7 @@ list();`;
 
 const CHANGES = ['rename', 'rename', 'move', 'remove', 'replace', 'create', 'append'];
 const CHANGE = fc.tuple(fc.constantFrom(...CHANGES), fc.nat(30), fc.nat(30)).map((words) => words.join(','));
-const BALLAST = ballast(LENT_FROM.entries);
+const BALLAST = ballast(MIN_LENT_INPUTS.entries);
 const file = (text: string, mode = 0o644): ModelEntry => ({ kind: 'file', text, mode });
 const folder = (entries: ModelFolder): ModelEntry => ({ kind: 'folder', entries });
 const PROJECT = { lib: folder({ deep: folder({ a: file('a'), b: file('b') }), c: file('c') }) };

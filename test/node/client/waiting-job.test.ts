@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { awaitedHere } from '../../../node/client/waiting-job.ts';
+import { awaitedByField } from '../../../node/client/waiting-job.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { jobId } from '../../src/builders.ts';
 
@@ -12,16 +12,16 @@ function answering(status: number, body: object): QuorateClient {
   return new QuorateClient({ urls: ['http://node.invalid'], fetch });
 }
 
-describe('awaitedHere', () => {
+describe('awaitedByField', () => {
   it('names the job that the program runs in', async () => {
     const client = answering(200, { state: 'running', lendsTo: 0 });
-    expect(await awaitedHere(client, INSIDE)).toEqual({ awaitedBy: jobId(1) });
-    expect(await awaitedHere(client, {})).toEqual({});
+    expect(await awaitedByField(client, INSIDE)).toEqual({ awaitedBy: jobId(1) });
+    expect(await awaitedByField(client, {})).toEqual({});
   });
 
   it('names none if the cluster does not lend, or does not know the job', async () => {
-    expect(await awaitedHere(answering(200, { state: 'running' }), INSIDE)).toEqual({});
+    expect(await awaitedByField(answering(200, { state: 'running' }), INSIDE)).toEqual({});
     const problem = { type: 'about:blank', title: 'Not Found', status: 404, code: 'notFound', detail: 'no such job' };
-    expect(await awaitedHere(answering(404, problem), INSIDE)).toEqual({});
+    expect(await awaitedByField(answering(404, problem), INSIDE)).toEqual({});
   });
 });

@@ -2,7 +2,7 @@ import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'no
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { InputSharing } from '../../../node/blobs/api/job-trees.ts';
-import { LENT_FROM } from '../../../node/blobs/trees/input-loans.ts';
+import { MIN_LENT_INPUTS } from '../../../node/blobs/trees/input-loans.ts';
 import { DiskJobTrees } from '../../../node/blobs/trees/job-trees.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
@@ -86,7 +86,7 @@ describe('after a restart of its node, a job gets the right inputs', { timeout: 
   });
 
   test.for<InputSharing>(['shared', 'own'])('in spite of a kept folder with %s files', async (sharing) => {
-    const { parts, open } = await storeInputs(LENT_FROM.entries);
+    const { parts, open } = await storeInputs(MIN_LENT_INPUTS.entries);
     await forEachKeptDamage(async () => {
       const folder = await memoryFolder();
       const run = async (): Promise<void> => {

@@ -17,7 +17,7 @@ import type { AttemptKey } from '../../../node/platform/attempts/attempt-layout.
 import type { RunnerEvent } from '../../../node/runner/protocol/ports.ts';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
-import { CHECK } from '../../../node/worker/machine/machine-check.ts';
+import { MACHINE_CHECK_SPEC } from '../../../node/worker/machine/machine-check.ts';
 import { createWorkdir } from '../../../node/runner/folders/attempt-folder.ts';
 import {
   connectNode,
@@ -93,7 +93,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
     const node = await connect({ disk: { low: all, needed: all, excessBytes: 100_000 } });
     const end = { outcome: 'lost', causedBy: 'machine', reason: expect.stringContaining('disk of this machine') };
     expect(await node.run({ command: ['false'] })).toMatchObject({ end });
-    expect(await node.run(CHECK)).toMatchObject({ end, startedAt: null });
+    expect(await node.run(MACHINE_CHECK_SPEC)).toMatchObject({ end, startedAt: null });
   });
 
   test.runIf(process.platform === 'linux')(
@@ -123,7 +123,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
       rmSync(attempts);
       renameSync(`${attempts}.away`, attempts);
     }
-    expect((await node.run(CHECK)).end.outcome).toBe('succeeded');
+    expect((await node.run(MACHINE_CHECK_SPEC)).end.outcome).toBe('succeeded');
   });
 
   test('fail with the exit codes and messages of a shell when they cannot start', async () => {

@@ -1,10 +1,10 @@
 import { logsAccount } from '../../../node/blobs/local/accounts.ts';
-import { RETENTION } from '../../../layers/gitlab/pipelines/run/record.ts';
+import { PIPELINE_RETENTION } from '../../../layers/gitlab/pipelines/run/record.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { CACHE_SPACE, PIPELINE_SPACE } from '../../../src/content/content-name.ts';
-import { UNNAMED_MS } from '../../../src/jobs/caches.ts';
+import { UNNAMED_CACHE_KEPT_MS } from '../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { groupId } from '../../src/builders.ts';
 import { createPipeline, ownSecret } from '../../src/pipeline-builders.ts';
@@ -128,7 +128,7 @@ export class Pipelines {
     team.need(plan);
     await team.store({ ...inputs, blobs: [inputs.root] });
     team.need(inputs);
-    const common = { group: id, retention: RETENTION };
+    const common = { group: id, retention: PIPELINE_RETENTION };
     await team.runJobs(
       jobs.map((job): PlannedJob => ({ ...job, kind: 'pipelineJob', inputs, spec: { ...common, ...job.spec } })),
     );
@@ -146,7 +146,7 @@ export class Pipelines {
     if (team.chance.happens(1 / (2 * PIPELINES_PER_BRANCH))) this.#branch += 1;
     const key = team.chance.happens(1 / 2) ? 'main' : `branch-${this.#branch}`;
     const cache = folderOf('caches', [fileOf('caches', `cache ${commit}`, CACHE_BYTES)]);
-    await team.store(cache, Date.now() + UNNAMED_MS);
+    await team.store(cache, Date.now() + UNNAMED_CACHE_KEPT_MS);
     await team.setNames([team.nameFor(CACHE_SPACE, key, cache, CACHE_TTL_MS)]);
   }
 

@@ -26,7 +26,7 @@ it('no other file has the number of a level', () => {
   // The excepted constants are the ends of the range of levels, and limits on nesting.
   const comparison =
     /\blevel(Of\w*)?(\([\w.#()]*\))? ([<>]=?|[=!]==) ([1-9]|(?!FIRST_|LATEST_|FORMAT_|LIMITS|\w+_LEVELS)[A-Z_]{2,})/;
-  const number = /LEVEL = \d|refuseBelow\(\d/;
+  const number = /LEVEL = \d|refuseBelowLevel\(\d/;
   const gate = new RegExp(`${comparison.source}|${number.source}`, 'g');
   expect(SOURCES.flatMap((text) => text.match(gate) ?? [])).toEqual([]);
 });

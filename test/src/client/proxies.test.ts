@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { patience } from '../../../src/async/retry.ts';
+import { retryBudget } from '../../../src/async/retry.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { FetchInit } from '../../../src/client/http/transport.ts';
 
@@ -92,7 +92,7 @@ it.each([
   [60_000, 8],
 ])('has patience for failures of %i ms %i times', (ms, expected) => {
   let failures = 0;
-  const hasTime = patience(60_000, () => failures * ms);
+  const hasTime = retryBudget(60_000, () => failures * ms);
   while (hasTime()) failures += 1;
   expect(failures).toBe(expected);
 });

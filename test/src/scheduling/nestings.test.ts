@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
-import { BELOW_ALL } from '../../../src/jobs/nesting.ts';
+import { DEEPER_THAN_ALL_JOBS } from '../../../src/jobs/nesting.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-watch.ts';
 import { Deadlocks } from '../../../src/scheduling/deadlocks.ts';
@@ -137,7 +137,7 @@ class Run {
       ({ rest } = round);
     }
     const holding = this.#live().filter(
-      ({ current }) => current.takesOverFrom === undefined && current.borrowsAt !== BELOW_ALL,
+      ({ current }) => current.takesOverFrom === undefined && current.borrowsAt !== DEEPER_THAN_ALL_JOBS,
     );
     for (const same of Map.groupBy(holding, ({ current, depth }) => `${current.runner} ${depth}`).values()) {
       const { total } = this.replica.state.runners.get((same[0] as LiveJob).current.runner) ?? {};

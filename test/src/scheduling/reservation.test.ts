@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { schedule } from '../../../src/scheduling/place.ts';
-import { RESERVE_AFTER_MS, reserve } from '../../../src/scheduling/reservation.ts';
+import { RESERVE_AFTER_MS, chooseReservations } from '../../../src/scheduling/reservation.ts';
 import { needOf } from '../../../src/scheduling/need.ts';
 import { clearlyFitsOnMoreThan } from '../../../src/scheduling/shortfalls.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
@@ -179,7 +179,9 @@ describe('reserved runners', () => {
 
   function reserved({ state }: TestReplica): NodeId[] {
     const next = state.queue.queues.get('default')!.lanes.get('default')!;
-    return reserve(state, { next, turnOf: () => 'next' }, 50, 512).map(({ allocation }) => allocation.record.id);
+    return chooseReservations(state, { next, turnOf: () => 'next' }, 50, 512).map(
+      ({ allocation }) => allocation.record.id,
+    );
   }
 
   it('are one in eight of those that could run the job, and at least one', () => {

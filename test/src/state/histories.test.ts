@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FINAL_STATES, isUnmet } from '../../../src/jobs/job.ts';
+import { FINAL_STATES, waitsForDependencies } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
 import { randomRuns } from '../../support/random-runs.ts';
 import { History, type Step, steps, stepsWithPipelines } from './histories/history.ts';
@@ -33,7 +33,7 @@ function describeEvent(event: ChangeEvent): string[] {
   return [
     change,
     `becomes ${job.state}`,
-    ...(isUnmet(job) ? [`${change} for others`] : []),
+    ...(waitsForDependencies(job) ? [`${change} for others`] : []),
     ...(isSuccessor ? [`${change} as a successor`] : []),
     ...(before === job.state ? [] : [`ended as ${job.past.at(-1)?.outcome}`]),
   ];

@@ -1,4 +1,4 @@
-import { STATUS_OF } from '../../../node/server/http/requests/problem.ts';
+import { HTTP_STATUS_OF_CODE } from '../../../node/server/http/requests/problem.ts';
 import { ERROR_GUIDE, type ErrorGuide } from '../../../src/base/error-guide.ts';
 import { markdownTable } from './markdown-table.ts';
 
@@ -22,5 +22,5 @@ function byCode([left]: Entry, [right]: Entry): number {
 }
 
 function toRow([code, { meaning }]: Entry): readonly string[] {
-  return [`\`${code}\``, String(new Map<string, number>(Object.entries(STATUS_OF)).get(code)), meaning];
+  return [`\`${code}\``, String(new Map<string, number>(Object.entries(HTTP_STATUS_OF_CODE)).get(code)), meaning];
 }

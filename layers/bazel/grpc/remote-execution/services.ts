@@ -29,7 +29,7 @@ import { ResultCache } from './action-cache/result-cache.ts';
 import { blobsService } from './cas/blobs-service.ts';
 import { byteStreamService, LogStreams } from './cas/byte-stream-service.ts';
 import { type CasStore, casStore } from './cas/cas-store.ts';
-import { CHUNK } from './cas/split-and-splice.ts';
+import { CDC_CHUNK_BYTES } from './cas/split-and-splice.ts';
 import { Executions } from './execution/executions.ts';
 import { Holds } from './execution/holds.ts';
 import { jobOfOperation } from './execution/operation.ts';
@@ -144,7 +144,7 @@ export function capabilitiesService(): GrpcHandlers<typeof Capabilities.method> 
           supportedBatchUpdateCompressors: [Compressor.ZSTD],
           splitBlobSupport: true,
           spliceBlobSupport: true,
-          fastCdc2020Params: { avgChunkSizeBytes: BigInt(CHUNK.average) },
+          fastCdc2020Params: { avgChunkSizeBytes: BigInt(CDC_CHUNK_BYTES.average) },
           maxCasBlobSizeBytes: BigInt(GRPC_LIMITS.blobBytes),
         },
         executionCapabilities: {

@@ -4,11 +4,11 @@ import { shorten } from '../../../../src/base/text.ts';
 import { clusterImage } from '../../../../src/content/images/image-name.ts';
 import type { GitlabConnection } from '../../rules/connection.ts';
 import {
-  CA_FILE,
+  SERVER_CA_VARIABLE,
   type CiJob,
   FOLDERS,
   type Image,
-  PASSWORD_FILE,
+  GIT_PASSWORD_VARIABLE,
   selectsFiles,
   type CiService,
   type Sources,
@@ -76,8 +76,10 @@ export function toJobSpec(job: ReceivedJob, target: TranslationTarget): Translat
     timeoutMs: Math.ceil(job.runner_info?.timeout ?? DEFAULT_TIMEOUT_S) * 1000,
   } as const;
   const files = [
-    ...(ca === undefined ? [] : [{ ...FILE, key: CA_FILE, value: ca }]),
-    ...(password === null ? [] : [{ ...FILE, key: PASSWORD_FILE, value: password, public: false, masked: true }]),
+    ...(ca === undefined ? [] : [{ ...FILE, key: SERVER_CA_VARIABLE, value: ca }]),
+    ...(password === null
+      ? []
+      : [{ ...FILE, key: GIT_PASSWORD_VARIABLE, value: password, public: false, masked: true }]),
   ];
   const values = new ServerVariables([...job.variables, ...files], secret, (given) =>
     withRunnerVariables(given, runner),

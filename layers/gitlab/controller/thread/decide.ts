@@ -1,7 +1,7 @@
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readClusterLevel } from '../../pipelines/run/cluster-level.ts';
 import { decidePlay, decideRetry, playableJobs } from '../../pipelines/run/decisions.ts';
-import { LABELS, storeRecord } from '../../pipelines/run/record.ts';
+import { PIPELINE_LABELS, storeRecord } from '../../pipelines/run/record.ts';
 import { StoredRun } from '../../pipelines/run/stored-run.ts';
 import { pipelineSubject } from '../../pipelines/start-pipeline.ts';
 import type { StoredDecisions, PipelineAction } from './calls.ts';
@@ -20,7 +20,7 @@ export async function decide(client: QuorateClient, id: string, action: Pipeline
   const { commit = null, ref = null, source = null } = pipelineSubject(run.record);
   return {
     decisions: {
-      from: run.group.labels[LABELS.decisions] ?? null,
+      from: run.group.labels[PIPELINE_LABELS.decisions] ?? null,
       to: await storeRecord(client, run.group.project, decisions),
     },
     jobs,

@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { type JobDefinitionView, jobDefinitionView } from '../../api/pipeline-view.ts';
 import type { PlannedJob } from '../../pipelines/plan/plan.ts';
 import { type Decisions, fullName, hashJobPath, NO_DECISIONS } from '../../pipelines/run/pipeline-state.ts';
-import { LABELS, type PipelineRecord, readRecord } from '../../pipelines/run/record.ts';
+import { PIPELINE_LABELS, type PipelineRecord, readRecord } from '../../pipelines/run/record.ts';
 import { type GivenVariables, inScope, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { toCommitView } from './commit-view.ts';
 
@@ -23,7 +23,7 @@ interface PlannedJobLocation {
  */
 export async function readJobDefinition(client: QuorateClient, id: string, jobId: string): Promise<JobDefinitionView> {
   const [{ labels }, job] = await Promise.all([client.groups.get(id), client.jobs.get(jobId)]);
-  const { [LABELS.record]: record, [LABELS.decisions]: decisions } = labels;
+  const { [PIPELINE_LABELS.record]: record, [PIPELINE_LABELS.decisions]: decisions } = labels;
   // Child jobs are excluded, because a job can add children to its group and forge their labels.
   const isCandidate = record !== undefined && job.group === id && job.parent === null;
   const found = isCandidate ? await findInPlan(client, job, record, []) : null;
@@ -41,7 +41,7 @@ async function findInPlan(
 ): Promise<PlannedJobLocation | null> {
   const record = await readRecord<PipelineRecord>(client, digest);
   const { jobs } = record.plan;
-  const planned = jobs.find(({ name }) => hashJobPath([...above, name]) === job.spec.labels?.[LABELS.job]);
+  const planned = jobs.find(({ name }) => hashJobPath([...above, name]) === job.spec.labels?.[PIPELINE_LABELS.job]);
   if (planned !== undefined) return { record, planned, above };
   for (const { kind, name } of jobs) {
     const path = [...above, name];
@@ -62,9 +62,10 @@ async function childRecordFor(
   { group, submittedAt }: JobView,
   path: readonly string[],
 ): Promise<string | undefined> {
-  const labels = { [LABELS.job]: hashJobPath(path) };
+  const labels = { [PIPELINE_LABELS.job]: hashJobPath(path) };
   for await (const trigger of client.jobs.all({ group: group ?? undefined, labels })) {
-    if (trigger.parent === null && trigger.submittedAt <= submittedAt) return trigger.spec.labels?.[LABELS.child];
+    if (trigger.parent === null && trigger.submittedAt <= submittedAt)
+      return trigger.spec.labels?.[PIPELINE_LABELS.child];
   }
   return undefined;
 }
@@ -74,8 +75,8 @@ async function childRecordFor(
  * passes the variables of a job on to its next generation.
  */
 function playedWith({ played, reset = {} }: Decisions, { spec: { labels = {} } }: JobView): readonly CiVariable[] {
-  const key = labels[LABELS.job] ?? '';
-  const generation = Number(labels[LABELS.generation] ?? 0);
+  const key = labels[PIPELINE_LABELS.job] ?? '';
+  const generation = Number(labels[PIPELINE_LABELS.generation] ?? 0);
   if (played[key]?.generation === generation) return played[key].variables;
   return [reset[key], played[key]].find((next) => next?.generation === generation + 1)?.variables ?? [];
 }

@@ -6,7 +6,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { allJobs, fullName, type PipelineJobState } from '../../pipelines/run/pipeline-state.ts';
-import { LABELS } from '../../pipelines/run/record.ts';
+import { PIPELINE_LABELS } from '../../pipelines/run/record.ts';
 import { combinedStatus } from '../../pipelines/run/status.ts';
 import { StoredRun } from '../../pipelines/run/stored-run.ts';
 import type { JobsPage } from './calls.ts';
@@ -30,7 +30,7 @@ export class JobLists {
       throw new Rejection('invalidRequest', 'cursor: must be the nextCursor of a page', { field: 'cursor' });
     const { index, labels } = await client.groups.get(id);
     const known = this.#lists.get(id);
-    const isCached = known?.index === index && (await canRead(client, labels[LABELS.record] ?? ''));
+    const isCached = known?.index === index && (await canRead(client, labels[PIPELINE_LABELS.record] ?? ''));
     const listed = isCached ? known : listOf(await StoredRun.open(client, id));
     this.#lists.set(id, listed);
     const { status, stages, commit, items } = listed;

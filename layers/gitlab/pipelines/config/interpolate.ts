@@ -17,7 +17,7 @@ import {
  * Matches an interpolation block, which ends at the first `]]` that does not close an index. GitLab limits its text to
  * 1 KB. Blocks that begin with `matrix.` do not match, because they are resolved later for each job.
  */
-export const BLOCK = /\$\[\[(?!\s*matrix\.)(.{1,1024}?)(?<!\[\d{1,9})\]\]/g;
+export const INTERPOLATION_BLOCK = /\$\[\[(?!\s*matrix\.)(.{1,1024}?)(?<!\[\d{1,9})\]\]/g;
 const VARIABLE = /\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}|%([A-Za-z_]\w*)%/g;
 /** GitLab's limit on the number of functions in one block. */
 const FUNCTIONS_PER_BLOCK = 3;
@@ -30,7 +30,7 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
 
   function insert(scalar: ScalarTree): Tree {
     const { text, at } = scalar;
-    const [first] = text.matchAll(BLOCK);
+    const [first] = text.matchAll(INTERPOLATION_BLOCK);
     if (first === undefined) return scalar;
     const valueOf = ([, expression = '']: RegExpExecArray): Tree => evaluate(expression, context, variables, at);
     // A block that stands alone keeps the type of its value.
@@ -38,7 +38,7 @@ export function interpolate(body: Tree, context: Tree, variables: Variables): Tr
       first[0] === text
         ? valueOf(first)
         : scalarTree(
-            replace(text, BLOCK, at, (block) => formatTree(valueOf(block))),
+            replace(text, INTERPOLATION_BLOCK, at, (block) => formatTree(valueOf(block))),
             at,
           );
     inserted += result.size;

@@ -3,7 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { parseExpression } from '../variables/expression.ts';
 import type { Json } from './config.ts';
-import { BLOCK } from './interpolate.ts';
+import { INTERPOLATION_BLOCK } from './interpolate.ts';
 import { fail, failOn, mapAll, type Position } from './problem.ts';
 import { schemaAt } from './schema.ts';
 import {
@@ -59,7 +59,7 @@ function holds(condition: Tree | undefined, values: ReadonlyMap<string, Tree>): 
   if (condition === undefined) return true;
   // The inputs are passed as variables, because a string literal in a condition cannot contain every character.
   const variables: CiVariable[] = [];
-  const expression = formatTree(condition).replaceAll(BLOCK, (_block, access: string) => {
+  const expression = formatTree(condition).replaceAll(INTERPOLATION_BLOCK, (_block, access: string) => {
     const name = access.trim().replace(/^inputs\./, '');
     const input = values.get(name) ?? fail(condition.at, `rule references undefined inputs: ${name}`);
     if (input.kind === 'scalar' && (input.value === null || typeof input.value === 'boolean'))

@@ -3,7 +3,7 @@ import type { ConfigProblem } from '../config/problem.ts';
 import type { Definitions } from './definitions.ts';
 import { Findings } from './findings.ts';
 import { type ImageKeyword, listOf } from './keywords.ts';
-import type { ImageUser } from './unset-in-images.ts';
+import type { JobImageVariables } from './unset-in-images.ts';
 
 /** A warning that a Docker daemon needs privileges. Only the cluster knows whether it would grant them. */
 export interface DaemonWarning extends ConfigProblem {
@@ -16,7 +16,7 @@ export function isDaemonWarning(problem: ConfigProblem): problem is DaemonWarnin
 }
 
 /** Returns one warning for each service that is a Docker daemon. */
-export function daemonWarnings({ config, jobs }: Definitions, users: readonly ImageUser[]): DaemonWarning[] {
+export function daemonWarnings({ config, jobs }: Definitions, users: readonly JobImageVariables[]): DaemonWarning[] {
   // Errors of expanding a name are discarded here, because `imageWarnings` reports them.
   const ignored = new Findings(config);
   return users.flatMap(({ definition, variables }) => {

@@ -8,7 +8,7 @@ import { type ImageKeyword, listOf } from './keywords.ts';
 import type { PlannedJob } from './plan.ts';
 
 /** A job, with the variables that expand the names of its image and services. */
-export interface ImageUser {
+export interface JobImageVariables {
   /** The key of the job in the configuration. */
   readonly definition: string;
   readonly variables: Variables;
@@ -25,7 +25,10 @@ const OF_SERVER = /^(?:CI|GITLAB)_/;
 const HAS_EMPTY_PART = /(?:^|[/:@])(?:[-./:@_]|$)|[-._](?:[/:@]|$)/;
 
 /** Returns the variables of each job for expanding its images, by the name of the job. */
-export function imageUsersOf(jobs: readonly PlannedJob[], given: GivenVariables): ReadonlyMap<string, ImageUser> {
+export function imageUsersOf(
+  jobs: readonly PlannedJob[],
+  given: GivenVariables,
+): ReadonlyMap<string, JobImageVariables> {
   const reporters = new Set(
     jobs.filter((job) => job.kind === 'script' && 'dotenv' in job.reports).map(({ name }) => name),
   );
@@ -40,7 +43,7 @@ export function imageUsersOf(jobs: readonly PlannedJob[], given: GivenVariables)
 }
 
 /** Returns an explanation if unset variables make the name of an image invalid, and otherwise null. */
-export function whyNoImage(name: string, { variables, known }: Omit<ImageUser, 'definition'>): string | null {
+export function whyNoImage(name: string, { variables, known }: Omit<JobImageVariables, 'definition'>): string | null {
   const unset = unsetIn(name, variables);
   const mayBeSet = known === 'some' && !unset.some((key) => OF_SERVER.test(key));
   const expanded = variables.expand(name);
@@ -51,7 +54,7 @@ export function whyNoImage(name: string, { variables, known }: Omit<ImageUser, '
  * Returns warnings about unset variables that make an image invalid, and about unset variables of a server in any
  * image.
  */
-export function imageWarnings({ config, jobs }: Definitions, users: Iterable<ImageUser>): ConfigProblem[] {
+export function imageWarnings({ config, jobs }: Definitions, users: Iterable<JobImageVariables>): ConfigProblem[] {
   const warnings = new Findings(config);
   for (const user of users) {
     const definition = jobs.get(user.definition);

@@ -1,7 +1,7 @@
 import { Rejection } from '../../../../src/base/errors.ts';
 import { InvalidConfig, type ConfigProblem } from '../config/problem.ts';
 import type { PlanningResult, PlannedJob, PlanRequest, ScriptJob, TriggerJob } from '../plan/plan.ts';
-import { type ImageUser, imageUsersOf, whyNoImage } from '../plan/unset-in-images.ts';
+import { type JobImageVariables, imageUsersOf, whyNoImage } from '../plan/unset-in-images.ts';
 import { isGenerated, planChild } from '../run/child-pipeline.ts';
 import { isNamed, outcomeOfTrigger } from '../run/pipeline-state.ts';
 import type { PipelineRecord, RunRecord } from '../run/record.ts';
@@ -73,7 +73,7 @@ function endOf(job: PlannedJob, { child, error }: Child): PipelineJobOutcome {
 /**
  * Returns the error that would keep a job from starting, if any. An empty image is no error: the job runs without one.
  */
-function failureOf({ unsupported, image, services }: ScriptJob, user: ImageUser | undefined): Child {
+function failureOf({ unsupported, image, services }: ScriptJob, user: JobImageVariables | undefined): Child {
   const names = [image ?? [], services].flat().map(({ name }) => name);
   const invalid = names.map((name) => (user?.variables.expand(name) ? whyNoImage(name, user) : null));
   const error = unsupported ?? invalid.find((reason) => reason !== null);

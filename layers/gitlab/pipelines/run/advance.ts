@@ -19,7 +19,7 @@ import type { StoredRun } from './stored-run.ts';
 const MAX_CONCURRENT_REQUESTS = 16;
 
 /** The run that `advance` works on, and the callbacks through which it starts jobs and learns of changes. */
-export interface Advancing {
+export interface AdvanceOptions {
   readonly run: StoredRun;
   /** Submits a job that is due. If it postpones the job, it is called again after the next change. */
   readonly start: (due: LocatedJob) => Promise<'postponed' | void>;
@@ -36,7 +36,7 @@ export interface Advancing {
  * may be killed at any point, and several processes may advance one pipeline.
  * @returns the last state
  */
-export async function advance({ run, start, changes, onState }: Advancing): Promise<PipelineState> {
+export async function advance({ run, start, changes, onState }: AdvanceOptions): Promise<PipelineState> {
   const cancelled = new Set<string>();
   const started = new Set<string>();
   const postponed = new Set<string>();
@@ -70,7 +70,7 @@ export async function advance({ run, start, changes, onState }: Advancing): Prom
  * Follows a pipeline without changing it, until no job is due, running or to be cancelled.
  * @returns the last state
  */
-export async function observe({ run, changes }: Pick<Advancing, 'run' | 'changes'>): Promise<PipelineState> {
+export async function observe({ run, changes }: Pick<AdvanceOptions, 'run' | 'changes'>): Promise<PipelineState> {
   for (;;) {
     const state = run.state();
     const hasWork = dueJobs(state, run.record.played).length + obsoleteJobs(state).length > 0;

@@ -1,8 +1,8 @@
 import type { EventKind } from '../../../../src/api/views/event-view.ts';
 import type { GroupView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { isTemporary, retryRequest } from '../../../../node/client/retry-request.ts';
-import { LABELS } from './record.ts';
+import { isTemporaryError, retryRequest } from '../../../../node/client/retry-request.ts';
+import { PIPELINE_LABELS } from './record.ts';
 
 /** Collects which jobs of a group have changed after the given view of it, without the children of these jobs. */
 export class GroupChanges implements Disposable {
@@ -52,7 +52,7 @@ export class GroupChanges implements Disposable {
       try {
         await this.#read(client, group, signal);
       } catch (error) {
-        if (!isTemporary(error)) throw error;
+        if (!isTemporaryError(error)) throw error;
         await retryRequest(() => client.groups.get(group, { signal }), signal);
       }
     }
@@ -87,5 +87,5 @@ export class GroupChanges implements Disposable {
  * counts of its jobs.
  */
 function phaseOf(group: GroupView | null): string {
-  return `${group?.state} ${group?.labels[LABELS.decisions]}`;
+  return `${group?.state} ${group?.labels[PIPELINE_LABELS.decisions]}`;
 }

@@ -16,7 +16,7 @@ import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
-import { LABELS, RETENTION, type RunRecord } from './record.ts';
+import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts';
 
 // This module translates the jobs of a pipeline to jobs of the cluster.
 
@@ -143,7 +143,12 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
 export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
   const common = { ...commonFields(start), ...waitingFields(start) };
   const command = holdsResourceGroup(start.job) ? ['sleep', String(LIMITS.pipelineTtlMs / 1000)] : ['true'];
-  return { ...common, command, labels: { ...common.labels, [LABELS.child]: child }, timeout: RETENTION };
+  return {
+    ...common,
+    command,
+    labels: { ...common.labels, [PIPELINE_LABELS.child]: child },
+    timeout: PIPELINE_RETENTION,
+  };
 }
 
 /** Returns whether a trigger job holds a resource group for as long as its child pipeline runs. */

@@ -39,7 +39,7 @@ export interface LocatedJob {
 }
 
 /** A job that is in the cluster, with the record of its child pipeline if it has one. */
-export interface Submitted {
+export interface SubmittedPipelineJob {
   readonly view: JobView;
   readonly child: PipelineRecord | null;
   readonly generation: number;
@@ -72,9 +72,9 @@ type JobIdentity = Pick<PipelineJobState, 'path' | 'generation'>;
 type Instance = JobIdentity & Pick<PipelineJobState, 'planned' | 'playedWith' | 'resetWith'>;
 
 /** What the cluster knows about a run. Together with the plan, this determines its state. */
-export interface Facts {
+export interface RunFacts {
   /** The submitted jobs, by the `hashJobPath` of their path. */
-  readonly submitted: ReadonlyMap<string, Submitted>;
+  readonly submitted: ReadonlyMap<string, SubmittedPipelineJob>;
   readonly decisions: Decisions;
   /** Whether the pipeline is stopped, so that no further job may start. */
   readonly isStopped: boolean;
@@ -86,7 +86,7 @@ export interface Facts {
  */
 export function computePipelineState(
   record: PipelineRecord,
-  facts: Facts,
+  facts: RunFacts,
   above: JobIdentity = { path: [], generation: 0 },
 ): PipelineState {
   const { plan, variables } = record;
@@ -128,7 +128,7 @@ export function computePipelineState(
   return { plan, variables, status: combinedStatus(jobs), isStopped, jobs };
 }
 
-function submittedState(instance: Instance, submitted: Submitted, facts: Facts): PipelineJobState {
+function submittedState(instance: Instance, submitted: SubmittedPipelineJob, facts: RunFacts): PipelineJobState {
   const { planned } = instance;
   const { view } = submitted;
   const { allowFailure } = planned;

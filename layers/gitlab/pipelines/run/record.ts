@@ -19,10 +19,10 @@ import type { PipelinePlan } from '../plan/plan.ts';
 
 const VERSION = 1;
 /** How long the cluster keeps the jobs and the stored content of a pipeline, as a duration of the API. */
-export const RETENTION = formatDuration(LIMITS.pipelineTtlMs);
+export const PIPELINE_RETENTION = formatDuration(LIMITS.pipelineTtlMs);
 
 /** The keys of the labels that link a group and its jobs to a pipeline. */
-export const LABELS = {
+export const PIPELINE_LABELS = {
   /** The label of a group with the digest of its `RunRecord`. */
   record: 'pipeline',
   /** The label of a group that is equal for the pipelines of one ref from one working copy. */
@@ -99,7 +99,7 @@ export async function keepPipelineContent(
   digest: string,
   content: 'blob' | 'tree',
 ): Promise<ContentNameView> {
-  return await names.set({ space: PIPELINE_SPACE, project, name: digest, digest, content, ttl: RETENTION });
+  return await names.set({ space: PIPELINE_SPACE, project, name: digest, digest, content, ttl: PIPELINE_RETENTION });
 }
 
 /**

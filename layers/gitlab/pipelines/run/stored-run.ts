@@ -12,9 +12,9 @@ import {
   NO_DECISIONS,
   type PipelineState,
   computePipelineState,
-  type Submitted,
+  type SubmittedPipelineJob,
 } from './pipeline-state.ts';
-import { LABELS, type PipelineRecord, readRecord, RETENTION, type RunRecord } from './record.ts';
+import { PIPELINE_LABELS, type PipelineRecord, readRecord, PIPELINE_RETENTION, type RunRecord } from './record.ts';
 
 /** A pipeline with its children as stored in the cluster: one group of jobs. Any number of processes may use it. */
 export class StoredRun {
@@ -22,7 +22,7 @@ export class StoredRun {
   readonly record: RunRecord;
   #group: GroupView;
   #decisions = NO_DECISIONS;
-  readonly #submitted = new Map<string, Submitted>();
+  readonly #submitted = new Map<string, SubmittedPipelineJob>();
 
   constructor(client: QuorateClient, group: GroupView, record: RunRecord) {
     this.client = client;
@@ -36,7 +36,7 @@ export class StoredRun {
    */
   static async open(client: QuorateClient, id: string): Promise<StoredRun> {
     const group = await client.groups.get(id);
-    const digest = group.labels[LABELS.record];
+    const digest = group.labels[PIPELINE_LABELS.record];
     if (digest === undefined) throw new Rejection('notFound', `the group ${id} is not a pipeline`);
     const run = new StoredRun(client, group, await readRecord<RunRecord>(client, digest));
     await run.reload();
@@ -66,7 +66,7 @@ export class StoredRun {
 
   async reload(): Promise<void> {
     const group = await this.client.groups.get(this.#group.id);
-    const digest = group.labels[LABELS.decisions];
+    const digest = group.labels[PIPELINE_LABELS.decisions];
     const decisions = digest === undefined ? NO_DECISIONS : await readRecord<Decisions>(this.client, digest);
     let found = 0;
     for await (const view of this.client.jobs.all({ group: group.id, limit: LIMITS.listMax })) {
@@ -93,10 +93,10 @@ export class StoredRun {
     const { id: group, project } = this.#group;
     const labels = {
       ...spec.labels,
-      [LABELS.job]: key,
-      ...(generation > 0 && { [LABELS.generation]: `${generation}` }),
+      [PIPELINE_LABELS.job]: key,
+      ...(generation > 0 && { [PIPELINE_LABELS.generation]: `${generation}` }),
     };
-    const whole = { ...spec, group, project, labels, retention: RETENTION };
+    const whole = { ...spec, group, project, labels, retention: PIPELINE_RETENTION };
     const idempotencyKey = generation === 0 ? key : `${key}.${generation}`;
     try {
       await this.#update(await this.client.jobs.submit(whole, { idempotencyKey, keyScope: 'group' }));
@@ -124,10 +124,10 @@ export class StoredRun {
   }
 
   async #update(view: JobView): Promise<void> {
-    const { [LABELS.job]: key, [LABELS.child]: digest } = view.spec.labels ?? {};
+    const { [PIPELINE_LABELS.job]: key, [PIPELINE_LABELS.child]: digest } = view.spec.labels ?? {};
     // Child jobs are ignored, because a job can add children to its group and forge their labels.
     if (key === undefined || view.parent !== null) return;
-    const generation = Number(view.spec.labels?.[LABELS.generation] ?? 0);
+    const generation = Number(view.spec.labels?.[PIPELINE_LABELS.generation] ?? 0);
     const before = this.#submitted.get(key);
     const known = before?.view.id === view.id ? before.child : null;
     const child = digest === undefined ? null : (known ?? (await readRecord<PipelineRecord>(this.client, digest)));

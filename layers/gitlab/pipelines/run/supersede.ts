@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { PipelineListener } from './pipeline-event.ts';
 import { allJobs, hasStarted } from './pipeline-state.ts';
-import { LABELS } from './record.ts';
+import { PIPELINE_LABELS } from './record.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
@@ -46,13 +46,22 @@ async function findRivals(
   const { items: newest } = await client.groups.list({ limit });
   if (controller === 'command') return newest;
   // In a busy cluster, the newest groups cover only an hour or two, so also list the running pipelines.
-  const running = await client.pipelines.list({ project, origin: labels[LABELS.origin], status: ['running'], limit });
+  const running = await client.pipelines.list({
+    project,
+    origin: labels[PIPELINE_LABELS.origin],
+    status: ['running'],
+    limit,
+  });
   const older = running.items.filter((pipeline) => !newest.some(({ id }) => id === pipeline.id));
   return [...newest, ...(await Promise.all(older.map(({ id }) => client.groups.get(id))))];
 }
 
 function isEarlier({ labels, project, createdAt }: GroupView, than: GroupView): boolean {
-  return labels[LABELS.origin] === than.labels[LABELS.origin] && project === than.project && createdAt < than.createdAt;
+  return (
+    labels[PIPELINE_LABELS.origin] === than.labels[PIPELINE_LABELS.origin] &&
+    project === than.project &&
+    createdAt < than.createdAt
+  );
 }
 
 function isRunning({ state, counts }: GroupView): boolean {

@@ -13,7 +13,7 @@ const HEADING = 'private variables of a pipeline';
 const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 
 /** Variables whose private values were replaced by references, and the contents of the secrets that they refer to. */
-export interface Concealed {
+export interface ConcealedVariables {
   readonly variables: readonly CiVariable[];
   readonly secrets: ReadonlyMap<string, string>;
 }
@@ -22,7 +22,7 @@ export interface Concealed {
  * Moves the values of private variables into new secrets, and leaves references in their place.
  * @throws Rejection `tooLarge`
  */
-export function concealPrivate(given: readonly CiVariable[]): Concealed {
+export function concealPrivate(given: readonly CiVariable[]): ConcealedVariables {
   const secrets = new Map<string, string>();
   const lastOfScope = new Map<string | undefined, string>();
   const variables = given.map((variable): CiVariable => {
@@ -60,7 +60,11 @@ export function revealPrivate(concealed: readonly CiVariable[], known: readonly 
 }
 
 /** Stores the secrets of a pipeline, and deletes the expired secrets of abandoned pipelines. */
-export async function storeSecrets(client: QuorateClient, project: string, { secrets }: Concealed): Promise<void> {
+export async function storeSecrets(
+  client: QuorateClient,
+  project: string,
+  { secrets }: ConcealedVariables,
+): Promise<void> {
   if (secrets.size === 0) return;
   const all = await client.secrets.list({ project }).catch(ignoreDenied);
   const expired = (all ?? []).filter(({ createdAt }) => Date.now() - Date.parse(createdAt) > LIMITS.pipelineTtlMs);

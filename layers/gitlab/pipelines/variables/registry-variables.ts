@@ -1,7 +1,7 @@
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { REGISTRY_PLACEHOLDER } from '../../../../src/content/images/image-name.ts';
 import { projectPart } from '../../../../src/content/images/repository.ts';
-import { PASSWORD } from '../../rules/job/cluster-registry.ts';
+import { REGISTRY_PASSWORD_VARIABLE } from '../../rules/job/cluster-registry.ts';
 import { type GivenVariables, type CiVariable, Variables } from '../../rules/job/variables.ts';
 
 const USER: CiVariable = { key: 'CI_REGISTRY_USER', value: 'gitlab-ci-token' };
@@ -39,7 +39,7 @@ function toNamePart(text: string): string {
  * named another registry, for which the job's token is not the password.
  */
 export function withCredentials(variables: Variables): Variables {
-  const login = variables.expand('$CI_REGISTRY') === REGISTRY_PLACEHOLDER ? [USER, PASSWORD] : [];
+  const login = variables.expand('$CI_REGISTRY') === REGISTRY_PLACEHOLDER ? [USER, REGISTRY_PASSWORD_VARIABLE] : [];
   return new Variables([...login, ...variables]);
 }
 
@@ -51,7 +51,10 @@ export function withCredentials(variables: Variables): Variables {
 export function withRegistryLogin(script: string): string {
   return script.replaceAll(COMMAND, (command) =>
     LOGIN.test(command) && /\$\{?CI_REGISTRY(?:_IMAGE)?\b/.test(command)
-      ? command.replaceAll(/\$CI_JOB_TOKEN\b|\$\{CI_JOB_TOKEN\}/g, `\${CI_JOB_TOKEN:-$${PASSWORD.key}}`)
+      ? command.replaceAll(
+          /\$CI_JOB_TOKEN\b|\$\{CI_JOB_TOKEN\}/g,
+          `\${CI_JOB_TOKEN:-$${REGISTRY_PASSWORD_VARIABLE.key}}`,
+        )
       : command,
   );
 }

@@ -49,7 +49,7 @@ export interface FetchedRepository {
   readonly kind: 'repository';
   /** The URL, without credentials. */
   readonly url: string;
-  /** The user name, or null if no credentials are needed. The password is in the file variable `PASSWORD_FILE`. */
+  /** The user name, or null if no credentials are needed. The password is in the file variable `GIT_PASSWORD_VARIABLE`. */
   readonly user: string | null;
   readonly ref: string;
   readonly sha: string;
@@ -104,9 +104,9 @@ export const FOLDERS = {
 } as const;
 
 /** The name of the file variable with the password for fetching the git repository. */
-export const PASSWORD_FILE = 'QUORATE_GIT_PASSWORD_FILE';
+export const GIT_PASSWORD_VARIABLE = 'QUORATE_GIT_PASSWORD_FILE';
 /** The variable with the certificates that the server is checked with, if they are not those of the system. */
-export const CA_FILE = 'CI_SERVER_TLS_CA_FILE';
+export const SERVER_CA_VARIABLE = 'CI_SERVER_TLS_CA_FILE';
 /** The exit code after `RUNNER_SCRIPT_TIMEOUT`, which is the same as that of the program `timeout`. */
 export const SCRIPT_TIMED_OUT = 124;
 

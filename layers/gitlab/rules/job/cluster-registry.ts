@@ -12,19 +12,22 @@ import type { CiVariable } from './variables.ts';
 export const REGISTRY_ADDRESS_FILE = 'registry-address';
 
 /** The password for the registry. The script reads it like a secret, but from a variable that it has set itself. */
-export const PASSWORD = storedAt({ key: 'CI_REGISTRY_PASSWORD', value: '' }, { secret: '_job_password', lines: null });
+export const REGISTRY_PASSWORD_VARIABLE = storedAt(
+  { key: 'CI_REGISTRY_PASSWORD', value: '' },
+  { secret: '_job_password', lines: null },
+);
 
 /**
  * The shell command that saves the registry's address and password. It must run before the job's variables are set,
  * because those may point `QUORATE_URL` and `QUORATE_TOKEN` to another cluster.
  */
-export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${PASSWORD.value}=$QUORATE_TOKEN`;
+export const FIND_REGISTRY = `_registry=\${QUORATE_URL#*://} ${REGISTRY_PASSWORD_VARIABLE.value}=$QUORATE_TOKEN`;
 /** The shell command that writes `REGISTRY_ADDRESS_FILE`. */
 export const RECORD_REGISTRY = `printf %s "$_registry" >${REGISTRY_ADDRESS_FILE} || return`;
 
 /** Returns whether a private variable refers to the job's own token, the registry password, and not to a secret. */
 export function isJobToken({ value }: CiVariable): boolean {
-  return value === PASSWORD.value;
+  return value === REGISTRY_PASSWORD_VARIABLE.value;
 }
 
 /** Quotes a text as one word of the script, in which the address of the registry replaces its placeholder. */

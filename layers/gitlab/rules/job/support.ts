@@ -8,12 +8,12 @@
  * - `warning`: it is ignored, and the log of the job names it.
  * - `refused`: the job fails without running, and its log names it.
  */
-export type State = 'supported' | 'no effect' | 'warning' | 'refused';
+export type SupportState = 'supported' | 'no effect' | 'warning' | 'refused';
 
 export interface Support {
-  readonly state: State;
+  readonly state: SupportState;
   /** The state in jobs of `quorate pipeline`, if it is another one. */
-  readonly inPipelines?: State;
+  readonly inPipelines?: SupportState;
   /** A difference from gitlab-runner, or the reason for the state. Messages end with it. */
   readonly note?: string;
 }

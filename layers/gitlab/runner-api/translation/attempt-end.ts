@@ -93,7 +93,7 @@ export function toFramedEnd(
  * Returns the streams that are incomplete, with the reason. An open stream of a command that was stopped does not count
  * unless the log is over its limit, because the command may have had no time to end it.
  */
-export function cutsOf({ streams, command, isOverLimit }: FramedReading, { outcome }: AttemptEnd) {
+export function truncatedStreamsOf({ streams, command, isOverLimit }: FramedReading, { outcome }: AttemptEnd) {
   const hasRun = command.kind !== 'notStarted' && (outcome === 'succeeded' || outcome === 'failed');
   const why = isOverLimit ? 'at the output_limit of its gitlab-runner' : 'because its gitlab-runner lost a part of it';
   const cut = (['stdout', 'stderr'] as const).filter((name) => {

@@ -37,7 +37,7 @@ type Reading = { -readonly [Field in keyof FramedReading]: FramedReading[Field] 
 const OPEN: StreamReading = { state: 'open', next: 0, held: Buffer.alloc(0) };
 
 /** The state of reading before the first byte of a framed log. */
-export const FRAMED_BEGINNING: FramedReading = {
+export const INITIAL_FRAMED_READING: FramedReading = {
   format: 'framed',
   rest: '',
   sizes: { stdout: 0, stderr: 0 },

@@ -33,7 +33,7 @@ interface Line {
 }
 
 /** The state of reading before the first byte of a log. */
-export const BEGINNING: LogReading = {
+export const INITIAL_LOG_READING: LogReading = {
   format: 'plain',
   rest: '',
   line: null,

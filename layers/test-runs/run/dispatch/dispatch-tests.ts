@@ -67,7 +67,7 @@ export async function dispatchTests(
  * Tells the user that filters and the quarantine do not apply to the single cases of a command that is not split.
  * @param what names the command in the notices
  */
-export function noticeWhole({ settings, onEvent }: DispatchContext, what: string): void {
+export function warnOfUnsplitCommand({ settings, onEvent }: DispatchContext, what: string): void {
   if (settings.quarantineFile !== undefined) {
     const text = `the quarantine does not apply to single cases of ${what}; skip those, or quarantine the whole command`;
     onEvent({ kind: 'notice', text });
@@ -96,7 +96,7 @@ function createScheduler(context: DispatchContext, framework: Framework, given: 
   for (const text of configured.notices ?? []) onEvent({ kind: 'notice', text });
   // A command that runs as a single test may contain the selected tests, so the filters do not remove it.
   const isWhole = (framework.isOneTest ?? configured.isOneTest) === true;
-  if (isWhole && framework.script === undefined) noticeWhole(context, 'it');
+  if (isWhole && framework.script === undefined) warnOfUnsplitCommand(context, 'it');
   const tests = isWhole ? listed : applyFilters(settings, listed, configured);
   if (listed.length > 0 && tests.length === 0) context.onAllFiltered?.();
   const scheduler = new Scheduler({

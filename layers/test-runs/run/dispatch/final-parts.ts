@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { FINAL_REPORT, type FinalPart } from '../frameworks/common/framework.ts';
+import { FINAL_REPORT_PREFIX, type FinalPart } from '../frameworks/common/framework.ts';
 
 /** The files that batches leave for the last step of a run. Files for checks and for reports have separate budgets. */
 export class FinalParts {
@@ -38,5 +38,5 @@ export class FinalParts {
  * Returns what a file is for. The marker may be anywhere in the name, as a command with several parts adds prefixes.
  */
 function purposeOf(name: string): 'check' | 'report' {
-  return name.includes(FINAL_REPORT) ? 'report' : 'check';
+  return name.includes(FINAL_REPORT_PREFIX) ? 'report' : 'check';
 }

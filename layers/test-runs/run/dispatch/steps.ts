@@ -8,7 +8,7 @@ import type { CoverageMerger } from '../coverage/coverage-merger.ts';
 import type { ReturnedFiles } from '../files/returned-files.ts';
 import { APP_REFUSED, DEVICE_LOST, type Framework, type TestStep } from '../frameworks/common/framework.ts';
 import { listedMaxFailures, listedUnits, unexplainedExit } from '../frameworks/common/plugin-events.ts';
-import { NOT_STARTED } from '../frameworks/common/step-files.ts';
+import { NOT_STARTED_EXIT_CODES } from '../frameworks/common/step-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { clipOutput, lastLine, nameSome, withRelativePaths } from '../results/describe-case.ts';
 import { StepFailed, WorkerLost, type Workspace } from '../workers/workspace.ts';
@@ -364,7 +364,7 @@ async function untilListed(listing: RunningStep, signal: AbortSignal): Promise<E
 
 /** Gives up the slot if the command could not be started. This machine lacks the framework, but others may have it. */
 function expectStarted({ exitCode, output }: EndedStep): void {
-  if (NOT_STARTED.includes(exitCode))
+  if (NOT_STARTED_EXIT_CODES.includes(exitCode))
     throw new WorkerLost(`the command cannot be started: ${lastLine(output)}`, 'giveUp');
 }
 

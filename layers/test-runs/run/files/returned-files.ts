@@ -82,9 +82,9 @@ export class ReturnedFiles {
     // Failed cases come first, so that their files are kept if the limits are reached.
     const ordered = cases.toSorted((a, b) => Number(b.status === 'failed') - Number(a.status === 'failed'));
     const named = new Set(ordered.flatMap(({ attachments = [] }) => attachments.map(locate)));
-    const changed = files.written.filter((path) => !isCache(path));
+    const changed = files.written.filter((path) => !isToolCachePath(path));
     const deleted = destination === 'workingCopy' ? files.deleted : [];
-    for (const path of deleted) if (!isCache(path)) this.#updates.noteDeleted(mask(path));
+    for (const path of deleted) if (!isToolCachePath(path)) this.#updates.noteDeleted(mask(path));
     if (named.size + changed.length === 0) return { results };
     const stored = await this.#store(ran, files, { named, changed, destination, folder: this.#nextFolder() }, mask);
     const relocated = ({ attachments, ...one }: CaseResult): CaseResult => {
@@ -116,7 +116,7 @@ export class ReturnedFiles {
   async collectReports(ran: FinishedStep, mask: Mask): Promise<void> {
     const { files } = ran;
     if (files === undefined) return;
-    const written = files.written.filter((path) => !isCache(path) && !RAW_COVERAGE.test(path));
+    const written = files.written.filter((path) => !isToolCachePath(path) && !RAW_COVERAGE.test(path));
     const named = new Set(written.map((path) => posix.join(files.project, path)));
     const stored = await this.#store(ran, files, { named, changed: [], folder: REPORT_FILES.ofFramework }, mask);
     const tops = new Set(stored.values().map((path) => path.split('/', 2).join('/')));
@@ -220,7 +220,7 @@ export class ReturnedFiles {
 }
 
 /** Returns whether a path is a tool's cache, bytecode or raw coverage data. */
-export function isCache(path: string): boolean {
+export function isToolCachePath(path: string): boolean {
   return CACHE.test(path);
 }
 

@@ -9,7 +9,7 @@ import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { putBlob, readBlob } from '../../../../node/client/stored-content.ts';
 import { userCache } from '../../../../node/client/user-cache.ts';
-import { FORMAT } from './segment.ts';
+import { HISTORY_FORMAT_VERSION } from './segment.ts';
 
 /** The segments of all branches of one suite. A name is written only once, and expires after `testHistoryTtlMs`. */
 export interface SegmentStore {
@@ -41,7 +41,7 @@ export function shortHash(text: string): string {
 /** Returns a store that keeps each segment as a named blob of a project. */
 export function clusterStore(client: QuorateClient, suite: string, project: string | undefined): SegmentStore {
   const place = { space: SPACE, project };
-  const prefix = `${FORMAT}/${shortHash(suite)}/`;
+  const prefix = `${HISTORY_FORMAT_VERSION}/${shortHash(suite)}/`;
   const ttl = formatDuration(LIMITS.testHistoryTtlMs);
   return {
     list: () =>
@@ -63,7 +63,7 @@ export function clusterStore(client: QuorateClient, suite: string, project: stri
 
 /** Returns a store that keeps each segment as a file in the cache folder of the user. */
 export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore {
-  const folder = join(userCache(env, SPACE), FORMAT, shortHash(suite));
+  const folder = join(userCache(env, SPACE), HISTORY_FORMAT_VERSION, shortHash(suite));
   const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
   return {
     list: async () => (await listFiles(folder)).filter((file) => !file.name.endsWith(UNFINISHED) && !hasExpired(file)),

@@ -36,7 +36,7 @@ const MAX_TICKS = 2 ** 31 - 1;
 /**
  * The version of the format. It is part of each segment's name, so that no version reads or removes those of another.
  */
-export const FORMAT = 'v1';
+export const HISTORY_FORMAT_VERSION = 'v1';
 
 const UNCOMPRESSED_BYTES = 8 * LIMITS.testHistoryBytes;
 /** The largest time in milliseconds, before or after 1970, that `Date` can represent. */

@@ -12,7 +12,7 @@ export const flag = z.stringbool({
 });
 
 /** Returns the schema of an integer from `min` to `max`. */
-export function whole(min: number, max = Infinity): z.ZodType<number> {
+export function integerSchema(min: number, max = Infinity): z.ZodType<number> {
   return numberLike(/^\d[\d_]*$/, 'a whole number', min, max);
 }
 

@@ -6,7 +6,7 @@ import { qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { readNames } from '../settings/read-lines.ts';
 import type { BaseTestSettings } from '../settings/settings.ts';
-import { flag, kind, regex, text, whole } from './fields.ts';
+import { flag, kind, regex, text, integerSchema } from './fields.ts';
 
 interface Filter {
   readonly matches: (test: Test) => boolean;
@@ -51,7 +51,7 @@ const byName = kind(Object.keys(NAMES_OF) as NameType[], {
     'can have subpackages only with the type package',
   );
 
-const fragmentation = kind('fragmentation', { enabled, index: whole(0), count: whole(1) })
+const fragmentation = kind('fragmentation', { enabled, index: integerSchema(0), count: integerSchema(1) })
   .refine(({ index, count }) => index < count, { path: ['index'], error: 'must be less than count' })
   .transform((one) => (one.enabled ? fragment(one.index, one.count) : null));
 

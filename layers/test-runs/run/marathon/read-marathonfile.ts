@@ -14,7 +14,7 @@ import {
   times,
 } from '../../../../src/testing/strategies.ts';
 import type { BaseTestSettings } from '../settings/settings.ts';
-import { decimal, flag, kind, regex, text, timeLimit, whole } from './fields.ts';
+import { decimal, flag, kind, regex, text, timeLimit, integerSchema } from './fields.ts';
 import { filteringSchema } from './filters.ts';
 import { parseMarathonfile } from './parse-marathonfile.ts';
 import { screenRecordingSchema } from './screen-recording.ts';
@@ -42,7 +42,7 @@ const NO_COVERAGE = 'ignoring isCodeCoverageEnabled in the Marathonfile: the com
 
 const WrittenFilters = z.object({ filteringConfiguration: z.unknown() });
 const percentile = decimal(0, 100).default(50);
-const runs = whole(1, LIMITS.testRuns);
+const runs = integerSchema(1, LIMITS.testRuns);
 
 /**
  * Returns the settings of a Marathonfile. What the file leaves out has the default of Marathon.
@@ -112,9 +112,9 @@ function fileSchema(folder: string, now: number) {
     screenRecordingPolicy: z.enum(['ON_FAILURE', 'ON_ANY']).optional(),
     strictMode: flag.default(false),
     ignoreFailures: flag.default(false),
-    uncompletedTestRetryQuota: whole(0).optional(),
-    testBatchTimeoutMillis: whole(1, LIMITS.timeoutMaxMs).default(30 * MINUTE_MS),
-    testOutputTimeoutMillis: whole(1, LIMITS.timeoutMaxMs).default(5 * MINUTE_MS),
+    uncompletedTestRetryQuota: integerSchema(0).optional(),
+    testBatchTimeoutMillis: integerSchema(1, LIMITS.timeoutMaxMs).default(30 * MINUTE_MS),
+    testOutputTimeoutMillis: integerSchema(1, LIMITS.timeoutMaxMs).default(5 * MINUTE_MS),
   });
 }
 
@@ -137,11 +137,11 @@ function strategiesOf(read: Marathonfile): BaseTestSettings['strategies'] {
 
 function batchingSchema(now: number): z.ZodType<Batching> {
   const options = {
-    size: whole(1),
-    durationMillis: whole(0).default(Infinity),
+    size: integerSchema(1),
+    durationMillis: integerSchema(0).default(Infinity),
     percentile,
     timeLimit: timeLimit(now),
-    lastMileLength: whole(0).default(0),
+    lastMileLength: integerSchema(0).default(0),
   };
   return z.discriminatedUnion('type', [
     kind('isolate', {}).transform(isolate),
@@ -189,8 +189,8 @@ const shardingSchema: z.ZodType<number> = z.discriminatedUnion('type', [
 const retrySchema: z.ZodType<Partial<Strategies>> = z.discriminatedUnion('type', [
   kind('no-retry', {}).transform(() => ({ retries: 0 })),
   kind('fixed-quota', {
-    retryPerTestQuota: whole(0, LIMITS.testRuns).default(3),
-    totalAllowedRetryQuota: whole(0).default(200),
+    retryPerTestQuota: integerSchema(0, LIMITS.testRuns).default(3),
+    totalAllowedRetryQuota: integerSchema(0).default(200),
   }).transform((one) => ({ retries: one.retryPerTestQuota, totalRetries: one.totalAllowedRetryQuota })),
 ]);
 

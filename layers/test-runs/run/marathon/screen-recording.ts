@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ScreenRecording } from '../settings/android-settings.ts';
-import { flag, text, whole } from './fields.ts';
+import { flag, text, integerSchema } from './fields.ts';
 
 const SECONDS_IN = {
   NANOSECONDS: 1e-9,
@@ -13,13 +13,13 @@ const SECONDS_IN = {
 } as const;
 const LARGEST_INT = 2 ** 31 - 1;
 
-const amount = whole(0, LARGEST_INT);
+const amount = integerSchema(0, LARGEST_INT);
 const videoConfiguration = z.object({
   enabled: flag.default(true),
   width: amount.default(720),
   height: amount.default(1280),
   bitrateMbps: amount.default(1),
-  timeLimit: whole(0).default(180),
+  timeLimit: integerSchema(0).default(180),
   timeLimitUnits: z.enum(Object.keys(SECONDS_IN) as (keyof typeof SECONDS_IN)[]).default('SECONDS'),
 });
 

@@ -42,7 +42,7 @@ export function pathInWorkFolder(places: readonly CopiedFolder[], path: string):
 /**
  * Returns whether workers lack a path that exists on this machine, as it is neither copied nor a part of the system.
  */
-export function isMissing(places: readonly CopiedFolder[], path: string): boolean {
+export function isMissingOnWorkers(places: readonly CopiedFolder[], path: string): boolean {
   return (
     isAbsolute(path) && !OF_SYSTEM.test(path) && pathInWorkFolder(places, path) === null && realPathOf(path) !== null
   );

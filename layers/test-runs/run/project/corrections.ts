@@ -2,7 +2,7 @@ import { lstatSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { entriesOrNone } from './ignored-files.ts';
 import type { CopiedFolder } from './copied-folders.ts';
-import { filesWithPaths, isEnvironment } from './python-environments.ts';
+import { filesWithPaths, isVirtualEnvironment } from './python-environments.ts';
 
 /** The size of the largest script. Larger files in a folder `bin` are taken to be compiled programs. */
 const SCRIPT_BYTES = 64 * 1024;
@@ -22,10 +22,10 @@ export interface Corrections {
 
 /** Finds the files and virtual environments among the dependencies that refer to folders of this machine. */
 export function findCorrections(places: readonly CopiedFolder[], dependencies: readonly CopiedFolder[]): Corrections {
-  const environments = dependencies.filter(({ source }) => isEnvironment(source));
+  const environments = dependencies.filter(({ source }) => isVirtualEnvironment(source));
   const files = dependencies.flatMap(({ source, path }) =>
-    (isEnvironment(source) ? filesWithPaths(source) : shimsIn(source))
-      .filter((name) => places.some(namedIn(textOf(join(source, name)))))
+    (isVirtualEnvironment(source) ? filesWithPaths(source) : shimsIn(source))
+      .filter((name) => places.some(folderMentionedIn(textOf(join(source, name)))))
       .map((name) => join(path, name)),
   );
   return { places, files, environments };
@@ -40,7 +40,7 @@ export function editableReferences(environment: string): string {
 }
 
 /** Returns a function that tests whether the text contains the whole path of a folder. */
-export function namedIn(text: string): (place: Pick<CopiedFolder, 'source'>) => boolean {
+export function folderMentionedIn(text: string): (place: Pick<CopiedFolder, 'source'>) => boolean {
   return ({ source }) => new RegExp(`${RegExp.escape(source)}(?![\\w.-])`).test(text);
 }
 

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { nameSome } from '../results/describe-case.ts';
-import { editableReferences, namedIn } from './corrections.ts';
+import { editableReferences, folderMentionedIn } from './corrections.ts';
 import { frameworkMayUse, frameworkUses } from './languages.ts';
-import { foldersFrom, isMissing } from './copied-folders.ts';
+import { foldersFrom, isMissingOnWorkers } from './copied-folders.ts';
 import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { environmentsInUse } from './python-environments.ts';
 import { withheldVariables } from './withheld.ts';
@@ -23,7 +23,7 @@ export function noticesBeforeRun(request: ProjectFilesRequest, files: ProjectFil
   );
   const { root, command, workers, site } = request;
   const scripts = [...command, workers.setup, site === 'local' ? '' : workers.prepare?.script].join(' ');
-  const original = root !== '/' && namedIn(scripts)({ source: root }) ? [root] : [];
+  const original = root !== '/' && folderMentionedIn(scripts)({ source: root }) ? [root] : [];
   const everywhere = [
     ...above,
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
@@ -107,7 +107,7 @@ function environmentNotices(request: ProjectFilesRequest, files: ProjectFiles): 
     !/venv|virtualenv|activate|--(?:user|target|prefix)| -t /.test(script);
   return [
     ...about(
-      imported.filter((path) => isMissing(places, path)),
+      imported.filter((path) => isMissingOnWorkers(places, path)),
       (list) =>
         `modules are imported from ${list}, which workers do not get; add --root with a folder that contains it, or use --prepare`,
     ),

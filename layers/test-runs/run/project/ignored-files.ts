@@ -74,7 +74,10 @@ export function* walkReadable(root: string, path: string, source = `${root}/${pa
 }
 
 /** Returns the entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
-export function withinLimits(root: string, paths: readonly string[]): ReadonlyMap<string, readonly ScannedEntry[]> {
+export function ignoredEntriesWithinLimits(
+  root: string,
+  paths: readonly string[],
+): ReadonlyMap<string, readonly ScannedEntry[]> {
   const measured = paths.map((path) => {
     const entries = [...walkReadable(root, path).take(LIMITS.testIgnoredFiles + 1)];
     return { path, entries, bytes: entries.reduce((sum, one) => sum + (one.kind === 'file' ? one.size : 0), 0) };

@@ -4,7 +4,7 @@ import { quote } from '../../../../src/base/text.ts';
 import { runTool } from '../../../../node/platform/run-tool.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { frameworkMayUse } from './languages.ts';
-import { isEnvironment } from './python-environments.ts';
+import { isVirtualEnvironment } from './python-environments.ts';
 
 /**
  * Poetry, Pipenv and PDM find their virtual environment by the path of the project. In a worker's copy they would create
@@ -73,7 +73,7 @@ export async function findLaunchedEnvironment(request: LauncherRequest): Promise
   } as const;
   const { stdout } = await runTool(['/bin/sh', '-c', question], options);
   const path = stdout.toString().trimEnd().split('\n').at(-1) ?? '';
-  return path.startsWith('/') && isEnvironment(path) ? { kind: 'here', path, use } : { kind: 'none' };
+  return path.startsWith('/') && isVirtualEnvironment(path) ? { kind: 'here', path, use } : { kind: 'none' };
 }
 
 function preparedEnvironment(question: string, use: (copy: string) => string): LaunchedEnvironment {

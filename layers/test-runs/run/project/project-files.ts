@@ -5,7 +5,7 @@ import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
-import { type Corrections, editableReferences, findCorrections, namedIn } from './corrections.ts';
+import { type Corrections, editableReferences, findCorrections, folderMentionedIn } from './corrections.ts';
 import {
   builderOf,
   cachesIn,
@@ -14,13 +14,13 @@ import {
   isLikelySecret,
   type Omitted,
   walkReadable,
-  withinLimits,
+  ignoredEntriesWithinLimits,
 } from './ignored-files.ts';
 import { frameworkMayUse, frameworkUses } from './languages.ts';
 import { findLaunchedEnvironment, type LaunchedEnvironment, type PythonLauncher } from './launched-environment.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { pathInWorkFolder, foldersFrom, isWithin, type CopiedFolder, realPathOf } from './copied-folders.ts';
-import { environmentsInUse, importPathsOf, isEnvironment } from './python-environments.ts';
+import { environmentsInUse, importPathsOf, isVirtualEnvironment } from './python-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
 import {
   allExportsOf,
@@ -189,7 +189,7 @@ function chooseIgnored(
   // Paths that the framework names are copied whole, even if they are the state of a tool or part of a large folder.
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
   const whole = asked.filter((path) => !isInstalled(root, path));
-  const fitting = withinLimits(root, other);
+  const fitting = ignoredEntriesWithinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),
     ...whole.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))]),
@@ -237,7 +237,7 @@ function environmentsToCopy(request: ProjectFilesRequest, launched: LaunchedEnvi
   const bringsItsOwn = workers.image !== undefined || CREATES_ENVIRONMENT.test(workers.prepare?.script ?? '');
   if (site === 'cluster') return bringsItsOwn || !frameworkMayUse(framework, 'python') ? [] : inUse;
   const importsProject = (path: string): boolean =>
-    rootNames(request).some((source) => namedIn(editableReferences(path))({ source }));
+    rootNames(request).some((source) => folderMentionedIn(editableReferences(path))({ source }));
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));
 }
 
@@ -318,7 +318,7 @@ function rootNames({ root, env }: ProjectFilesRequest): readonly string[] {
 }
 
 function isInstalled(root: string, path: string): boolean {
-  return basename(path) === 'node_modules' || isEnvironment(join(root, path));
+  return basename(path) === 'node_modules' || isVirtualEnvironment(join(root, path));
 }
 
 function isFolder(path: string): boolean {

@@ -15,14 +15,14 @@ mapped = [os.path.dirname(path) for one in finders for name, path in getattr(one
 print('\\n'.join(filter(None, sys.path + mapped)))`;
 
 /** Returns whether a folder is a Python virtual environment. */
-export function isEnvironment(folder: string): boolean {
+export function isVirtualEnvironment(folder: string): boolean {
   return existsSync(join(folder, 'pyvenv.cfg'));
 }
 
 /** Returns the virtual environment that contains a program, given by its absolute path, or null if none does. */
 export function environmentOfProgram(program: string): string | null {
   const bin = dirname(program);
-  return basename(bin) === 'bin' && isEnvironment(dirname(bin)) ? dirname(bin) : null;
+  return basename(bin) === 'bin' && isVirtualEnvironment(dirname(bin)) ? dirname(bin) : null;
 }
 
 /**

@@ -5,12 +5,12 @@ import { longestFirst } from './copied-folders.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
-export const ORIGIN = 'origin';
+export const ORIGIN_FILE = 'origin';
 
 /** The file that holds the result of `timesScript`. */
-export const TIMES = `${OUTSIDE}/times`;
+export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 /** A shell command that restores the times of the sources, if the work folder has the script for that. */
-export const RESTORE_TIMES = `[ ! -f ${TIMES} ] || sh ${TIMES} || exit`;
+export const RESTORE_TIMES = `[ ! -f ${TIMES_SCRIPT_FILE} ] || sh ${TIMES_SCRIPT_FILE} || exit`;
 /** The modification time that all input files of a job have. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
@@ -45,7 +45,7 @@ _interpreter() {
 _new=$(_literal "$_work") _rules=
 _rule "$_new" ''`;
 
-const FROM_ORIGIN = `if [ -f ${ORIGIN} ] && read -r _old <${ORIGIN} && [ "$_old" != "$_work" ]; then
+const FROM_ORIGIN = `if [ -f ${ORIGIN_FILE} ] && read -r _old <${ORIGIN_FILE} && [ "$_old" != "$_work" ]; then
   _rule "$(_literal "$_old")" ''
   find ${PROJECT} ${OUTSIDE} home -type f ${INSTALLED} -exec grep -lIF "$_old" {} + 2>/dev/null |
     while IFS= read -r _file; do _correct "$_file" || exit; done || exit
@@ -66,7 +66,7 @@ export function relocationScript({ corrections }: Pick<ProjectFiles, 'correction
     ...files.map((path) => `_correct ${quote(path)} || exit`),
     ...environments.map(({ path, source }) => `_interpreter ${quote(path)} ${quote(source)} || exit`),
     RESTORE_TIMES,
-    `rm -f ${ORIGIN} && printf '%s\\n' "$_work" >${ORIGIN}`,
+    `rm -f ${ORIGIN_FILE} && printf '%s\\n' "$_work" >${ORIGIN_FILE}`,
   ].join('\n');
 }
 

@@ -66,7 +66,7 @@ export function variablesOfJob(
     if (OF_TOOLS.test(name) && paths.some((path) => findCopy(path) !== null)) return false;
     return !paths.some(isMissing) && !CREDENTIAL.test(name) && !secrets.areIn(value);
   };
-  const names = new Set(missingNames(shell, secrets.names));
+  const names = new Set(missingVariableNames(shell, secrets.names));
   return Object.fromEntries(entriesOf(shell).filter((entry) => names.has(entry[0]) && isPassed(entry)));
 }
 
@@ -79,7 +79,7 @@ export function allExportsOf(variables: Variables, findCopy: FindCopy): readonly
 /**
  * Returns the names of the shell's variables that are not in `present`, except those that every session or CI job has.
  */
-export function missingNames(shell: NodeJS.ProcessEnv, present: readonly string[]): readonly string[] {
+export function missingVariableNames(shell: NodeJS.ProcessEnv, present: readonly string[]): readonly string[] {
   const names = entriesOf(shell).map(([name]) => name);
   const isUsual = (name: string): boolean => name === 'PATH' || OF_SESSION.test(name) || OF_CI_JOB.test(name);
   return names.filter((name) => !isUsual(name) && !present.includes(name));

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { nameSome } from '../results/describe-case.ts';
 import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
-import { certificateExports, missingNames } from './variables.ts';
+import { certificateExports, missingVariableNames } from './variables.ts';
 
 /** Terminals, editors, desktops and package managers set these variables. They would crowd out those of the project. */
 const SET_BY_TOOLS = new RegExp(
@@ -37,5 +37,5 @@ export function withheldVariables({ site, env, workers, files }: WithheldRequest
   if (site === 'local' || !files.usesShell) return [];
   const passed = [...Object.keys(files.env), ...files.unlisted.names, ...(workers.secrets ?? [])];
   const isCertificate = (name: string): boolean => certificateExports({ [name]: env[name] }).length > 0;
-  return missingNames(env, passed).filter((name) => !SET_BY_TOOLS.test(name) && !isCertificate(name));
+  return missingVariableNames(env, passed).filter((name) => !SET_BY_TOOLS.test(name) && !isCertificate(name));
 }

@@ -7,7 +7,7 @@ import type { TestRunListener } from '../results/run-report.ts';
 import { copyHistory } from './git-history.ts';
 import { type CopiedFolder, realPathOf, targetInCopy } from './copied-folders.ts';
 import { PROJECT, type ProjectFiles, type ProjectFilesRequest } from './project-files.ts';
-import { TIMES, timesScript } from './relocate.ts';
+import { TIMES_SCRIPT_FILE, timesScript } from './relocate.ts';
 import { describeWithheld } from './withheld.ts';
 
 export interface WorkFolderRequest extends Pick<ProjectFilesRequest, 'site' | 'workers' | 'env' | 'signal'> {
@@ -72,7 +72,7 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
   if (withheld !== null) request.onEvent({ kind: 'notice', text: withheld, mayExplainFailure: true });
   if (site === 'cluster') {
     await writeFile(join(scratch, 'times'), timesScript(files, request.workers));
-    entries.push(describeAt(join(scratch, 'times'), TIMES));
+    entries.push(describeAt(join(scratch, 'times'), TIMES_SCRIPT_FILE));
   }
   const listed = new Set(entries.filter(({ kind }) => kind !== 'file').map(({ path }) => path));
   const tops = [join(PROJECT, cwd), ...folders.map(({ path }) => path)].filter((path) => !listed.has(path));

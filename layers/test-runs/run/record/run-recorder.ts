@@ -12,7 +12,7 @@ import { NO_PROGRESS, type TestRunResult } from '../../rules/test-run.ts';
 import { type CaseReport, countVerdicts, type Report } from '../../../../src/testing/report.ts';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { scanFolder, treeOf } from '../../../../node/blobs/trees/index.ts';
-import { isTemporary } from '../../../../node/client/retry-request.ts';
+import { isTemporaryError } from '../../../../node/client/retry-request.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import { withRepeatsMarked } from '../results/describe-case.ts';
 import { safeAttachments, REPORT_FILES } from '../results/report-files.ts';
@@ -235,7 +235,7 @@ const NO_FILES: ResultFiles = { entries: [], files: new Map() };
 /** Returns whether another try may succeed. A blob that was lost with a node is uploaded again by the next try. */
 function isRetryable(error: unknown): boolean {
   const lacksBlob = error instanceof ApiError && error.code === 'notFound' && error.message.includes('the blob ');
-  return lacksBlob || isTemporary(error);
+  return lacksBlob || isTemporaryError(error);
 }
 
 /** Returns the files to record. The folder may be one of the user's, so only the known names are included. */

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
-import { isCache } from '../files/returned-files.ts';
+import { isToolCachePath } from '../files/returned-files.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import { failedAttempts } from '../results/describe-case.ts';
@@ -19,7 +19,7 @@ import { type Label, labelled, withBothLabels } from './labels.ts';
 import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
-/** The raw data of coverage tools. These files are watched even if `isCache` holds, as a later step may read them. */
+/** The raw data of coverage tools. These files are watched even if `isToolCachePath` holds, as a later step may read them. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
 
 /**
@@ -137,7 +137,7 @@ export class DividedStart {
   filesPartialFor(script: HeldScript): ReadonlyMap<string, FileState> {
     const partial = this.#changes
       .entries()
-      .filter(([path, { owner }]) => owner !== script && (!isCache(path) || RAW_COVERAGE.test(path)));
+      .filter(([path, { owner }]) => owner !== script && (!isToolCachePath(path) || RAW_COVERAGE.test(path)));
     return new Map(partial.map(([path, { state }]) => [path, state]));
   }
 
@@ -151,7 +151,7 @@ export class DividedStart {
     const root = posix.join('/', this.start.folder ?? '.');
     return earlier.#changes
       .keys()
-      .filter((path) => !isCache(path) && !this.#changes.has(path))
+      .filter((path) => !isToolCachePath(path) && !this.#changes.has(path))
       .find((path) => texts.some((text) => text.includes(posix.relative(root, `/${path}`))));
   }
 }

@@ -1,6 +1,11 @@
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
-import { type DispatchContext, dispatchTests, noticeWhole, type RunResults } from '../dispatch/dispatch-tests.ts';
-import { wholeNotice } from '../frameworks/commands/whole-command.ts';
+import {
+  type DispatchContext,
+  dispatchTests,
+  warnOfUnsplitCommand,
+  type RunResults,
+} from '../dispatch/dispatch-tests.ts';
+import { notDividedNotice } from '../frameworks/commands/whole-command.ts';
 import type { Framework, Script } from '../frameworks/common/framework.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import type { Site } from '../workers/workspace.ts';
@@ -39,8 +44,8 @@ export async function runScript(
   const { framework, script, cwd, site, cleanup, onResults } = request;
   const { strategies, workers } = context.settings;
   if (site.slots.length === 0 || site.slots.some(({ pool }) => pool === null)) {
-    context.onEvent({ kind: 'notice', text: wholeNotice(script.id, 'its workers depend on the free devices') });
-    noticeWhole(context, 'it');
+    context.onEvent({ kind: 'notice', text: notDividedNotice(script.id, 'its workers depend on the free devices') });
+    warnOfUnsplitCommand(context, 'it');
     return {
       results: await dispatchTests({ ...context, onScheduled: onResults }, framework, site, signal),
       frameworks: [framework],
@@ -70,6 +75,6 @@ export async function runScript(
 
   const frameworks = pools.flatMap(({ run }) => run.divided.map((divided) => divided.framework));
   if (frameworks.length > 0 && scheduler.report().cases.some(({ test, name }) => name !== test))
-    noticeWhole(context, 'the tests that are not divided');
+    warnOfUnsplitCommand(context, 'the tests that are not divided');
   return { results: new ScriptResults(scheduler, runs), frameworks: frameworks.length > 0 ? frameworks : [framework] };
 }

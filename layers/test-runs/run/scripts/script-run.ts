@@ -1,8 +1,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type DispatchContext, noticeWhole, createSteps } from '../dispatch/dispatch-tests.ts';
-import { testOfCommand, wholeNotice } from '../frameworks/commands/whole-command.ts';
+import { type DispatchContext, warnOfUnsplitCommand, createSteps } from '../dispatch/dispatch-tests.ts';
+import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-command.ts';
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
@@ -214,13 +214,13 @@ export class ScriptRun implements AsyncDisposable {
     const decisions = await Promise.all(this.#decisions.values());
     const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
     const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
-    if (refusals.length === 0) this.#notify(wholeNotice(this.#options.script.id, reason));
+    if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     await this.#stopDividing();
   }
 
   async #stopDividing(): Promise<void> {
-    noticeWhole(this.#options.context, 'it');
+    warnOfUnsplitCommand(this.#options.context, 'it');
     this.#state = 'whole';
     await this.#workers[Symbol.asyncDispose]();
     this.#becomesWhole.resolve();

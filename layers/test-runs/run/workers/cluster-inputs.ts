@@ -15,7 +15,7 @@ import type { TestStep } from '../frameworks/common/framework.ts';
 import { dividePreparation } from '../project/preparation.ts';
 import { relocationScript } from '../project/relocate.ts';
 import type { PrepareScript } from '../settings/settings.ts';
-import { KEPT, scriptInJob } from './job-layout.ts';
+import { PREPARED_OUTPUTS, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { cacheSuffix, submitWithCache, toolCache } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
@@ -82,7 +82,7 @@ async function runJob(request: InputsRequest, step: TestStep, rootDigest: string
     ...template,
     name: `preparing ${suite}`,
     command: ['sh', '-s'],
-    outputs: KEPT,
+    outputs: PREPARED_OUTPUTS,
     caches: [toolCache(request, template)],
     inputs: { rootDigest, writable: true },
   };

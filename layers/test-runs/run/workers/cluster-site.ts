@@ -9,10 +9,10 @@ import { ApiError, isClientError } from '../../../../src/client/http/client-erro
 import { createWithDefaultLease } from '../../../../src/client/resources/group-lease.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEVICES_WITHHELD } from '../../../../src/resources/devices.ts';
-import { holderOf, untilRunning } from '../../../../node/client/held-job.ts';
+import { heldJobSpec, untilRunning } from '../../../../node/client/held-job.ts';
 import { describeEnd } from '../../../../node/client/job-exit.ts';
 import { nullOn } from '../../../../node/client/retry-request.ts';
-import { awaitedHere } from '../../../../node/client/waiting-job.ts';
+import { awaitedByField } from '../../../../node/client/waiting-job.ts';
 import { awaitedGroup, watchWaits } from '../../../../node/client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
@@ -48,7 +48,7 @@ const DEVICE_CHECK_MS = 2000;
 /** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site<CopyWorkspace>> {
   const { suite, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
-  const common = { ...templateOf(request), ...(await awaitedHere(client, request.env)) };
+  const common = { ...templateOf(request), ...(await awaitedByField(client, request.env)) };
   const services = servicesOfWorkers(common, workers);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
@@ -205,7 +205,7 @@ async function measureCapacity(
   worker: JobTemplate,
   signal: AbortSignal,
 ): Promise<readonly PlatformView[]> {
-  return (await client.call('POST /v1/capacity', { body: holderOf(worker), repeat: 'always', signal })).platforms;
+  return (await client.call('POST /v1/capacity', { body: heldJobSpec(worker), repeat: 'always', signal })).platforms;
 }
 
 /**
@@ -266,7 +266,7 @@ async function startWorker(
   signal: AbortSignal,
   onPlaced: () => void,
 ): Promise<JobView> {
-  const { id } = await submitWithCache(holderOf(worker), (spec) => client.jobs.submit(spec, { signal }));
+  const { id } = await submitWithCache(heldJobSpec(worker), (spec) => client.jobs.submit(spec, { signal }));
   try {
     return await untilRunning(client, id, signal, onPlaced);
   } catch (error) {

@@ -8,9 +8,9 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
-import { ORIGIN, relocationScript, RESTORE_TIMES } from '../project/relocate.ts';
+import { ORIGIN_FILE, relocationScript, RESTORE_TIMES } from '../project/relocate.ts';
 import { ControlShell } from './control-shell.ts';
-import { BASE, SAVED, stepFolder } from './job-layout.ts';
+import { BASE_FOLDER, SAVED_FOLDER, stepFolder } from './job-layout.ts';
 import {
   copyCommands,
   DETECT_STAT,
@@ -134,7 +134,12 @@ export class CopyWorkspace implements Workspace {
   static async open(host: WorkerHost, files: ProjectFiles, fill: string, signal: AbortSignal): Promise<CopyWorkspace> {
     const control = host.control ?? new ControlShell((input, sink) => host.start(input, sink));
     const workspace = new CopyWorkspace({ host, files, control, count: 0 }, '.', { folder: files.cwd, scope: '.' });
-    const script = [fill, DETECT_STAT, `[ ! -f ${ORIGIN} ] || cp ${ORIGIN} ${BASE}.${ORIGIN}`, relocationScript(files)];
+    const script = [
+      fill,
+      DETECT_STAT,
+      `[ ! -f ${ORIGIN_FILE} ] || cp ${ORIGIN_FILE} ${BASE_FOLDER}.${ORIGIN_FILE}`,
+      relocationScript(files),
+    ];
     try {
       workspace.#start = await workspace.#change('copying the project', script, signal);
       return workspace;
@@ -240,7 +245,7 @@ exit "$_code"`;
       .map(([path]) => path);
     const byOrigin = Map.groupBy(
       lacking.filter((path) => !isFolder(start, path)),
-      (path) => this.#saved.get(path) ?? BASE,
+      (path) => this.#saved.get(path) ?? BASE_FOLDER,
     );
     const byMode = Map.groupBy(
       [...lacking, ...closed].filter((path) => (start.get(path)?.kind ?? 'symlink') !== 'symlink'),
@@ -253,7 +258,10 @@ exit "$_code"`;
       ...[...byOrigin].flatMap(([origin, paths]) => copyCommands(paths, origin, PROJECT)),
       ...[...byMode].flatMap(([mode, paths]) => commandsForPaths(`chmod ${mode}`, PROJECT, paths)),
       ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
-        ? [`[ ! -f ${BASE}.${ORIGIN} ] || cp -f ${BASE}.${ORIGIN} ${ORIGIN}`, relocationScript(this.#copy.files)]
+        ? [
+            `[ ! -f ${BASE_FOLDER}.${ORIGIN_FILE} ] || cp -f ${BASE_FOLDER}.${ORIGIN_FILE} ${ORIGIN_FILE}`,
+            relocationScript(this.#copy.files),
+          ]
         : [RESTORE_TIMES]),
     ];
     const after = await this.#change('restoring the project', commands, signal);
@@ -296,7 +304,7 @@ exit "$_code"`;
       written: after === before ? [] : differingPaths(after, before).filter(isContent(after)),
       deleted: after === before ? [] : [...before.keys()].filter((path) => !after.has(path)).filter(isContent(before)),
       fetch: (paths, folder) => this.#fetch(PROJECT, paths, folder),
-      fetchOriginals: (paths, folder) => this.#fetch(BASE, paths, folder),
+      fetchOriginals: (paths, folder) => this.#fetch(BASE_FOLDER, paths, folder),
       keep: (signal) => this.#keep(signal),
     };
   }
@@ -308,7 +316,7 @@ exit "$_code"`;
     const paths = differingPaths(this.#inScope(current), this.#start).filter((path) =>
       /^(?:file|symlink)$/.test(current.get(path)?.kind ?? ''),
     );
-    const saved = `${this.#own}/${SAVED}`;
+    const saved = `${this.#own}/${SAVED_FOLDER}`;
     this.#saved = new Map([...this.#saved, ...paths.map((path) => [path, saved] as const)]);
     this.#start =
       paths.length === 0 ? current : await this.#change('saving files', copyCommands(paths, PROJECT, saved), signal);

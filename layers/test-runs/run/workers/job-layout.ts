@@ -3,7 +3,7 @@ import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { FIND_RUST } from '../frameworks/rust/cargo.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from '../project/project-files.ts';
-import { ORIGIN } from '../project/relocate.ts';
+import { ORIGIN_FILE } from '../project/relocate.ts';
 import { foldersNamed, SHARED_NAMES } from './listing.ts';
 import { stepScript } from './run-step.ts';
 import { useCaches } from './tool-caches.ts';
@@ -11,12 +11,12 @@ import { useCaches } from './tool-caches.ts';
 // This file defines the layout of the work folder of a test worker, and of the job that runs `--prepare`.
 
 /** The folder with the project as the worker got it, without its dependencies. No step runs there. */
-export const BASE = 'base';
+export const BASE_FOLDER = 'base';
 /** The folder with what `--setup` or a script has changed in the project. */
-export const SAVED = 'saved';
+export const SAVED_FOLDER = 'saved';
 const OUTSIDE_PROJECT = ['home', 'build'];
 /** The paths in the work folder that the `--prepare` job saves as outputs, and that later jobs get as inputs. */
-export const KEPT = [PROJECT, OUTSIDE, ORIGIN, ...OUTSIDE_PROJECT];
+export const PREPARED_OUTPUTS = [PROJECT, OUTSIDE, ORIGIN_FILE, ...OUTSIDE_PROJECT];
 const OWN_HOME = '_first_home=$HOME\nexport HOME="$(pwd -P)/home"\n[ -d "$HOME" ] || mkdir "$HOME"\n';
 /** Tools rewrite the hidden entries of `node_modules`, such as `.vite`, except for these, which hold packages. */
 const PACKAGE_STORES = ['.bin', '.pnpm', '.store', '.bun', '.deno'];
@@ -78,7 +78,7 @@ const COPY = `_copy() {
  */
 const REPLACE_PROJECT = `_n=0
 while IFS= read -r _folder; do mv "$_folder" shared/$((_n += 1)) || exit; done <shared/list
-mv ${PROJECT} ${BASE} && _copy ${BASE} ${PROJECT} || exit
+mv ${PROJECT} ${BASE_FOLDER} && _copy ${BASE_FOLDER} ${PROJECT} || exit
 _n=0
 while IFS= read -r _folder; do mv shared/$((_n += 1)) "$_folder" || exit; done <shared/list`;
 
@@ -92,7 +92,7 @@ const PATHS_PER_COPY = 200;
 const KEEP_PROJECT = `_list=$(echo && cat shared/list && echo .) || exit
 _copy_around() {
   _at=$1
-  mkdir "${BASE}$_at" || exit
+  mkdir "${BASE_FOLDER}$_at" || exit
   set --
   for _entry in "${PROJECT}$_at"/* "${PROJECT}$_at"/.[!.]* "${PROJECT}$_at"/..?*; do
     case $_list in
@@ -100,9 +100,9 @@ _copy_around() {
       *"\n$_entry/"*) (_copy_around "\${_entry#${PROJECT}}") || exit ;;
       *) if [ -e "$_entry" ] || [ -L "$_entry" ]; then set -- "$@" "$_entry"; fi ;;
     esac
-    if [ $# = ${PATHS_PER_COPY} ]; then cp -RpP "$@" "${BASE}$_at" && set -- || exit; fi
+    if [ $# = ${PATHS_PER_COPY} ]; then cp -RpP "$@" "${BASE_FOLDER}$_at" && set -- || exit; fi
   done
-  [ $# = 0 ] || cp -RpP "$@" "${BASE}$_at" || exit
+  [ $# = 0 ] || cp -RpP "$@" "${BASE_FOLDER}$_at" || exit
 }
 _copy_around ''`;
 

@@ -9,7 +9,7 @@ import { copyWithTime, DependencyStore } from '../project/project-cache.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { listWorkFolder } from '../project/work-folder.ts';
 import { nameSome } from '../results/describe-case.ts';
-import { BASE, isCacheOfDependencies } from './job-layout.ts';
+import { BASE_FOLDER, isCacheOfDependencies } from './job-layout.ts';
 import { SHARED_NAMES } from './listing.ts';
 import type { SiteRequest } from './site-request.ts';
 
@@ -74,7 +74,7 @@ async function fill(work: string, snapshot: string, entries: LocalEntry[], signa
     createEntry(entry, work);
     if (at % ENTRIES_PER_TURN === 0) await nextTurn(undefined, { signal });
   }
-  await symlink(join(snapshot, PROJECT), join(work, BASE));
+  await symlink(join(snapshot, PROJECT), join(work, BASE_FOLDER));
 }
 
 function createEntry(entry: LocalEntry, folder: string): void {

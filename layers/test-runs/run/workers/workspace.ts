@@ -1,5 +1,5 @@
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
-import { isTemporary } from '../../../../node/client/retry-request.ts';
+import { isTemporaryError } from '../../../../node/client/retry-request.ts';
 import type { TestStep, TestStepResult } from '../frameworks/common/framework.ts';
 import type { ProjectListing } from './listing.ts';
 
@@ -170,7 +170,7 @@ export function throwAsLoss(error: unknown, afterRefusal: WorkerLost['next'] = '
   if (!isClientError(error)) throw error;
   const isDenied = error instanceof ApiError && (error.status === 401 || error.status === 403);
   const afterLastingError = isDenied ? 'endRun' : afterRefusal;
-  const next = isTemporary(error) ? 'replace' : afterLastingError;
+  const next = isTemporaryError(error) ? 'replace' : afterLastingError;
   throw new WorkerLost(error.message, next, next === 'replace' ? {} : { cause: error });
 }
 

@@ -13,7 +13,7 @@ import {
   randomText,
   redeemCode,
 } from '../../../platform/oauth/oauth-client.ts';
-import { errorIn, isRefusal, loginTimedOut } from '../../../platform/oauth/provider-request.ts';
+import { parseProviderError, isRefusal, loginTimedOut } from '../../../platform/oauth/provider-request.ts';
 
 const DEFAULT_REDIRECT_URI = 'http://127.0.0.1/callback';
 
@@ -85,7 +85,7 @@ async function authorize(
   const isPushed = push !== null && mustPush === true;
   await show({ url: addressOf(isPushed ? await push() : request), expiresAt: listener.expiresAt });
   const fields = await nextRedirect();
-  if (isPushed || push === null || !isRefusal(errorIn(name, fields), 'invalid_request')) return fields;
+  if (isPushed || push === null || !isRefusal(parseProviderError(name, fields), 'invalid_request')) return fields;
   listener.forward(addressOf(await push()));
   return await nextRedirect();
 }

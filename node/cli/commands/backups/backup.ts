@@ -9,7 +9,7 @@ import {
   type Backup,
   backUp,
   checkState,
-  clustersOf,
+  describeClusters,
   expectRepository,
   listBackupIds,
   openTarget,
@@ -145,7 +145,7 @@ export const backup: Action<typeof BACKUP> = {
     const rest =
       others.length === 0
         ? ''
-        : `\nThe last backups of other clusters are intact too; their passphrases were not checked: ${clustersOf(others)}.`;
+        : `\nThe last backups of other clusters are intact too; their passphrases were not checked: ${describeClusters(others)}.`;
     const isChecked = passphrase !== null;
     let about = '';
     if (isChecked) about = ', and the passphrase is correct';

@@ -14,7 +14,7 @@ import {
   diagnoseWorker,
   type Diagnosis,
   type Finding,
-  fromHere,
+  localAddressOf,
   type InstalledService,
   knownSecrets,
   makeBundle,
@@ -37,7 +37,7 @@ import type { ConnectionFlagValues } from '../../flags/options.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
-import { configFor } from '../node/run-node.ts';
+import { loadNodeConfigFromFlags } from '../node/run-node.ts';
 import { workerConfig } from '../node/worker-config.ts';
 import type { DoctorBundleOptions, DOCTOR } from './doctor-commands.ts';
 
@@ -63,7 +63,7 @@ export const doctor: Action<typeof DOCTOR> = {
       const services = await chooseServices({ command: 'up', flags: options, env: context.env });
       if (services.length > 0) return await examineServices(context, services, options, signal);
       const defaults = { mode: 'up', defaultDataDir: defaultDataDir(context.env) } as const;
-      const config = await configFor(context, flags, defaults).catch(asInvalid);
+      const config = await loadNodeConfigFromFlags(context, flags, defaults).catch(asInvalid);
       const given = [token ?? '', ...(flags.join ?? [])];
       if (config instanceof Error) {
         const dataDir = resolve(flags.data ?? (context.env['QUORATE_DATA'] || defaults.defaultDataDir));
@@ -139,7 +139,11 @@ async function examineServices(
     return { diagnosis: { ...findings, facts: null, client: null }, dataDir, settings: {}, given };
   }
   const { facts, client } = await diagnoseCluster(await accessFromNode(context, {}, dataDir));
-  const config = await configFor(context, { data: dataDir }, { mode: 'up', defaultDataDir: dataDir }).catch(asInvalid);
+  const config = await loadNodeConfigFromFlags(
+    context,
+    { data: dataDir },
+    { mode: 'up', defaultDataDir: dataDir },
+  ).catch(asInvalid);
   const settings = config instanceof Error ? {} : config.history.next;
   return { diagnosis: { ...findings, facts, client }, dataDir, settings, given };
 }
@@ -184,7 +188,7 @@ async function accessFromNode(
   const file = processUsing(dataDir) === null ? null : await readNodeFile(dataDir).catch(() => null);
   const address = file && parseAddress(file.http);
   if (address === null) return 'no node runs in the data folder; --url names a cluster';
-  const own = `http://${formatAddress(fromHere(address))}`;
+  const own = `http://${formatAddress(localAddressOf(address))}`;
   if (isProxied(own, env)) return `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
   // `json` suppresses the client's warning about plain HTTP, because these requests do not leave the machine.
   const local: ConnectionFlagValues = { ...options, url: [own], json: true };

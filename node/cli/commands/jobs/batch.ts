@@ -8,7 +8,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { readLines } from '../../../../src/client/streams/event-stream.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
 import { inputName, openInput } from '../../../client/read-input.ts';
-import { awaitedHere } from '../../../client/waiting-job.ts';
+import { awaitedByField } from '../../../client/waiting-job.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
@@ -89,7 +89,7 @@ class BatchSubmission {
       // `awaitedBy` is not added if there is an idempotency key, because another job may resubmit the batch and must
       // then send identical lines.
       const isAwaited = this.#options.wait && idempotencyKey === undefined;
-      const { awaitedBy } = isAwaited ? await awaitedHere(this.#client, this.#context.env) : {};
+      const { awaitedBy } = isAwaited ? await awaitedByField(this.#client, this.#context.env) : {};
       const lines = awaitedBy === undefined ? given : withAwaitedBy(given, awaitedBy);
       for await (const line of this.#client.jobs.submitLines(lines, { ...omitUndefined({ idempotencyKey }), signal })) {
         await this.#printResponse(line, progress);

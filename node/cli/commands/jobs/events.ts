@@ -8,7 +8,7 @@ import type { EventOptions } from '../../../../src/client/streams/follow-events.
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
-import { withIds } from '../../flags/resolve-id.ts';
+import { withResolvedIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { formatCounts } from '../../terminal/format-values.ts';
 import { plain } from '../../terminal/plain-text.ts';
@@ -19,7 +19,7 @@ const KIND_WIDTH = Math.max(...DEFAULT_EVENT_KINDS.map((kind) => kind.length));
 
 export const events: Action<typeof EVENTS> = async (context, _, options) => {
   const client = connect(context, options);
-  const query = await withIds(client, queryOf(options));
+  const query = await withResolvedIds(client, queryOf(options));
   return printStream(
     context,
     (signal) => client.events.follow({ ...query, signal }),

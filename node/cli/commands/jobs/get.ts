@@ -1,7 +1,7 @@
 import { attemptOutputs } from '../../../../src/api/views/attempt-outputs.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { modeOf, type OutputsReference, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
+import { outputPermissionsOf, type OutputsReference, outputsOf, writeOutputs } from '../../../client/write-tree.ts';
 import { writeFileAtomically } from '../../../client/write-whole.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -60,7 +60,9 @@ async function listOutputs({ print }: ActionContext, { client, id, query }: Outp
 function downloadFile(context: ActionContext, job: OutputsReference, path: string, output: string) {
   return undoneByInterrupt(context, `nothing was written to ${output}`, async (signal) => {
     const { item, bytes } = await openFile(job, path, { signal });
-    await writeFileAtomically(output, withProgress(context, bytes, item?.size ?? 0), { mode: modeOf(item) });
+    await writeFileAtomically(output, withProgress(context, bytes, item?.size ?? 0), {
+      mode: outputPermissionsOf(item),
+    });
   });
 }
 

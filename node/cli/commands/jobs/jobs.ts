@@ -5,7 +5,7 @@ import type { JobQuery } from '../../../../src/client/resources/jobs-client.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined, readTimeFlag } from '../../flags/flag-values.ts';
-import { withIds } from '../../flags/resolve-id.ts';
+import { withResolvedIds } from '../../flags/resolve-id.ts';
 import { wantedLabelsOf } from '../../flags/spec-from-flags.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { EXIT } from '../../terminal/result.ts';
@@ -22,7 +22,7 @@ export const jobs: Action<typeof JOBS> = async (context, _, options) => {
   const limit = options.all ? Infinity : options.limit;
   const found: JobView[] = [];
   let hasMore = false;
-  const query = await withIds(client, queryOf(options, limit));
+  const query = await withResolvedIds(client, queryOf(options, limit));
   for await (const job of client.jobs.all(query)) {
     hasMore = found.length === limit;
     if (hasMore) break;

@@ -3,7 +3,7 @@ import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { HOLD, holderOf, untilRunning } from '../../../client/held-job.ts';
+import { KEEP_ALIVE_SCRIPT, heldJobSpec, untilRunning } from '../../../client/held-job.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
@@ -22,7 +22,7 @@ const COMMAND = `[ "$#" -gt 0 ] || eval "set -- $QUORATE_COMMAND"
 eval "set -- $QUORATE_ENTRYPOINT"' "$@"'
 [ "$#" -gt 0 ] || set -- sh -c 'echo "quorate: the image has no command" >&2; exit 127'
 unset QUORATE_COMMAND QUORATE_ENTRYPOINT
-${HOLD}
+${KEEP_ALIVE_SCRIPT}
 trap : INT QUIT
 "$@" 9>&-
 code=$?
@@ -43,7 +43,7 @@ export async function runInteractive(
   streams: ExecStreams,
 ): Promise<number> {
   const { command } = spec;
-  const { id } = await client.jobs.submit(holderOf({ name: titleOf(spec), ...spec }));
+  const { id } = await client.jobs.submit(heldJobSpec({ name: titleOf(spec), ...spec }));
   printConsoleLink(context, client, `jobs/${id}`);
   // Cancelling is only a clean-up, so its failure must not replace the result of the command.
   const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);

@@ -4,9 +4,9 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
-import { isTemporary } from '../../../client/retry-request.ts';
+import { isTemporaryError } from '../../../client/retry-request.ts';
 import { UsageError } from '../../../client/usage-error.ts';
-import { awaitedHere } from '../../../client/waiting-job.ts';
+import { awaitedByField } from '../../../client/waiting-job.ts';
 import { awaitedJobs } from '../../../client/watch-waits.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -29,7 +29,7 @@ export const run: Action<typeof RUN> = async (context, { command }, options) => 
   }
   const client = connect(context, options);
   const flags = { command: [], ...(await specFromFlags(context, client, command, options)) };
-  const awaited = options.detach === true ? {} : await awaitedHere(client, context.env);
+  const awaited = options.detach === true ? {} : await awaitedByField(client, context.env);
   const spec = withFiles({ ...flags, ...awaited }, await filesFromFlags(context, client, options)) as JobSpec;
   if (options.interactive === true || options.tty === true) {
     const { runInteractive } = await import('./run-interactive.ts');
@@ -67,7 +67,7 @@ class ForegroundJob {
       return exitCodeOfJob(job);
     } catch (error) {
       if (this.#detach.signal.aborted) return await this.#reportDetached();
-      if (this.#id === null || !isTemporary(error)) throw error;
+      if (this.#id === null || !isTemporaryError(error)) throw error;
       const report = describeError(error, 'run');
       const what = `${report.what}; job ${this.#id} may still be running`;
       return await printReport(
@@ -144,7 +144,7 @@ class ForegroundJob {
     } catch (error) {
       if (this.#detach.signal.aborted || (error instanceof ApiError && error.code === 'alreadyFinal')) return;
       // The command detaches if the cluster is unavailable. It also does so with --json, where an error must end it.
-      if (isTemporary(error) || format === 'json') return this.#detach.abort(error);
+      if (isTemporaryError(error) || format === 'json') return this.#detach.abort(error);
       await reportError(stderr, error, { format, command: 'run' });
     }
   }
@@ -161,7 +161,7 @@ class ForegroundJob {
 
   #describeDetaching(id: string): string {
     const reason = this.#detach.signal.reason as Error;
-    if (isTemporary(reason) || reason instanceof ApiError) {
+    if (isTemporaryError(reason) || reason instanceof ApiError) {
       return `could not cancel job ${id}, which may still be running: ${reason.message}`;
     }
     if (this.#interruptedBy === 'SIGPIPE')

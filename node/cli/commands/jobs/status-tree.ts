@@ -20,7 +20,7 @@ const NAME_COLUMNS_MIN = 50;
 const COLUMNS_BESIDE_NAME = 50;
 
 /** Implements `quorate status --tree`: loads the object with the id or name `text`, and all that it has started. */
-export async function statusTree(client: QuorateClient, text: string): Promise<Result> {
+export async function loadStatusTree(client: QuorateClient, text: string): Promise<Result> {
   const root = await client.jobTree.load(await resolveTreeNode(client, text));
   return { value: root, text: (columns) => describeTree(root, Date.now(), columns) };
 }

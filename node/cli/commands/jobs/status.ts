@@ -19,7 +19,7 @@ import type { STATUS } from './job-commands.ts';
 
 export const status: Action<typeof STATUS> = async (context, { id }, options) => {
   const client = connect(context, options);
-  if (options.tree === true) return (await import('./status-tree.ts')).statusTree(client, id);
+  if (options.tree === true) return (await import('./status-tree.ts')).loadStatusTree(client, id);
   const job = await client.jobs.get(await resolveJobId(client, id));
   return { value: job, text: (columns) => describeJob(job, Date.now(), columns) };
 };

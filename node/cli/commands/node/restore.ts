@@ -10,7 +10,7 @@ import {
   TOO_LITTLE_BUCKET_SPACE,
 } from '../../../../src/space/bucket.ts';
 import type { RestoreReport } from '../../../../src/state/index.ts';
-import { type Backup, backupSource, clustersOf, openTarget } from '../../../backups/index.ts';
+import { type Backup, backupSource, describeClusters, openTarget } from '../../../backups/index.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { loadStateLayers } from '../../../server/layer.ts';
 import {
@@ -136,7 +136,7 @@ async function restoreComplete(
   if (others.length > 0) {
     const choice = `restoring cluster ${backup.clusterId}, whose backup is the newest`;
     await context.print({
-      note: `quorate: warning: ${choice}. The target also has other clusters: ${clustersOf(others)}. Choose with --cluster ID`,
+      note: `quorate: warning: ${choice}. The target also has other clusters: ${describeClusters(others)}. Choose with --cluster ID`,
     });
   }
   if (backup.keys !== null && passphrase === null && options.withoutSecrets !== true) {

@@ -20,7 +20,7 @@ import type { NodeFlagValues } from './node-commands.ts';
  * Loads the configuration of a node from the flags, the environment and the configuration file.
  * @throws UsageError if one of them is invalid
  */
-export async function configFor(
+export async function loadNodeConfigFromFlags(
   context: CommandContext,
   options: NodeFlagValues,
   defaults: Pick<NodeConfigRequest, 'mode' | 'defaultDataDir'>,

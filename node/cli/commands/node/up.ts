@@ -7,13 +7,16 @@ import { defaultDataDir } from '../../../server/config/index.ts';
 import type { RunningNode } from '../../../server/node.ts';
 import type { Action } from '../../flags/define-command.ts';
 import type { DEV, UP } from './node-commands.ts';
-import { configFor, runNode, tokenFiles } from './run-node.ts';
+import { loadNodeConfigFromFlags, runNode, tokenFiles } from './run-node.ts';
 
 /** The command that the user types to run this program. The TypeScript sources run only in a checkout. */
 const COMMAND = import.meta.filename.endsWith('.ts') ? 'scripts/quorate' : 'quorate';
 
 export const up: Action<typeof UP> = async (context, _, options) => {
-  const config = await configFor(context, options, { mode: 'up', defaultDataDir: defaultDataDir(context.env) });
+  const config = await loadNodeConfigFromFlags(context, options, {
+    mode: 'up',
+    defaultDataDir: defaultDataDir(context.env),
+  });
   return runNode(context, config, (node) =>
     node.created === null ? welcomeMember(node, config) : welcomeFirstNode(node, config),
   );
@@ -60,7 +63,7 @@ This works only on this machine, because the node listens on ${node.p2p}. For ot
 
 export const dev: Action<typeof DEV> = async (context, _, options) => {
   const temporary = join(tmpdir(), 'quorate-dev-');
-  const config = await configFor(context, options, { mode: 'dev', defaultDataDir: temporary });
+  const config = await loadNodeConfigFromFlags(context, options, { mode: 'dev', defaultDataDir: temporary });
   if (config.dataDir !== temporary) {
     return runNode(context, config, (node) => welcomeDeveloper(node, `its data is kept in ${config.dataDir}`));
   }

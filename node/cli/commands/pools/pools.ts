@@ -22,7 +22,7 @@ export const pool: Action<typeof POOL> = {
     const { parsePoolFile } = await import('./pool-file.ts');
     const settings = parsePoolFile(await readText(file, context.stdin, 'specBytes'), inputName(file)) as PoolRequest;
     const { pools } = connect(context, options);
-    if (options.dryRun !== true) return poolResult(await withManager(pools, await pools.set(name, settings)));
+    if (options.dryRun !== true) return poolResult(await untilPoolHasManager(pools, await pools.set(name, settings)));
     const check = await pools.check(name, settings);
     return { value: check, text: plain(check.message), note: `Checked by ${check.member}. Nothing was changed.` };
   },
@@ -60,7 +60,7 @@ export const pool: Action<typeof POOL> = {
 };
 
 /** Waits briefly until the pool has a manager, which the leader chooses a moment after the pool is created. */
-export async function withManager(pools: Pick<PoolsClient, 'get'>, created: PoolView): Promise<PoolView> {
+export async function untilPoolHasManager(pools: Pick<PoolsClient, 'get'>, created: PoolView): Promise<PoolView> {
   let view = created;
   try {
     for (let polls = 0; view.manager === null && polls < MANAGER_POLLS.count; polls += 1) {

@@ -54,7 +54,7 @@ const edits = z.strictObject({
   netDevices: unsupported,
 });
 /** What a device adds to a container. */
-export type Edits = z.output<typeof edits>;
+export type CdiEdits = z.output<typeof edits>;
 
 const annotations = z.unknown().optional();
 const device = z.strictObject({
@@ -69,14 +69,14 @@ const specification = z.strictObject({
   devices: z.array(device),
   containerEdits: edits.nullish(),
 });
-export type Specification = z.output<typeof specification>;
+export type CdiSpecification = z.output<typeof specification>;
 
 /**
  * Reads and validates a CDI file.
  * @returns null if the file describes devices other than GPUs
  * @throws a Rejection that names the field at fault, or the error of the system or of the YAML parser
  */
-export function readGpuSpecification(file: string): Specification | null {
+export function readGpuSpecification(file: string): CdiSpecification | null {
   // The parser is loaded lazily, because most machines have no CDI files.
   const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
   // JSON is YAML, too. In version 1.1, a mode such as 0660 is octal.

@@ -5,7 +5,7 @@ import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
 import type { DelegatedGroup } from '../../launch/job-processes.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { type ContainerUser, findUser } from '../users/container-user.ts';
-import { pathInside, type SystemFiles } from '../users/path-inside.ts';
+import { resolveToHostPath, type RootFileSystem } from '../users/path-inside.ts';
 import {
   commandIn,
   type ContainerConfig,
@@ -17,7 +17,7 @@ import {
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import type { GpuDevice } from './gpu-devices.ts';
 import { configWithGpus, type DeviceFiles, processWithGpus } from './gpu-edits.ts';
-import { MEMORY, mountPoint } from './mount-namespace.ts';
+import { PRIVATE_TMPFS, mountPoint } from './mount-namespace.ts';
 import { withPrivileges } from './privileged-container.ts';
 
 /** The settings of a container from the spec. */
@@ -75,7 +75,7 @@ export interface ContainerBundleOptions {
   /** The folder of the container, in which its image is or will be mounted. */
   readonly folder: string;
   /** The files of the image. */
-  readonly system: SystemFiles;
+  readonly system: RootFileSystem;
   readonly seccomp: ContainerSeccomp;
   readonly deviceFiles: DeviceFiles;
   /** The user to run as instead of the container's own. Helpers borrow the user of the job's container. */
@@ -84,7 +84,7 @@ export interface ContainerBundleOptions {
 
 /** Returns the folder of the files from which a runtime starts the container. */
 export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
-  return `${MEMORY}/${name}`;
+  return `${PRIVATE_TMPFS}/${name}`;
 }
 
 /**
@@ -152,7 +152,7 @@ function processOf(
  */
 function makeVolumes(
   { image: { volumes = [] }, privileged }: WantedContainer,
-  system: SystemFiles,
+  system: RootFileSystem,
   folder: string,
 ): Volume[] {
   if (volumes.length > VOLUMES_MAX) {
@@ -173,9 +173,9 @@ function makeVolumes(
   });
 }
 
-function findEmptyFolder(system: SystemFiles, path: string): Stats | null {
+function findEmptyFolder(system: RootFileSystem, path: string): Stats | null {
   try {
-    const found = pathInside(system, path);
+    const found = resolveToHostPath(system, path);
     return readdirSync(found).length === 0 ? statSync(found) : null;
   } catch {
     // A path that is missing, unreadable or not a folder is no empty folder.
@@ -183,9 +183,9 @@ function findEmptyFolder(system: SystemFiles, path: string): Stats | null {
   }
 }
 
-function isMissing(system: SystemFiles, path: string): boolean {
+function isMissing(system: RootFileSystem, path: string): boolean {
   try {
-    pathInside(system, path);
+    resolveToHostPath(system, path);
     return false;
   } catch (error) {
     // Without root, another user's folder may be unreadable. It counts as present, so that no empty volume hides it.

@@ -30,7 +30,7 @@ export interface StagedContainers {
 
 /**
  * A stage is the mount namespace in which the containers of an attempt start. Their images are mounted there, and their
- * bundles are in `MEMORY`.
+ * bundles are in `PRIVATE_TMPFS`.
  */
 export interface ContainerStage {
   readonly process: ContainerProcess;

@@ -16,7 +16,7 @@ import { notifyOfRenames, prepareSeccomp, readSeccompProfile } from './container
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import { GpuAllocator } from './gpu-devices.ts';
-import { createMountPrivately, MEMORY } from './mount-namespace.ts';
+import { createMountPrivately, PRIVATE_TMPFS } from './mount-namespace.ts';
 import { ownCapabilities } from './privileged-container.ts';
 import { sealProgram } from './sealed-program.ts';
 import { createUserNamespaceStages, RENAMES_SOCKET } from './user-namespace-stage.ts';
@@ -59,7 +59,7 @@ export async function detectContainers(
   if (isOnOverlay(folder)) {
     return 'the data folder is itself in the file system of a container; put it on a volume';
   }
-  if (folder.startsWith(`${MEMORY}/`)) return `the data folder must not be in ${MEMORY}`;
+  if (folder.startsWith(`${PRIVATE_TMPFS}/`)) return `the data folder must not be in ${PRIVATE_TMPFS}`;
   if (typeof root === 'string') return root;
   const compile = (profile: SeccompProfile) => prepareSeccomp({ logger }, { profile, runtime: runtime.kind });
   const seccomp = await compile(readSeccompProfile({ logger }, CAPABILITIES));

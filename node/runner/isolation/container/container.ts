@@ -36,7 +36,7 @@ import {
   type ContainerStartContext,
 } from './container-start.ts';
 import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
-import { MEMORY } from './mount-namespace.ts';
+import { PRIVATE_TMPFS } from './mount-namespace.ts';
 import { withNestedContainers } from './nested-containers.ts';
 import type { SealedProgram } from './sealed-program.ts';
 import { type JobInImage, sharedBuildsFolder, wantedHelpers, wantedJob } from './wanted-containers.ts';
@@ -126,7 +126,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
   const stage = makeStage(dependencies, all, services);
   const { user } = stage.process;
   const files = [...network.files, ...stage.files, program()];
-  const callAt = (fd: number) => [`/proc/self/fd/${fd}`, ...runtime.options, '--root', `${MEMORY}/state`];
+  const callAt = (fd: number) => [`/proc/self/fd/${fd}`, ...runtime.options, '--root', `${PRIVATE_TMPFS}/state`];
   const call = callAt(FIRST_FILE + files.length - 1);
   const start = startCommand(all, services, { layout, runtime: call, stdin: wanted.stdin });
   const give = user.uid === 0 ? [] : giveInputs(layout, assignment, user);
@@ -146,8 +146,8 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
     enter(further, first) {
       if (!existsSync(pidFile(layout, JOB))) return { kind: 'notReady' };
       entered += 1;
-      const file = `${MEMORY}/entering-${entered}.json`;
-      // `MEMORY` is private to the job's mount namespace, so the file is written through /proc/PID/root.
+      const file = `${PRIVATE_TMPFS}/entering-${entered}.json`;
+      // `PRIVATE_TMPFS` is private to the job's mount namespace, so the file is written through /proc/PID/root.
       writeFileSync(`/proc/${first}/root${file}`, JSON.stringify(enteringProcess(stage.process, images.job, further)), {
         mode: FILE_MODE,
       });
@@ -167,7 +167,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
         network.opened();
       }
     },
-    failure: () => failureIn(folder, network),
+    failure: () => readContainerFailure(folder, network),
     diagnostics: () => lastOutputOf(services, folder),
     release() {
       stage.close();
@@ -296,7 +296,7 @@ function hasTerminal({ env }: Pick<EnteringProcess, 'env'>): boolean {
  * Returns why the job's container could not be started, or null if it was. The result is an `AttemptEnd` if the machine
  * is at fault.
  */
-export function failureIn(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
+export function readContainerFailure(folder: string, network: Pick<JobNetwork, 'problem'>): string | AttemptEnd | null {
   const unprepared = `${folder}/unprepared`;
   const failure = `${folder}/failure`;
   const log = `${folder}/log`;

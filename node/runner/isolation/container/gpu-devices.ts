@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { errorMessage } from '../../../../src/base/errors.ts';
-import { type Edits, readGpuSpecification } from './cdi-specification.ts';
+import { type CdiEdits, readGpuSpecification } from './cdi-specification.ts';
 
 /** Where tools such as `nvidia-ctk cdi generate` describe devices. A later folder overrides an earlier one. */
 const FOLDERS = ['/etc/cdi', '/var/run/cdi'];
@@ -14,8 +14,8 @@ export interface GpuDevice {
   /** The qualified name, in the form `KIND=NAME`. */
   readonly name: string;
   /** The edits that all devices of a file share. They all refer to the same object. */
-  readonly common: Edits;
-  readonly own: Edits;
+  readonly common: CdiEdits;
+  readonly own: CdiEdits;
 }
 
 interface Dependencies {

@@ -1,7 +1,7 @@
 import { type Stats, statSync } from 'node:fs';
 import { posix } from 'node:path';
 import type { ContainerUser } from '../users/container-user.ts';
-import type { DeviceMount, DeviceNode, Edits } from './cdi-specification.ts';
+import type { DeviceMount, DeviceNode, CdiEdits } from './cdi-specification.ts';
 import { type ContainerConfig, type ContainerProcess, type MountConfig, variablesOf } from './container-config.ts';
 import type { GpuDevice } from './gpu-devices.ts';
 
@@ -57,7 +57,7 @@ export function configWithGpus(
  * Returns the edits in the order in which they apply. The common edits of a file apply once, before those of its
  * devices.
  */
-function editsOf(gpus: readonly GpuDevice[]): readonly Edits[] {
+function editsOf(gpus: readonly GpuDevice[]): readonly CdiEdits[] {
   return [...new Set(gpus.flatMap(({ common, own }) => [common, own]))];
 }
 

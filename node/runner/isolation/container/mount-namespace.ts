@@ -15,8 +15,8 @@ const MOUNT_ATTR_RDONLY = 1n;
 const MOUNT_ATTRIBUTES_BYTES = 32;
 const AT_FDCWD = -100;
 const AT_RECURSIVE = 0x8000;
-/** The mount options of `MEMORY`. The size is enough for the bundles of all containers of a job. */
-export const MEMORY_OPTIONS = 'mode=700,size=64m';
+/** The mount options of `PRIVATE_TMPFS`. The size is enough for the bundles of all containers of a job. */
+export const PRIVATE_TMPFS_OPTIONS = 'mode=700,size=64m';
 /** The mount namespace of the calling thread. Unlike `/proc/self`, this path is right in every thread. */
 const OWN_NAMESPACE = '/proc/thread-self/ns/mnt';
 
@@ -33,14 +33,14 @@ export interface Overlay {
  * An empty folder in each namespace for files that must not reach the disk. The path is short, because runtimes make
  * sockets there.
  */
-export const MEMORY = '/dev/shm';
+export const PRIVATE_TMPFS = '/dev/shm';
 
 /** Returns the path at which an overlay is mounted. */
 export function mountPoint(folder: string): string {
   return `${folder}/rootfs`;
 }
 
-/** A file that is also seen at a path in `MEMORY`, where `readOnly` does not apply. */
+/** A file that is also seen at a path in `PRIVATE_TMPFS`, where `readOnly` does not apply. */
 export interface BoundFile {
   readonly source: string;
   readonly at: string;
@@ -97,7 +97,10 @@ export async function createMountPrivately(): Promise<MountPrivately | string> {
     try {
       // Slave propagation lets unmounts on the host reach this namespace, which would otherwise keep the disk in use.
       calls.expect('mount', calls.mount({ source: 'none', at: '/', type: '', flags: MS_REC | MS_SLAVE, data: '' }));
-      calls.expect('mount', calls.mount({ source: 'none', at: MEMORY, type: 'tmpfs', flags: 0, data: MEMORY_OPTIONS }));
+      calls.expect(
+        'mount',
+        calls.mount({ source: 'none', at: PRIVATE_TMPFS, type: 'tmpfs', flags: 0, data: PRIVATE_TMPFS_OPTIONS }),
+      );
       for (const file of bound) {
         writeFileSync(file.at, '');
         calls.expect('mount', calls.mount({ ...file, type: '', flags: MS_BIND, data: '' }));

@@ -3,7 +3,7 @@ import type { DelegatedGroup } from '../../launch/job-processes.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 import { capabilitySets, type ContainerConfig, type MountConfig, NAMESPACES } from './container-config.ts';
 import { deviceOf } from './gpu-edits.ts';
-import { type BoundFile, MEMORY } from './mount-namespace.ts';
+import { type BoundFile, PRIVATE_TMPFS } from './mount-namespace.ts';
 
 /** All capabilities, in the order of their numbers in linux/capability.h. */
 const ALL_CAPABILITIES = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE
@@ -35,7 +35,7 @@ export function withPrivileges(config: ContainerConfig, name: string, user: Cont
     mounts: config.mounts.map(unrestricted),
     linux: { namespaces: NAMESPACES, devices: devicesIn('/dev') },
     annotations: {},
-    hooks: { createRuntime: [{ path: '/bin/sh', args: ['sh', '-c', `echo $PPID >${MEMORY}/${name}.leave`] }] },
+    hooks: { createRuntime: [{ path: '/bin/sh', args: ['sh', '-c', `echo $PPID >${PRIVATE_TMPFS}/${name}.leave`] }] },
   };
 }
 
@@ -45,13 +45,13 @@ export function withPrivileges(config: ContainerConfig, name: string, user: Cont
  */
 export function groupFiles(name: string, { enter, leave }: DelegatedGroup): readonly BoundFile[] {
   return [
-    ...enter.map((source, index) => ({ source, at: `${MEMORY}/${name}.enter.${index}` })),
-    { source: leave, at: `${MEMORY}/${name}.leave` },
+    ...enter.map((source, index) => ({ source, at: `${PRIVATE_TMPFS}/${name}.enter.${index}` })),
+    { source: leave, at: `${PRIVATE_TMPFS}/${name}.leave` },
   ];
 }
 
 /** Moves a shell into the group of the container `$name`, if that has one. */
-export const ENTER_GROUP = `for file in ${MEMORY}/$name.enter.*; do [ ! -e "$file" ] || echo 0 >"$file" || exit; done`;
+export const ENTER_GROUP = `for file in ${PRIVATE_TMPFS}/$name.enter.*; do [ ! -e "$file" ] || echo 0 >"$file" || exit; done`;
 
 function unrestricted(mount: MountConfig): MountConfig {
   const dropped = mount.type === 'bind' ? ['nosuid', 'nodev'] : ['ro'];

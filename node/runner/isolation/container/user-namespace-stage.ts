@@ -8,12 +8,12 @@ import { type Bundle, type ContainerBundleOptions, makeBundle, type WantedContai
 import type { ContainerSeccomp } from './container-seccomp.ts';
 import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
 import type { ContainerUser } from '../users/container-user.ts';
-import { makeOverlayFolders, MEMORY, MEMORY_OPTIONS } from './mount-namespace.ts';
+import { makeOverlayFolders, PRIVATE_TMPFS, PRIVATE_TMPFS_OPTIONS } from './mount-namespace.ts';
 import type { RunHelper } from '../../launch/run-helper.ts';
 
 const SHELL = '/bin/sh';
 /** A link to the socket of the trap for renames, whose own path may be too long for a socket address. */
-export const RENAMES_SOCKET = `${MEMORY}/renames.sock`;
+export const RENAMES_SOCKET = `${PRIVATE_TMPFS}/renames.sock`;
 /** Where version 2 of control groups is mounted, if version 1 is not used. */
 const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
 
@@ -30,7 +30,7 @@ const SCRIPT = `PATH=${DEFAULT_PATH}
 folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9 renames=\${10}
 shift 10
 prepare() {
-  mount -t tmpfs -o ${MEMORY_OPTIONS} none ${MEMORY} || return
+  mount -t tmpfs -o ${PRIVATE_TMPFS_OPTIONS} none ${PRIVATE_TMPFS} || return
   [ ! -e ${UNIFIED_GROUPS} ] || mount -o remount,bind,ro /sys/fs/cgroup || return
   [ -z "$renames" ] || ln -s "$renames" ${RENAMES_SOCKET} || return
   for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
@@ -41,7 +41,7 @@ prepare() {
     cd "$folder/$name/layers" &&
       LIBMOUNT_FORCE_MOUNT2=always mount -t overlay \\
         -o "nodev,userxattr,volatile,lowerdir=\${container##*=},upperdir=../upper,workdir=../work" "$source" ../rootfs &&
-      mkdir "${MEMORY}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${MEMORY}/$name/config.json" || return
+      mkdir "${PRIVATE_TMPFS}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${PRIVATE_TMPFS}/$name/config.json" || return
   done
   cd "$folder"
   [ -n "$owner" ] || return 0

@@ -1,13 +1,13 @@
 import {
   ALLOW,
-  AUDIT,
+  AUDIT_ARCH,
   encodeFilter,
   forArchitecture,
   returnDecision,
   IF_EQUAL,
   load,
   NOTIFY,
-  NUMBER,
+  SYSCALL_NUMBER_OFFSET,
   unless,
 } from '../../system/seccomp-filter.ts';
 
@@ -16,9 +16,9 @@ type RenameCall = (typeof RENAME_CALLS)[number];
 
 /** The numbers of these system calls, by architecture. */
 const NUMBERS: ReadonlyMap<number, ReadonlyMap<number, RenameCall>> = new Map([
-  [AUDIT.x64, byNumber({ rename: 82, renameat: 264, renameat2: 316 })],
-  [AUDIT.x86, byNumber({ rename: 38, renameat: 302, renameat2: 353 })],
-  [AUDIT.arm64, byNumber({ renameat: 38, renameat2: 276 })],
+  [AUDIT_ARCH.x64, byNumber({ rename: 82, renameat: 264, renameat2: 316 })],
+  [AUDIT_ARCH.x86, byNumber({ rename: 38, renameat: 302, renameat2: 353 })],
+  [AUDIT_ARCH.arm64, byNumber({ renameat: 38, renameat2: 276 })],
 ]);
 
 export function findRenameCall(architecture: number, number: number): RenameCall | undefined {
@@ -29,7 +29,7 @@ export function findRenameCall(architecture: number, number: number): RenameCall
 export function renameFilter(): Uint8Array {
   const blocks = [...NUMBERS].flatMap(([audit, calls]) => {
     const rules = [...calls.keys()].flatMap((number) => [unless(IF_EQUAL, number), returnDecision(NOTIFY)]);
-    return forArchitecture(audit, [load(NUMBER), ...rules, returnDecision(ALLOW)]);
+    return forArchitecture(audit, [load(SYSCALL_NUMBER_OFFSET), ...rules, returnDecision(ALLOW)]);
   });
   return encodeFilter([...blocks, returnDecision(ALLOW)]);
 }

@@ -1,7 +1,7 @@
 import {
   ALLOW,
   argument,
-  AUDIT,
+  AUDIT_ARCH,
   encodeFilter,
   forArchitecture,
   returnDecision,
@@ -10,7 +10,7 @@ import {
   IF_EQUAL,
   type Instruction,
   load,
-  NUMBER,
+  SYSCALL_NUMBER_OFFSET,
   REFUSE,
   unless,
 } from '../../system/seccomp-filter.ts';
@@ -84,9 +84,23 @@ interface Architecture {
   readonly socket: number;
 }
 
-const X64: Architecture = { audit: AUDIT.x64, refused: numbers(0), clone: 56, setns: 308, ioctl: 16, socket: 41 };
-const X86: Architecture = { audit: AUDIT.x86, refused: numbers(1), clone: 120, setns: 346, ioctl: 54, socket: 359 };
-const ARM64: Architecture = { audit: AUDIT.arm64, refused: numbers(2), clone: 220, setns: 268, ioctl: 29, socket: 198 };
+const X64: Architecture = { audit: AUDIT_ARCH.x64, refused: numbers(0), clone: 56, setns: 308, ioctl: 16, socket: 41 };
+const X86: Architecture = {
+  audit: AUDIT_ARCH.x86,
+  refused: numbers(1),
+  clone: 120,
+  setns: 346,
+  ioctl: 54,
+  socket: 359,
+};
+const ARM64: Architecture = {
+  audit: AUDIT_ARCH.arm64,
+  refused: numbers(2),
+  clone: 220,
+  setns: 268,
+  ioctl: 29,
+  socket: 198,
+};
 /**
  * The number of clone3 on all architectures. Its flags are in memory, which a filter cannot read. After ENOSYS,
  * libraries use clone instead.
@@ -118,7 +132,7 @@ export function seccompProgram(architecture: string): Uint8Array {
 /** Decides all calls of one architecture, and continues after the block for others. */
 function block({ audit, refused, clone, setns, ioctl, socket }: Architecture): readonly Instruction[] {
   const rules = [
-    load(NUMBER),
+    load(SYSCALL_NUMBER_OFFSET),
     ...(audit === X64.audit ? [unless(IF_AT_LEAST, X32), returnDecision(ENOSYS)] : []),
     ...refused.flatMap((number) => [unless(IF_EQUAL, number), returnDecision(EPERM)]),
     unless(IF_EQUAL, CLONE3),

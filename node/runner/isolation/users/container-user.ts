@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
 import { errorCode, Rejection } from '../../../../src/base/errors.ts';
-import { pathInside, type SystemFiles } from './path-inside.ts';
+import { resolveToHostPath, type RootFileSystem } from './path-inside.ts';
 
 /** The user as which a container's program runs, as /etc/passwd and /etc/group of its image define it. */
 export interface ContainerUser {
@@ -29,7 +29,7 @@ const OPEN_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOL
  * @param user empty for root
  * @throws Rejection `invalidRequest`
  */
-export function findUser(system: SystemFiles, user: string): ContainerUser {
+export function findUser(system: RootFileSystem, user: string): ContainerUser {
   const [given, group] = user.split(':', 2);
   const name = given || '0';
   const accounts = readTable(system, 'etc/passwd');
@@ -61,9 +61,9 @@ function numberOf(text: string): number | null {
  * Returns the fields of each line of /etc/passwd or /etc/group, or no lines if the image lacks the file.
  * @throws Rejection `invalidRequest` if the image has something else in their place, or a system error
  */
-function readTable(system: SystemFiles, path: string): readonly (readonly string[])[] {
+function readTable(system: RootFileSystem, path: string): readonly (readonly string[])[] {
   try {
-    const text = readTableFile(pathInside(system, path));
+    const text = readTableFile(resolveToHostPath(system, path));
     if (text === null) throw unreadable(path);
     return text.split('\n').map((line) => line.split(':'));
   } catch (error) {

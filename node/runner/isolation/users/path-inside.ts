@@ -3,7 +3,7 @@ import { lstatSync, readlinkSync, type Stats } from 'node:fs';
 const LINKS_MAX = 40;
 
 /** A root file system, such as an image, given as one folder or as the layers of an overlay. */
-export interface SystemFiles {
+export interface RootFileSystem {
   /** The root of the system, or the folders that an overlay would merge, the topmost first. */
   readonly layers: readonly string[];
   /** Returns whether a folder hides the same one in lower layers. By default none does. */
@@ -18,7 +18,7 @@ type Entry =
  * Resolves a path inside a root file system to a path on the host. It follows symbolic links as a process inside would.
  * @throws a system error
  */
-export function pathInside({ layers, isOpaque = () => false }: SystemFiles, path: string): string {
+export function resolveToHostPath({ layers, isOpaque = () => false }: RootFileSystem, path: string): string {
   let rest = path.split('/');
   /** The folders on the way, each with its parts in the layers. */
   let above: (readonly string[])[] = [layers];

@@ -35,7 +35,7 @@ export interface GuardOptions {
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 /** The hosts that bind a server to all addresses of the machine. */
-export const WILDCARDS = new Set(['0.0.0.0', '::']);
+export const WILDCARD_HOSTS = new Set(['0.0.0.0', '::']);
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '[::1]'];
 
 export function createGuard(options: GuardOptions): HttpGuard {
@@ -52,7 +52,7 @@ export function createGuard(options: GuardOptions): HttpGuard {
     else anyPort.add(host);
   }
   // A node that is bound to every address accepts any address as its host, but no further names.
-  const addressesAllowed = WILDCARDS.has(options.boundHost);
+  const addressesAllowed = WILDCARD_HOSTS.has(options.boundHost);
 
   function hostAllowed(host: string): boolean {
     if (exact.has(host)) return true;

@@ -18,7 +18,7 @@ export class HttpError extends Error {
 }
 
 /** The HTTP status for each error code. */
-export const STATUS_OF: Readonly<Record<RejectionCode | FaultCode | HttpCode, number>> = {
+export const HTTP_STATUS_OF_CODE: Readonly<Record<RejectionCode | FaultCode | HttpCode, number>> = {
   invalidRequest: 400,
   unknownField: 400,
   notSupported: 400,
@@ -101,7 +101,7 @@ export function createProblem(
   detail: string,
   details: Pick<Problem, 'field' | 'limit'> = {},
 ): Problem {
-  const status = STATUS_OF[code];
+  const status = HTTP_STATUS_OF_CODE[code];
   return { type: 'about:blank', title: STATUS_CODES[status] ?? 'Error', status, code, detail, ...details };
 }
 

@@ -12,7 +12,13 @@ import {
 } from '../../../../src/api/endpoints/blobs.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { type BlobName, blobName, type Digest, formatName, parseFileName } from '../../../../src/content/cas/digest.ts';
+import {
+  type BlobName,
+  blobName,
+  type Digest,
+  formatName,
+  parseFileBlobName,
+} from '../../../../src/content/cas/digest.ts';
 import type { BlobStore } from '../../../blobs/index.ts';
 import { readChunks } from '../requests/body.ts';
 import { HttpError } from '../requests/problem.ts';
@@ -64,7 +70,7 @@ export function blobRoutes(blobs: ServedBlobs): readonly HttpRoute[] {
       return json({ rootDigest: await blobs.putArchive(readChunks(raw), project ?? shareHolder(identity)) });
     }),
     handle(findMissingBlobs, async ({ body }) => {
-      const missing = await blobs.missing(body.names.map(parseFileName));
+      const missing = await blobs.missing(body.names.map(parseFileBlobName));
       return json({ missing: missing.map(formatName) });
     }),
     handle(readBlob, async ({ params: { hash }, ...request }) =>

@@ -13,7 +13,7 @@ type Files = ReadonlyMap<string, Buffer>;
 export const CONSOLE_BUNDLE = 'console.json';
 
 /** The path of the console's only HTML page. */
-export const INDEX = 'index.html';
+export const CONSOLE_INDEX_FILE = 'index.html';
 
 /** The root of the sources from which this node runs, or null in a bundle of the program. */
 const CHECKOUT = import.meta.filename.endsWith('.ts') ? join(import.meta.dirname, '../../../..') : null;
@@ -42,7 +42,9 @@ export class ConsoleFiles {
     const checkout = this.#checkout;
     // Check for changed sources only when the page is loaded, so that its assets come from the same bundle.
     const version =
-      checkout !== null && (path === INDEX || this.#loaded === null) ? await versionOfSources(checkout) : null;
+      checkout !== null && (path === CONSOLE_INDEX_FILE || this.#loaded === null)
+        ? await versionOfSources(checkout)
+        : null;
     if (this.#loaded === null || (version !== null && version !== this.#loaded.version)) {
       this.#loaded = {
         version: version ?? '',

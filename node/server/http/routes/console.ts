@@ -6,7 +6,7 @@ import { gunzip } from 'node:zlib';
 import { z } from 'zod';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { RouteAnswer, Headers, HttpRoute } from '../requests/route.ts';
-import { type ConsoleFiles, INDEX } from './console-files.ts';
+import { type ConsoleFiles, CONSOLE_INDEX_FILE } from './console-files.ts';
 
 const ROOT = '/ui/';
 const ASSETS = 'assets/';
@@ -31,7 +31,7 @@ const STATIC = {
 /**
  * Redirects a browser to the console. The route is not registered, so API clients get the answer for an unknown path.
  */
-export const ENTRANCE: HttpRoute = {
+export const CONSOLE_REDIRECT_ROUTE: HttpRoute = {
   ...STATIC,
   path: '/',
   // The location is relative, so that a browser below the path prefix of a proxy reaches the page that explains the
@@ -40,7 +40,7 @@ export const ENTRANCE: HttpRoute = {
 };
 
 /** Whether a browser has opened the address of the node. */
-export function isAtEntrance({ method, url = '', headers }: IncomingMessage): boolean {
+export function isBrowserAtRoot({ method, url = '', headers }: IncomingMessage): boolean {
   return method === 'GET' && /^\/(?:\?|$)/.test(url) && headers.accept?.includes('text/html') === true;
 }
 
@@ -59,14 +59,14 @@ export function refusePathPrefix({ method, url = '', headers }: IncomingMessage)
 export function consoleRoutes(files: Pick<ConsoleFiles, 'read'>): readonly HttpRoute[] {
   const serve: HttpRoute['handle'] = async ({ raw, headers }) => {
     const [path = ''] = (raw.url ?? '').slice(ROOT.length).split('?', 1);
-    const name = path.startsWith(ASSETS) ? path : INDEX;
+    const name = path.startsWith(ASSETS) ? path : CONSOLE_INDEX_FILE;
     const compressed = await files.read(name);
     if (compressed === undefined) throw new Rejection('notFound', 'the console has no such file: load the page again');
-    const own = name === INDEX ? pageHeaders(headers.host ?? '') : ASSET_HEADERS;
+    const own = name === CONSOLE_INDEX_FILE ? pageHeaders(headers.host ?? '') : ASSET_HEADERS;
     return await fileAnswer(compressed, { ...own, 'content-type': MEDIA_TYPES[extname(name)] ?? '' }, headers);
   };
   return [
-    { ...ENTRANCE, path: '/ui' },
+    { ...CONSOLE_REDIRECT_ROUTE, path: '/ui' },
     { ...STATIC, path: `${ROOT}*`, handle: serve },
   ];
 }

@@ -33,7 +33,7 @@ import {
 /** The maximum size of a client's message: a command with its arguments, or a part of the input. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
 /** How long a client may take to send its command. */
-export const START_MS = 10_000;
+export const EXEC_START_TIMEOUT_MS = 10_000;
 /** The limit for input that the process has not accepted yet. Above it, no more is read from a client. */
 const UNREAD_BYTES_MAX = 1024 * 1024;
 /** The limit for output that the connection has not accepted yet. Above it, no more is read from the process. */
@@ -87,7 +87,7 @@ export function execRoutes(core: CoreServices): readonly HttpRoute[] {
 
 /** @throws Rejection `invalidRequest`; Fault `timedOut` */
 async function readStart(messages: AsyncGenerator<WebSocketMessage, void>) {
-  const first = await withTimeout(messages.next(), START_MS);
+  const first = await withTimeout(messages.next(), EXEC_START_TIMEOUT_MS);
   if (first === TIMED_OUT) throw new Fault('timedOut', 'the client did not send its command in time');
   const { value } = first;
   if (value?.kind !== 'text')

@@ -4,7 +4,7 @@ import { firstPage } from '../../../../src/api/endpoints/first-page.ts';
 import { groupListing, listGroups } from '../../../../src/api/endpoints/groups.ts';
 import type { Consistency } from '../../../../src/api/fields/fields.ts';
 import { toGroupView } from '../../../../src/api/views/group-view.ts';
-import { type Listed, newestRecords } from '../../../../src/state/member.ts';
+import { type ListedRecord, newestRecords } from '../../../../src/state/member.ts';
 import type { ClusterState, RecordListing } from '../../../../src/state/index.ts';
 import type { StateAccess } from '../../replica/state-access.ts';
 import { handle, json, type HttpRoute, type RouteInput } from '../requests/route.ts';
@@ -34,7 +34,7 @@ export function historyListRoutes({ state }: { readonly state: StateReader }): r
  * these lists is the last one, so a long search cannot end early with a cursor. It pauses instead, and continues in
  * whatever the state is by then.
  */
-export async function findRecords<Value extends Listed, Query extends PageQuery>(
+export async function findRecords<Value extends ListedRecord, Query extends PageQuery>(
   state: StateReader,
   request: Pick<RouteInput<unknown, Query, unknown>, 'query' | 'identity' | 'signal'>,
   listingOf: (state: ClusterState, query: NoInfer<Query>, sees: Sees) => RecordListing<Value>,
@@ -69,6 +69,6 @@ export async function findRecords<Value extends Listed, Query extends PageQuery>
  * Returns a unique key for a record. It includes the project, because builds of different projects can have the same
  * id.
  */
-function keyOf({ project, id }: Listed): string {
+function keyOf({ project, id }: ListedRecord): string {
   return `${id} ${project}`;
 }

@@ -2,7 +2,7 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import { isVisibleTo, type Scope } from '../../../../src/access/grants.ts';
 import {
   createSchedule,
-  DEFAULT_SETTINGS,
+  DEFAULT_SCHEDULE_SETTINGS,
   deleteSchedule,
   getSchedule,
   listSchedules,
@@ -50,7 +50,7 @@ export function scheduleRoutes(core: CoreServices): readonly HttpRoute[] {
 
   return [
     handle(createSchedule, async ({ body: { name, cron, spec, ...rest }, identity }) => {
-      const settings = { ...DEFAULT_SETTINGS, ...toSettings(rest), cron, spec };
+      const settings = { ...DEFAULT_SCHEDULE_SETTINGS, ...toSettings(rest), cron, spec };
       const { schedule, existed } = await core.schedules.create(identity, name, settings);
       const location = await locationOf(schedule, identity);
       return { kind: 'json', status: existed ? 200 : 201, body: schedule, headers: { location } };

@@ -25,7 +25,7 @@ import type { TokenId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import { defaultProject } from '../../../../src/projects/project-names.ts';
-import { permitControl, usesOf, withCreated } from '../../../../src/state/member.ts';
+import { permitControl, usesOf, withCreatedTokens } from '../../../../src/state/member.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
 import type { CoreServices } from '../../service/core.ts';
 import { handle, json, readBearerToken, type HttpRoute } from '../requests/route.ts';
@@ -105,7 +105,7 @@ function usesOfRevoked(
   if (token === undefined) throw new Rejection('notFound', `no token has the id ${id}`);
   const refusal = permitControl(identity, token);
   if (refusal !== null) throw toRejection(refusal);
-  const ids = created === 'keep' ? new Set([id]) : withCreated(state, [id], identity.principal.token);
+  const ids = created === 'keep' ? new Set([id]) : withCreatedTokens(state, [id], identity.principal.token);
   return toTokenUsesView(usesOf(state, ids));
 }
 

@@ -1,5 +1,5 @@
 import type { Configuration } from '../../../../raft/index.ts';
-import { allows, type Grant, isAmong, SEPARATED } from '../../../../src/access/grants.ts';
+import { allows, type Grant, matchesAnyName, DEFAULT_ALLOWED_ISOLATIONS } from '../../../../src/access/grants.ts';
 import type { WarningView } from '../../../../src/api/views/views.ts';
 import { formatCount } from '../../../../src/api/wording/format.ts';
 import { byKey } from '../../../../src/base/by-key.ts';
@@ -161,7 +161,7 @@ export function teamWarnings(state: ClusterState, now: Timestamp): NodeWarning[]
   const tokens = [...state.tokens.values()].filter(
     ({ scopes, expiresAt }) => !allows(scopes, 'jobs:write') && (expiresAt ?? Infinity) > now,
   );
-  return SEPARATED.flatMap((isolation) => {
+  return DEFAULT_ALLOWED_ISOLATIONS.flatMap((isolation) => {
     const offers = isolationOffers(state, isolation);
     const lacks = (grant: Grant): boolean => neededBy(grant) === isolation && !offers.some((one) => serves(one, grant));
     const count = tokens.filter(({ grants = [] }) => grants.some(lacks)).length;
@@ -176,9 +176,9 @@ export function teamWarnings(state: ClusterState, now: Timestamp): NodeWarning[]
  * Returns the isolation that the jobs of a grant need. A job that chooses none gets a sandbox, unless it may be a plain
  * process.
  */
-function neededBy({ scopes, isolation = SEPARATED }: Grant): Isolation | null {
+function neededBy({ scopes, isolation = DEFAULT_ALLOWED_ISOLATIONS }: Grant): Isolation | null {
   if (!scopes.includes('jobs:write') || isolation.includes('process')) return null;
-  return SEPARATED.find((one) => isolation.includes(one)) ?? null;
+  return DEFAULT_ALLOWED_ISOLATIONS.find((one) => isolation.includes(one)) ?? null;
 }
 
 /** Returns where an isolation is offered. Duplicates are removed, since thousands of workers may be alike. */
@@ -197,7 +197,10 @@ function isolationOffers({ runners, pools }: ClusterState, isolation: Isolation)
 function serves({ pool, projects }: IsolationOffer, grant: Grant): boolean {
   if (grant.pools !== undefined && (pool === undefined || !grant.pools.includes(pool))) return false;
   if (projects === undefined) return true;
-  return grant.projects.some((one) => isAmong(projects, one)) || projects.some((one) => isAmong(grant.projects, one));
+  return (
+    grant.projects.some((one) => matchesAnyName(projects, one)) ||
+    projects.some((one) => matchesAnyName(grant.projects, one))
+  );
 }
 
 /**

@@ -5,7 +5,7 @@ import { withRemedies } from '../../../../src/base/limit-guide.ts';
 import type { ProjectAmount, Shares } from '../../../../src/base/shares.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import type { Fill } from '../../../../src/state/index.ts';
+import type { LimitFill } from '../../../../src/state/index.ts';
 
 /**
  * The used share of the heap from which submissions are refused. V8 collects garbage at the latest when the used memory
@@ -41,7 +41,7 @@ export function heapShare(): number {
 }
 
 /** Returns the used bytes of the heap, including garbage, and the live bytes from which submissions may be refused. */
-export function heapFill(): Fill {
+export function heapFill(): LimitFill {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return { used, max: Math.floor(Math.max(1, limit - YOUNG_BYTES) * LIVE_WHEN_FULL) };
 }

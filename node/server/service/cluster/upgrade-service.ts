@@ -1,7 +1,7 @@
 import type { Identity } from '../../../../src/access/auth.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { LATEST_LEVEL, refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
+import { LATEST_LEVEL, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import type { Member } from '../../member/member.ts';
 import { dispatch, type LevelRequest } from '../../p2p/dispatch-messages.ts';
 import type { Upgrader } from '../../leader/upgrader.ts';
@@ -41,7 +41,7 @@ export class UpgradeService {
     if (leader === self) await upgrader.raise();
     else await this.#askLeader(network, leader);
     await replica.barrier();
-    const tooOld = refuseBelow(LATEST_LEVEL, replica.state);
+    const tooOld = refuseBelowLevel(LATEST_LEVEL, replica.state);
     if (tooOld !== null) throw new Rejection(tooOld.code, tooOld.message);
   }
 

@@ -2,11 +2,17 @@ import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelNeededFor } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
-import { allows, allowsIn, areWithin, privilegedGrants, submissionGrants } from '../../../../src/access/grants.ts';
+import {
+  allows,
+  allowsIn,
+  areLimitsWithin,
+  privilegedGrants,
+  submissionGrants,
+} from '../../../../src/access/grants.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
-import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import type { ExecRole, Terminal } from '../../../runner/index.ts';
@@ -69,7 +75,7 @@ export class ExecService {
     else await expectDescendant(jobs, own.id, job);
     const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
     const needed = levelNeededFor(['port' in wanted && 'portForwarding', resumable !== undefined && 'resumableExec']);
-    const tooOld = refuseBelow(needed, replica.state);
+    const tooOld = refuseBelowLevel(needed, replica.state);
     if (tooOld) throw toRejection(tooOld);
     const isNew = resumable?.id === undefined;
     const { attempt, runner } = isNew ? currentAttempt(job) : this.#resumedAttempt(job);
@@ -134,7 +140,7 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
     isPrivileged(spec) && !allows(identity.scopes, 'admin')
       ? privilegedGrants(identity, plan.project)
       : submissionGrants(identity, plan.project);
-  const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areWithin(grant, limits)));
+  const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areLimitsWithin(grant, limits)));
   if (hasScopes && isWithin) return;
   throw new Rejection(
     'forbidden',

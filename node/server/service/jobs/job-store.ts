@@ -1,5 +1,5 @@
 import TinyQueue from 'tinyqueue';
-import { isAmong } from '../../../../src/access/grants.ts';
+import { matchesAnyName } from '../../../../src/access/grants.ts';
 import type { JobListFilter } from '../../../../src/api/endpoints/jobs.ts';
 import { endsId } from '../../../../src/base/object-names.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -139,7 +139,7 @@ function sizeOf({ spec, past }: Job): number {
 
 function matches(job: Job, { filter, projects }: ListQuery): boolean {
   return (
-    (projects === undefined || isAmong(projects, job.plan.project)) &&
+    (projects === undefined || matchesAnyName(projects, job.plan.project)) &&
     (filter.shortId === undefined || endsId(job.id, filter.shortId)) &&
     (filter.state === undefined || filter.state.includes(job.state)) &&
     (filter.since === undefined || job.submittedAt >= filter.since) &&

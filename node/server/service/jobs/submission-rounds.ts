@@ -4,7 +4,7 @@ import { ConditionVariable } from '../../../../src/async/wait.ts';
  * While fewer submissions than this are in flight, a new one starts at once. With more in flight, batching saves more
  * than the wait costs.
  */
-export const UNGATHERED = 4;
+export const UNBATCHED_SUBMISSIONS = 4;
 /** The maximum time that batching delays a submission. It matters when commits are slow, as between distant members. */
 export const ROUND_WAIT_MS = 25;
 
@@ -27,14 +27,14 @@ export class SubmissionRounds {
   async run<Result>(jobs: number, submit: () => Promise<Result>): Promise<Result> {
     const begun = this.#begun.next();
     this.#waiting += 1;
-    if (jobs > 1 || this.#inFlight < UNGATHERED) this.#begin();
+    if (jobs > 1 || this.#inFlight < UNBATCHED_SUBMISSIONS) this.#begin();
     else this.#timer ??= setTimeout(() => this.#begin(), ROUND_WAIT_MS);
     await begun;
     try {
       return await submit();
     } finally {
       this.#inFlight -= 1;
-      if (this.#inFlight < UNGATHERED) this.#begin();
+      if (this.#inFlight < UNBATCHED_SUBMISSIONS) this.#begin();
     }
   }
 

@@ -8,7 +8,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { type LoadOf, placeOne } from '../../../../src/scheduling/index.ts';
 import { type Command, type CommandResult, type Idempotency, identify } from '../../../../src/state/index.ts';
-import { type BatchKey, idempotencyKey, withoutPools } from '../../../../src/state/member.ts';
+import { type BatchKey, idempotencyKey, withoutPoolConstraint } from '../../../../src/state/member.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { Member } from '../../member/member.ts';
 import type { Tracer } from '../../traces/tracer.ts';
@@ -172,7 +172,7 @@ function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {
  */
 function isSameSubmission(job: Job, sent: JobSpec): boolean {
   const { limits } = job;
-  const { isolation, network, project, priority, ...stored } = withoutPools(job);
+  const { isolation, network, project, priority, ...stored } = withoutPoolConstraint(job);
   const isLimited = limits !== undefined;
   const chosen = {
     ...(sent.isolation !== undefined && { isolation }),
@@ -180,5 +180,5 @@ function isSameSubmission(job: Job, sent: JobSpec): boolean {
     ...((isLimited ? sent.project : project) !== undefined && { project }),
     ...((isLimited ? sent.priority : priority) !== undefined && { priority }),
   };
-  return isDeepStrictEqual({ ...stored, ...chosen }, withoutPools({ ...job, spec: sent }));
+  return isDeepStrictEqual({ ...stored, ...chosen }, withoutPoolConstraint({ ...job, spec: sent }));
 }

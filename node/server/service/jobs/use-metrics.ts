@@ -12,7 +12,7 @@ const WAIT_BUCKETS = [0.1, 1, 5, 15, 60, 180, 600, 1800, 7200];
  */
 export const NAMED_SERIES = 500;
 /** The label that all further projects or pools share. No project or pool has this name. */
-export const OTHERS = '(others)';
+export const OTHERS_LABEL = '(others)';
 
 const RESOURCES = [
   {
@@ -130,12 +130,12 @@ export class UseMetrics {
 
 /**
  * Returns a function that maps a name to its label. The first names that this process meets keep their own series, and
- * the rest share `OTHERS`.
+ * the rest share `OTHERS_LABEL`.
  */
 function boundedLabel(): (name: string) => string {
   const named = new Set<string>();
   return (name) => {
     if (named.size < NAMED_SERIES) named.add(name);
-    return named.has(name) ? name : OTHERS;
+    return named.has(name) ? name : OTHERS_LABEL;
   };
 }

@@ -6,7 +6,7 @@ import { FEATURES } from '../../../../src/base/features.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { bucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
-import { refuseBelow } from '../../../../src/state/tables/cluster-level.ts';
+import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketSettings } from '../../../blobs/index.ts';
 import { s3LocationIn } from '../../../platform/object-storage/s3-settings.ts';
@@ -47,7 +47,7 @@ export class BucketService {
     parseS3Address(address);
     await replica.barrier();
     // Check before claiming the prefix, so that a refused request leaves no ownership marker in the bucket.
-    const refusal = refuseBelow(FEATURES.bucket, replica.state) ?? refuseOtherBucket(replica.state, address);
+    const refusal = refuseBelowLevel(FEATURES.bucket, replica.state) ?? refuseOtherBucket(replica.state, address);
     if (refusal !== null) throw toRejection(refusal);
     await this.#claim(request).catch((error: unknown) => {
       throw asRejection(error);

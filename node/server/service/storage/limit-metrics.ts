@@ -1,7 +1,7 @@
 import type { Registry } from 'prom-client';
 import { LIMIT_GUIDE } from '../../../../src/base/limit-guide.ts';
 import { byUrgency } from '../../../../src/state/member.ts';
-import type { Fill, LimitUse } from '../../../../src/state/index.ts';
+import type { LimitFill, LimitUse } from '../../../../src/state/index.ts';
 import { collectedMetrics, oncePerScrape, type MetricSample } from '../../observability/collected-metrics.ts';
 import { NAMED_SERIES } from '../jobs/use-metrics.ts';
 
@@ -14,7 +14,7 @@ const LABELS = ['limit', 'effect', 'project'];
 export function registerLimitMetrics(registry: Registry, uses: () => readonly LimitUse[]): void {
   const { gauges } = collectedMetrics(registry);
   const reported = oncePerScrape(() => withFullestProjects(uses()));
-  const samples = (field: keyof Fill) => (): readonly MetricSample[] =>
+  const samples = (field: keyof LimitFill) => (): readonly MetricSample[] =>
     reported().map((use) => [[use.limit, LIMIT_GUIDE[use.limit].effect, use.project ?? ''], use[field]]);
   gauges(
     'quorate_limit_used',

@@ -1,5 +1,11 @@
 import type { SpaceUsage } from '../../../../src/space/kinds.ts';
-import { type Fill, type KeptContent, type LimitUse, needsWarning, usedPart } from '../../../../src/state/index.ts';
+import {
+  type LimitFill,
+  type KeptContent,
+  type LimitUse,
+  needsWarning,
+  usedPart,
+} from '../../../../src/state/index.ts';
 import { limitUses } from '../../../../src/state/member.ts';
 import { CostlyResult } from '../../../platform/costly-result.ts';
 import { every, type Repeating } from '../../../platform/every.ts';
@@ -21,7 +27,7 @@ const HEAP_SAMPLES = 4;
 
 export interface LimitWatchDependencies {
   readonly blobs: Pick<BlobClient, 'measureAll' | 'usage'>;
-  readonly heap: () => Fill;
+  readonly heap: () => LimitFill;
   /** Returns the number of final jobs, or null if this node has not counted them. Only the leader counts them. */
   readonly finalJobs: () => number | null;
 }
@@ -34,7 +40,7 @@ export class LimitWatch {
   readonly #dependencies: LimitWatchDependencies;
   readonly #exactMeasurement: CostlyResult<void>;
   readonly #count: CostlyResult<SpaceUsage | null>;
-  #heaps: readonly Fill[] = [];
+  #heaps: readonly LimitFill[] = [];
   #content: KeptContent | null = null;
   /** The unevictable bytes that the last count found. Reset to 0 while the store is below `COUNT_FROM_PART`. */
   #countedBytes = 0;

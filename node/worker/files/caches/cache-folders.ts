@@ -7,7 +7,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { JobCache } from '../../../../src/jobs/caches.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { AMPLE, diskUsage, type DiskRoom, shareInBytes } from '../../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, diskUsage, type DiskRoom, shareInBytes } from '../../../platform/fs/disk-room.ts';
 import { readTool } from '../../../platform/run-tool.ts';
 
 export interface CacheFoldersDependencies {
@@ -162,7 +162,7 @@ export class CacheFolders {
       else folder.diskBytes ??= await diskUsage(join(this.#root, folder.name), Infinity);
     }
     const { free, total } = this.#dependencies.room(this.#root);
-    const available = sizeOf([...this.#folders]) + free - shareInBytes(total, AMPLE);
+    const available = sizeOf([...this.#folders]) + free - shareInBytes(total, AMPLE_FREE_SPACE);
     await this.#shrink(sizeOf, Math.min(shareInBytes(total, MACHINE_SHARE), available));
     await this.#shrink(({ length }) => length, LIMITS.machineCaches);
     for (const name of this.#unwanted) {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sleep } from '../../../../src/async/sleep.ts';
-import { expectWithin } from '../../../../src/content/cas/tree.ts';
+import { expectWithinTreeLimit } from '../../../../src/content/cas/tree.ts';
 import { descriptorPath, type UserOutputs } from '../../../blobs/job-files.ts';
 
 /** The entries below a folder by their relative paths, each folder before its contents. */
@@ -43,7 +43,7 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
     } finally {
       if (handle !== null) closeSync(handle);
     }
-    expectWithin('treeEntries', listing.size);
+    expectWithinTreeLimit('treeEntries', listing.size);
   }
   return listing;
 }

@@ -9,7 +9,7 @@ import { type BlobName, formatName, isEmptyBlob, parseName } from '../../../../s
 import type { Directory } from '../../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../../src/content/cas/tree.ts';
 import { CACHE_TTL, type ContentName } from '../../../../src/content/content-name.ts';
-import { type JobCache, namesOfPath, UNNAMED_MS } from '../../../../src/jobs/caches.ts';
+import { type JobCache, namesOfPath, UNNAMED_CACHE_KEPT_MS } from '../../../../src/jobs/caches.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { BlobStore, JobTreeStore } from '../../../blobs/index.ts';
 import { describeAt, readDirectory, type ScannedEntry, treeOf } from '../../../blobs/trees/index.ts';
@@ -174,7 +174,7 @@ export class StoredCaches {
         work,
         outputs,
         patterns: [segments.join('/')],
-        keepUntil: Date.now() + UNNAMED_MS,
+        keepUntil: Date.now() + UNNAMED_CACHE_KEPT_MS,
         acknowledge: 'durable',
         project: job.plan.project,
         owner: { job: job.id, kind: 'cache' },

@@ -5,11 +5,11 @@ import { type BlobName, type Digest, formatName } from '../../../../src/content/
 import { invalidTreeError } from '../../../../src/content/cas/directory.ts';
 import {
   type AddressedBlob,
-  BATCH,
-  LOCATED,
+  WORKER_BATCH_LIMITS,
+  LOCATE_TREE_LIMITS,
   type LocatedFiles,
   type ProvenRead,
-  READ_AHEAD,
+  READ_AHEAD_LIMITS,
   readDigestHeader,
   SIZE_BYTES,
   type ProofStep,
@@ -92,7 +92,7 @@ export class Downloads {
   async locate(root: BlobName): Promise<TreeLocation | null> {
     const ask = async (): Promise<TreeLocation> => {
       const answer = await this.#requests.post('locate', { root: this.#calls.held(formatName(root)) });
-      return { ...(await jsonOf<LocatedFiles>(answer, LOCATED.bytes)), member: answer.url };
+      return { ...(await jsonOf<LocatedFiles>(answer, LOCATE_TREE_LIMITS.bytes)), member: answer.url };
     };
     try {
       return await this.#slots.small.run(ask);
@@ -295,8 +295,8 @@ function requestsFor(routes: readonly BlobRoute<Digest>[]): readonly (readonly B
     if (
       last?.root !== root ||
       route === root ||
-      last.routes.length === BATCH.blobs ||
-      last.bytes + route.name.size > BATCH.bytes ||
+      last.routes.length === WORKER_BATCH_LIMITS.blobs ||
+      last.bytes + route.name.size > WORKER_BATCH_LIMITS.bytes ||
       last.steps.size > STEPS_MAX / 2
     ) {
       last = { root, routes: [], steps: new Set(), bytes: 0 };
@@ -320,11 +320,11 @@ async function readBlob(reader: ByteReader, name: BlobName, maxBytes: number): P
 /** Reads the blobs up to the end of the answer, each preceded by its digest, into buffers of their own. */
 async function readAhead(reader: ByteReader): Promise<BlobAhead[]> {
   const ahead: BlobAhead[] = [];
-  for (let room: number = READ_AHEAD.bytes; ;) {
+  for (let room: number = READ_AHEAD_LIMITS.bytes; ;) {
     const digest = await readDigestHeader(reader).catch(rethrowMalformed);
     if (digest === null) return ahead;
     room -= digest.size;
-    if (room < 0 || ahead.length === READ_AHEAD.blobs) throw wrongBytes(digest);
+    if (room < 0 || ahead.length === READ_AHEAD_LIMITS.blobs) throw wrongBytes(digest);
     ahead.push({ digest, bytes: new Uint8Array(await readVerified(reader, digest)) });
   }
 }

@@ -16,7 +16,7 @@ import {
   type TicketedBlob,
   isTicketFor,
   REQUESTS_MAX,
-  type Sealed,
+  type SealedTree,
 } from '../../protocol/files.ts';
 import { BucketDownloads } from './bucket-downloads.ts';
 import { Downloads } from './downloads.ts';
@@ -39,7 +39,7 @@ export interface FileTransfers extends Pick<JobTreeStore, 'lendInputs' | 'takeBa
   /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
   keep(
     places: OutputLocations,
-  ): Promise<{ readonly outputs: AttemptOutputTree; readonly sealed: Sealed | null } | null>;
+  ): Promise<{ readonly outputs: AttemptOutputTree; readonly sealed: SealedTree | null } | null>;
   checkDisk(removable: readonly string[]): Promise<number>;
   call(
     name: FileCall,

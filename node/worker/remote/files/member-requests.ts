@@ -1,4 +1,4 @@
-import { patience } from '../../../../src/async/retry.ts';
+import { retryBudget } from '../../../../src/async/retry.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { backoffMs } from '../../../../src/base/backoff.ts';
 import { Fault, Rejection, type RejectionCode, type RejectionDetails } from '../../../../src/base/errors.ts';
@@ -134,7 +134,8 @@ export class MemberRequests {
       if (error instanceof ProxyRefusal && error.status === 413 && ++refusals >= this.#addresses.count)
         throw new Rejection('tooLarge', error.message);
       // A member that is busy with other workers is worth waiting for.
-      if (hasTime === undefined || error.code === 'overloaded') hasTime = patience(patienceMs, () => performance.now());
+      if (hasTime === undefined || error.code === 'overloaded')
+        hasTime = retryBudget(patienceMs, () => performance.now());
       if (!hasTime()) throw error;
       this.#addresses.failed(used);
       // These errors go to the caller, which shows why the job waits, and then retries at the next member.

@@ -3,7 +3,7 @@ import { assert, Fault } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, type Digest, formatName, isEmptyBlob, isWanted } from '../../../../src/content/cas/digest.ts';
 import { decodeDirectory, type Directory } from '../../../../src/content/cas/directory.ts';
-import { expectWithin } from '../../../../src/content/cas/tree.ts';
+import { expectWithinTreeLimit } from '../../../../src/content/cas/tree.ts';
 import type { KeepOptions, TreeBlob, TreeBlobs } from '../../../blobs/index.ts';
 import { inBatches } from '../../../blobs/bytes/index.ts';
 import { DIRECTORY_BYTES_MAX } from '../../../blobs/trees/index.ts';
@@ -82,7 +82,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     const visit = async (folder: BlobName): Promise<void> => {
       const { files, directories } = decodeDirectory(await this.readFolder(folder), root.function);
       entries += files.length + directories.length;
-      expectWithin('treeEntries', entries);
+      expectWithinTreeLimit('treeEntries', entries);
       for (const { digest } of directories) {
         if (seen.has(digest.hash)) continue;
         seen.add(digest.hash);
@@ -91,7 +91,7 @@ export class RemoteTreeBlobs implements TreeBlobs {
     };
     await visit(root);
     for (let depth = 1; level.length > 0; depth += 1) {
-      expectWithin('treeDepth', depth);
+      expectWithinTreeLimit('treeDepth', depth);
       const folders = level;
       level = [];
       for (const batch of inBatches(folders, ({ size }) => size)) {

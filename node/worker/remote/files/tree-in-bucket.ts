@@ -1,5 +1,5 @@
 import type { Digest } from '../../../../src/content/cas/digest.ts';
-import { type AddressedRun, LOCATED, type LocatedFiles } from '../../../blobs/index.ts';
+import { type AddressedRun, LOCATE_TREE_LIMITS, type LocatedFiles } from '../../../blobs/index.ts';
 import { areIntact } from '../../../blobs/bytes/index.ts';
 import type { BucketDownloads, SignedBlob } from './bucket-downloads.ts';
 
@@ -103,13 +103,13 @@ export class TreeInBucket {
   async #locate(): Promise<void> {
     const { listFiles, locate, isCached, bucket, clock } = this.#dependencies;
     const files = bucket.isPaused ? null : listFiles();
-    if (files === null || files.length < SMALLEST_TREE.files || files.length > LOCATED.entries) return;
+    if (files === null || files.length < SMALLEST_TREE.files || files.length > LOCATE_TREE_LIMITS.entries) return;
     const missing = new Set(files.filter((file) => !isCached(file)).map(({ hash }) => hash));
     if (missing.size < files.length / 2) return;
     const location = await locate();
     if (location === null || this.#isClosed) return;
     const { member } = location;
-    this.#usableUntil = clock() + LOCATED.keptMs;
+    this.#usableUntil = clock() + LOCATE_TREE_LIMITS.keptMs;
     for (const { hash, size, address } of location.large) this.#large.set(hash, { address, size, member });
     for (const addressed of location.runs) {
       const run: Run = { addressed, member, missingBytes: 0, bytes: null };

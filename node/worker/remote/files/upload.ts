@@ -7,12 +7,12 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { uploadInParts, type UploadPosition } from '../../../../src/client/http/upload-in-parts.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../../src/content/cas/directory.ts';
-import { BATCH, combineReceipts, digestHeader, NO_RECEIPT, type TreeBlob } from '../../../blobs/index.ts';
+import { WORKER_BATCH_LIMITS, combineReceipts, digestHeader, NO_RECEIPT, type TreeBlob } from '../../../blobs/index.ts';
 import { concat } from '../../../blobs/bytes/index.ts';
 import { READ_ONLY } from '../../../blobs/trees/index.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../../platform/streams/single-chunk.ts';
-import type { Sealed, UploadOwner, WriteAnswer } from '../../protocol/files.ts';
+import type { SealedTree, UploadOwner, WriteAnswer } from '../../protocol/files.ts';
 import { isUnreachable, jsonOf, type MemberRequests } from './member-requests.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -44,7 +44,7 @@ interface Receipted {
 
 /**
  * Sends the blobs of one tree to members, which check their hashes. Each answer has a receipt for the stored blobs, and
- * the combined receipt is later exchanged for a seal (see `Sealed`).
+ * the combined receipt is later exchanged for a seal (see `SealedTree`).
  */
 export class TreeUploader {
   readonly #requests: MemberRequests;
@@ -58,11 +58,11 @@ export class TreeUploader {
   /** Small blobs share requests, to save round trips to a distant member. No benchmark on one machine shows that. */
   readonly #batcher: Batcher<SmallBlob> = new Batcher((blobs) => this.#putBatch(blobs), {
     gather: () => this.#waitWhileBlobsArrive(),
-    select: oldestWithin({ items: BATCH.blobs, bytes: BATCH.bytes }, ({ size }) => size),
+    select: oldestWithin({ items: WORKER_BATCH_LIMITS.blobs, bytes: WORKER_BATCH_LIMITS.bytes }, ({ size }) => size),
     atOnce: REQUESTS_AT_ONCE,
   });
   #receipt = NO_RECEIPT;
-  #sealed: Sealed | null = null;
+  #sealed: SealedTree | null = null;
 
   /** Begins an upload for a job. The semaphore `places` limits the requests of all uploads. */
   constructor({ requests, places }: { requests: MemberRequests; places: Semaphore }, { job, kind }: UploadOwner) {
@@ -77,7 +77,7 @@ export class TreeUploader {
   }
 
   /** Returns the seal that came with the upload of this tree, or null if none did. */
-  sealOf(root: string): Sealed | null {
+  sealOf(root: string): SealedTree | null {
     return this.#sealed?.root === root ? this.#sealed : null;
   }
 
@@ -88,7 +88,8 @@ export class TreeUploader {
   async putMany(blobs: readonly TreeBlob[]): Promise<void> {
     const last = blobs.at(-1);
     const isShort =
-      blobs.length <= BATCH.blobs && blobs.reduce((sum, { bytes }) => sum + bytes.length, 0) <= SHORT_BYTES;
+      blobs.length <= WORKER_BATCH_LIMITS.blobs &&
+      blobs.reduce((sum, { bytes }) => sum + bytes.length, 0) <= SHORT_BYTES;
     if (this.#owner.kind !== 'outputs' || this.#sent.size > 0 || last?.kind !== 'folder' || !isShort) {
       await Promise.all(blobs.map(({ name, bytes }) => this.put(name, bytes)));
       return;
@@ -149,7 +150,7 @@ export class TreeUploader {
   }
 
   async #waitWhileBlobsArrive(): Promise<void> {
-    for (let before = 0; before < this.#batcher.waiting && before < BATCH.blobs;) {
+    for (let before = 0; before < this.#batcher.waiting && before < WORKER_BATCH_LIMITS.blobs;) {
       before = this.#batcher.waiting;
       await sleep(GATHER_MS);
     }

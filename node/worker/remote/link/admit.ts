@@ -8,7 +8,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { ANSWER_BYTES_MAX, answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
-import { RECONNECT } from './dialer.ts';
+import { RECONNECT_BACKOFF } from './dialer.ts';
 
 export interface AdmissionRequest {
   readonly poolToken: string;
@@ -38,7 +38,7 @@ export function admit(
   admission: AdmissionRequest,
 ): Promise<string> {
   const until = performance.now() + admission.unreachableMs;
-  const backoff = new Backoff(Math.random, RECONNECT);
+  const backoff = new Backoff(Math.random, RECONNECT_BACKOFF);
   let refusals = 0;
   let logged = '';
   const delayMs = (error: unknown): number | null => {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { Fault, Rejection, type RejectionCode } from '../../../../src/base/errors.ts';
-import { foreignAnswer } from '../../../../src/client/http/client-error.ts';
+import { describeProxyAnswer } from '../../../../src/client/http/client-error.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 
 export const ANSWER_BYTES_MAX = 64 * 1024;
@@ -14,7 +14,7 @@ export class ProxyRefusal extends Fault {
   readonly status: number;
 
   constructor({ url, status }: Pick<HttpAnswer, 'url' | 'status'>) {
-    super('peerUnreachable', foreignAnswer(url.host, status));
+    super('peerUnreachable', describeProxyAnswer(url.host, status));
     this.status = status;
   }
 }

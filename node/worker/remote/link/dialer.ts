@@ -14,7 +14,7 @@ import { PLACES_HEADER } from '../../protocol/places.ts';
 import { answerError, ProxyRefusal } from './answer-error.ts';
 import type { MemberAddress, MemberAddresses } from './member-addresses.ts';
 
-export const RECONNECT = { minMs: 250, maxMs: 3_000 } as const;
+export const RECONNECT_BACKOFF = { minMs: 250, maxMs: 3_000 } as const;
 /**
  * The first attempts to reconnect. A silent connection is given up 4 s before a lease of the default length ends, and
  * these attempts fit into that time.
@@ -38,7 +38,7 @@ export interface DialerDependencies<Opened> {
  */
 export class Dialer<Opened extends Pick<Connection, 'signal' | 'close'>> {
   readonly #dependencies: DialerDependencies<Opened>;
-  readonly #backoff = new Backoff(Math.random, RECONNECT);
+  readonly #backoff = new Backoff(Math.random, RECONNECT_BACKOFF);
   readonly #unused = new Map<Opened, MemberAddress>();
   #opened = Promise.withResolvers<void>();
   #last: MemberAddress | null = null;

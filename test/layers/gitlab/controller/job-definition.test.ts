@@ -5,7 +5,7 @@ import { readJobDefinition } from '../../../../layers/gitlab/controller/thread/j
 import type { OtherSources } from '../../../../layers/gitlab/pipelines/config/config.ts';
 import { planPipeline } from '../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import { fullName, hashJobPath } from '../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
-import { LABELS } from '../../../../layers/gitlab/pipelines/run/record.ts';
+import { PIPELINE_LABELS } from '../../../../layers/gitlab/pipelines/run/record.ts';
 import type { GivenVariables } from '../../../../layers/gitlab/rules/job/variables.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
@@ -39,7 +39,7 @@ class FakePipeline {
 
   submit(path: readonly string[], labels: Record<string, string> = {}, some: Partial<JobView> = {}): string {
     const id = `job-${this.#jobs.length}`;
-    const spec = { name: fullName({ path }), labels: { [LABELS.job]: hashJobPath(path), ...labels } };
+    const spec = { name: fullName({ path }), labels: { [PIPELINE_LABELS.job]: hashJobPath(path), ...labels } };
     const submittedAt = new Date(this.#jobs.length).toISOString();
     this.#jobs.unshift({ id, group: GROUP, parent: null, submittedAt, spec, ...some } as JobView);
     return id;
@@ -52,7 +52,7 @@ class FakePipeline {
       jobs: {
         get: async (id: string) => this.#jobs.find((one) => one.id === id),
         all: ({ labels }: { labels: Record<string, string> }) =>
-          this.#jobs.filter(({ spec }) => spec.labels?.[LABELS.job] === labels[LABELS.job]),
+          this.#jobs.filter(({ spec }) => spec.labels?.[PIPELINE_LABELS.job] === labels[PIPELINE_LABELS.job]),
       },
     };
     return readJobDefinition(client as unknown as QuorateClient, GROUP, job);
@@ -66,7 +66,7 @@ class FakePipeline {
 
 async function pipelineOf(config: object, variables?: GivenVariables): Promise<FakePipeline> {
   const pipeline = new FakePipeline();
-  pipeline.labels[LABELS.record] = await pipeline.storePlan(config, variables);
+  pipeline.labels[PIPELINE_LABELS.record] = await pipeline.storePlan(config, variables);
   return pipeline;
 }
 
@@ -108,7 +108,7 @@ describe('the definition of a job', () => {
     const jobs: string[] = [];
     for (const script of ['first', 'second']) {
       const child = await pipeline.storePlan({ a: { script: 'true' }, b: { needs: ['a'], script } });
-      pipeline.submit(['t'], { [LABELS.child]: child });
+      pipeline.submit(['t'], { [PIPELINE_LABELS.child]: child });
       jobs.push(pipeline.submit(['t', 'b']));
     }
     expect(await Promise.all(jobs.map((job) => pipeline.definitionOf(job)))).toMatchObject([
@@ -122,9 +122,13 @@ describe('the definition of a job', () => {
     const play = (value: string) => ({
       [hashJobPath(['deploy'])]: { generation: 1, variables: [{ key: 'TO', value }] },
     });
-    pipeline.labels[LABELS.decisions] = pipeline.store({ retried: {}, reset: play('staging'), played: play('live') });
+    pipeline.labels[PIPELINE_LABELS.decisions] = pipeline.store({
+      retried: {},
+      reset: play('staging'),
+      played: play('live'),
+    });
     expect(await pipeline.variablesOf(pipeline.submit(['deploy']))).toMatchObject({ TO: 'staging' });
-    const again = pipeline.submit(['deploy'], { [LABELS.generation]: '1' });
+    const again = pipeline.submit(['deploy'], { [PIPELINE_LABELS.generation]: '1' });
     expect(await pipeline.variablesOf(again)).toMatchObject({ TO: 'live' });
   });
 

@@ -4,7 +4,7 @@ import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FRAMED_BEGINNING, readFramedLog } from '../../../../layers/gitlab/runner-api/translation/framed-log.ts';
+import { INITIAL_FRAMED_READING, readFramedLog } from '../../../../layers/gitlab/runner-api/translation/framed-log.ts';
 import type { ProtocolVariable } from '../../../../layers/gitlab/runner-api/translation/script.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
@@ -26,7 +26,7 @@ const framesOf = (exit: string) =>
 /** The outputs, as Latin-1, after all parts of a log were read. */
 function read(...parts: readonly string[]) {
   const outputs = { stdout: '', stderr: '' };
-  let reading = FRAMED_BEGINNING;
+  let reading = INITIAL_FRAMED_READING;
   for (const part of parts) {
     const next = readFramedLog(reading, Buffer.from(part, 'latin1'), 0);
     for (const { stream, data, offset } of next.pieces) {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { BackupCatalog, expectFewBlobs } from '../../../../node/backups/format/catalog.ts';
+import { BackupCatalog, expectBlobCountWithinLimit } from '../../../../node/backups/format/catalog.ts';
 import { MARKER_KEY } from '../../../../node/backups/format/layout.ts';
 import { type Backup, encodeManifest, neededObjects } from '../../../../node/backups/format/manifest.ts';
 import { listBackupIds, readIndex, readMissing } from '../../../../node/backups/format/repository.ts';
@@ -174,8 +174,8 @@ describe('a complete backup', () => {
   });
 
   test('refuses more blobs than the limit', () => {
-    expectFewBlobs(LIMITS.backupBlobs);
-    expect(() => expectFewBlobs(LIMITS.backupBlobs + 1)).toThrow('keep fewer backups');
+    expectBlobCountWithinLimit(LIMITS.backupBlobs);
+    expect(() => expectBlobCountWithinLimit(LIMITS.backupBlobs + 1)).toThrow('keep fewer backups');
   });
 });
 

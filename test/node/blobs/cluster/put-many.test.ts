@@ -4,7 +4,7 @@ import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { heldBlobs } from '../support.ts';
 import { startMembers } from './start-members.ts';
-import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { SHORT_PROTOCOL } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const BLOBS = heldBlobs(100, 4096);
 const UPLOAD = { keepUntil: null };
@@ -63,7 +63,7 @@ test.each([
   const { b, network } = await startMembers();
   const sender = network.join('d' as NodeId, { open: () => expect.fail(), request: () => expect.fail() });
   const names = BLOBS.slice(0, 2).map(({ name }) => formatName(name));
-  const request = SHORT.encode({ kind: 'giveMany', names, bytes, keepUntil: null, acknowledge: 'durable' });
+  const request = SHORT_PROTOCOL.encode({ kind: 'giveMany', names, bytes, keepUntil: null, acknowledge: 'durable' });
   await expect(sender.request('b' as NodeId, request, 1000)).rejects.toMatchObject({ code });
   expect((await b.figures()).blobs).toBe(0);
 });

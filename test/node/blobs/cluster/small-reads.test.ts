@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { SmallReads } from '../../../../node/blobs/cluster/small-reads.ts';
-import { SHORT } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { SHORT_PROTOCOL } from '../../../../node/blobs/peers/bulk-messages.ts';
 import { decodeVersioned } from '../../../../node/platform/messages/member-protocol.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
@@ -97,6 +97,6 @@ describe('a batch of small blobs', () => {
     ['too few sizes', 2, [1]],
   ])('is refused with %s', (_what, length, sizes) => {
     const names = Array.from({ length }, () => formatName(EMPTY_BLOB));
-    expect(() => SHORT.decode(SHORT.encode({ kind: 'readMany', names, sizes }))).toThrow('malformed');
+    expect(() => SHORT_PROTOCOL.decode(SHORT_PROTOCOL.encode({ kind: 'readMany', names, sizes }))).toThrow('malformed');
   });
 });

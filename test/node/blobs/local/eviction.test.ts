@@ -5,7 +5,7 @@ import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/acc
 import type { UsedBlob, UseQuery } from '../../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../../node/blobs/local/eviction.ts';
 import { RecentBlobs } from '../../../../node/blobs/local/recent-blobs.ts';
-import type { NamesOfKind, NeededPart } from '../../../../node/blobs/needed/needs.ts';
+import type { NameSelector, BytesByPurpose } from '../../../../node/blobs/needed/needs.ts';
 import { type BlobName, blobName } from '../../../../src/content/cas/digest.ts';
 import { pageOfUses } from '../../../support/page-of-uses.ts';
 
@@ -40,8 +40,8 @@ function storeOf(labels: string, some: Partial<EvictionDependencies> = {}, limit
   const state = {
     now: NOW,
     needed: new Set<number>(),
-    parts: [] as NeededPart[],
-    crowding: [] as NamesOfKind[],
+    parts: [] as BytesByPurpose[],
+    crowding: [] as NameSelector[],
     surveys: 0,
   };
   const recent = new RecentBlobs(() => state.now, BLOB_LIMITS);

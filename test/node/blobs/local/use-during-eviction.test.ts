@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { PeerAnswers } from '../../../../node/blobs/answer-peer.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { LocalStore } from '../../../../node/blobs/local/local-store.ts';
-import { BULK, COPY_PROGRESS } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { BULK_PROTOCOL, COPY_PROGRESS } from '../../../../node/blobs/peers/bulk-messages.ts';
 import { isUnavailable } from '../../../../node/worker/files/file-failures.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
@@ -121,7 +121,7 @@ describe('a member that checks its copy of a blob for another', () => {
       open(path).then((file) => meanwhile().then(() => file)),
     );
     const answers = new PeerAnswers({ local: store, holders: { selfLeaves: false } } as never, BLOB_LIMITS);
-    const request = BULK.encode({ kind: 'take', name: formatName(nameOf(bytes)), size: bytes.length });
+    const request = BULK_PROTOCOL.encode({ kind: 'take', name: formatName(nameOf(bytes)), size: bytes.length });
     return (await Array.fromAsync(answers.answer('other' as NodeId, request), COPY_PROGRESS.decode)).at(-1);
   }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { InputSharing, JobTreesOptions, TreeBlobs, TreePart } from '../../../../node/blobs/api/job-trees.ts';
-import { LENT_FROM } from '../../../../node/blobs/trees/input-loans.ts';
+import { MIN_LENT_INPUTS } from '../../../../node/blobs/trees/input-loans.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
@@ -17,7 +17,7 @@ import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const never = new AbortController().signal;
-const BALLAST = ballast(LENT_FROM.entries);
+const BALLAST = ballast(MIN_LENT_INPUTS.entries);
 const file = (text: string): ModelEntry => ({ kind: 'file', text, mode: 0o644 });
 const folder = (entries: ModelFolder): ModelEntry => ({ kind: 'folder', entries });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BLOB_HEAD, BULK } from '../../../../node/blobs/peers/bulk-messages.ts';
+import { BLOB_HEAD, BULK_PROTOCOL } from '../../../../node/blobs/peers/bulk-messages.ts';
 import { defineStream, noFields } from '../../../../node/platform/messages/declarations.ts';
 import { encodeVersioned, MemberProtocol } from '../../../../node/platform/messages/member-protocol.ts';
 import { DISPATCH } from '../../../../node/server/p2p/dispatch-messages.ts';
@@ -29,7 +29,7 @@ const REQUESTS = {
     { kind: 'logTail', job: '../../etc', attempt: 1, lines: 1 },
   ],
   bulk: [
-    BULK.decode,
+    BULK_PROTOCOL.decode,
     { kind: 'read', name: `sha256:../${HASH.slice(3)}`, start: 0, end: 1 },
     { kind: 'read', name: `sha256:${HASH}`, start: -1, end: 1 },
     { kind: 'read', name: `md5:${HASH}`, start: 0, end: 1 },

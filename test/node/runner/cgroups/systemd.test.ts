@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { VERSION_2 } from '../../../../node/runner/cgroups/group-version.ts';
+import { CGROUP_V2 } from '../../../../node/runner/cgroups/group-version.ts';
 import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
 import { scopeRequest } from '../../../../node/runner/cgroups/own-scope.ts';
 import { prepareUnified } from '../../../../node/runner/cgroups/unified-place.ts';
@@ -21,7 +21,7 @@ describe('a service whose unit has created the subgroup', () => {
     files.create(`${SERVICE}/quorate-node`);
     const { parent, own, controllers } = prepareUnified(files, SERVICE, NODE);
     const main = { prefix: `${parent}/job-`, own };
-    const place = { version: VERSION_2, main, controllers: new Map(controllers.map((one) => [one, main])) };
+    const place = { version: CGROUP_V2, main, controllers: new Map(controllers.map((one) => [one, main])) };
     const groups = new JobGroups({ logger, files, launcher: { leftBehind: () => 'nothing' } }, place);
     const start = (limits: AttemptLimits) => {
       const processes = groups.create({ limits });

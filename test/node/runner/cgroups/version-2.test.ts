@@ -6,7 +6,7 @@ import { judgeExit } from '../../../../node/runner/attempts/attempt-end.ts';
 import { type ProcessResult, startProcess } from '../../../../node/runner/attempts/job-process.ts';
 import { ControlGroup, type GroupHierarchies, killGroup } from '../../../../node/runner/cgroups/control-group.ts';
 import { findGroups, GROUP_FILES } from '../../../../node/runner/cgroups/group-files.ts';
-import { VERSION_2 } from '../../../../node/runner/cgroups/group-version.ts';
+import { CGROUP_V2 } from '../../../../node/runner/cgroups/group-version.ts';
 import { JobGroups } from '../../../../node/runner/cgroups/job-groups.ts';
 import { endLeftGroups, recordGroups } from '../../../../node/runner/cgroups/left-groups.ts';
 import { tryGroup, tryLimits } from '../../../../node/runner/cgroups/open-job-groups.ts';
@@ -80,7 +80,7 @@ test('limits and counters have the formats of version 2', () => {
   const main = { prefix: `${parent}/job-`, own };
   const controllers = new Map((['memory', 'cpu', 'pids', 'io'] as const).map((controller) => [controller, main]));
   const options = { name: '1', processes: 10, memory: 'atOnce' } as const;
-  const group = new ControlGroup(files, { version: VERSION_2, main, controllers }, options);
+  const group = new ControlGroup(files, { version: CGROUP_V2, main, controllers }, options);
   expect([...group.folders]).toEqual([['/sys/fs/cgroup', '/q.service/job-1']]);
   group.enter();
   expect(files.groups.get('/q.service/job-1')?.pids).toEqual([SELF]);
@@ -313,7 +313,7 @@ test.each([
   const files = new UnifiedModel({ '/pids': [SELF], '/cpu': [] });
   const main = { prefix: '/pids/job-', own: '/pids' };
   const controllers = new Map([['cpu', { prefix: '/cpu/job-', own: '/cpu' }] as const]);
-  const place = { version: VERSION_2, main, controllers };
+  const place = { version: CGROUP_V2, main, controllers };
   const groups = new JobGroups({ logger: silent, launcher: { leftBehind: () => 'nothing' }, files }, place);
   const job = groups.create({ limits });
   job.start(() => job.close());
@@ -381,7 +381,7 @@ const { unified } = findGroups('self');
 
 test('all processes of a group are killed at once, also those that fork', needs('unifiedGroups'), async () => {
   const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
-  const place = { version: VERSION_2, main, controllers: new Map() };
+  const place = { version: CGROUP_V2, main, controllers: new Map() };
   const group = new ControlGroup(GROUP_FILES, place, { name: '1', processes: 10, memory: 'later' });
   onTestFinished(() => void (group.remove() || rmdirSync(`${main.prefix}1`)));
   group.enter();
@@ -399,5 +399,5 @@ test('all processes of a group are killed at once, also those that fork', needs(
 function placeIn(files: UnifiedModel): GroupHierarchies {
   const { parent, own, controllers } = prepareUnified(files, '/q.service/node', NODE);
   const main = { prefix: `${parent}/job-`, own };
-  return { version: VERSION_2, main, controllers: new Map(controllers.map((name) => [name, main])) };
+  return { version: CGROUP_V2, main, controllers: new Map(controllers.map((name) => [name, main])) };
 }

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { createTurns } from '../../../../node/runner/connection/runner-server.ts';
+import { createMessageQueue } from '../../../../node/runner/connection/runner-server.ts';
 import type { ToRunner } from '../../../../node/runner/protocol/messages.ts';
 import { randomJob } from '../support.ts';
 
@@ -19,7 +19,7 @@ const forget = (): ToRunner => ({ kind: 'forget', key: { job: randomJob(), attem
 
 test('messages keep their order, and the event loop continues after each start', async () => {
   const done: ToRunner[] = [];
-  const turns = createTurns((message) => done.push(message));
+  const turns = createMessageQueue((message) => done.push(message));
   const messages = [forget(), start(), forget(), start(), start(), forget()];
   for (const message of messages) turns.add(message);
   expect(done).toEqual(messages.slice(0, 2));
@@ -36,7 +36,7 @@ test('messages keep their order, and the event loop continues after each start',
 
 test('a message that is added while another is processed waits for its turn', async () => {
   const done: string[] = [];
-  const turns = createTurns((message) => {
+  const turns = createMessageQueue((message) => {
     if (message.kind === 'start') turns.add(forget());
     done.push(message.kind);
   });
@@ -47,7 +47,7 @@ test('a message that is added while another is processed waits for its turn', as
 
 test('messages that concern no attempt do not wait', () => {
   const done: string[] = [];
-  const turns = createTurns((message) => done.push(message.kind));
+  const turns = createMessageQueue((message) => done.push(message.kind));
   turns.add(start());
   turns.add(start());
   turns.add({ kind: 'renew', ms: 1 });
@@ -58,7 +58,7 @@ test('messages that concern no attempt do not wait', () => {
 
 test('waiting messages are discarded with the node that sent them', async () => {
   const done: string[] = [];
-  const turns = createTurns((message) => done.push(message.kind));
+  const turns = createMessageQueue((message) => done.push(message.kind));
   turns.add(start());
   turns.add(start());
   turns.clear();

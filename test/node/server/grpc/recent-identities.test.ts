@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RECENT_MS, withRecentIdentities } from '../../../../node/server/grpc/recent-identities.ts';
+import { IDENTITY_CACHE_MS, withRecentIdentities } from '../../../../node/server/grpc/recent-identities.ts';
 import { LOCAL } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 
@@ -30,9 +30,9 @@ it('a revoked token is refused after a moment, however often it is used', async 
   const { valid, clock, authenticate } = setUp();
   await authenticate('one');
   valid.delete('one');
-  clock.now = RECENT_MS - 1;
+  clock.now = IDENTITY_CACHE_MS - 1;
   await authenticate('one');
-  clock.now = RECENT_MS;
+  clock.now = IDENTITY_CACHE_MS;
   await expect(authenticate('one')).rejects.toMatchObject({ code: 'unauthenticated' });
 });
 

@@ -4,7 +4,7 @@ import type { AttemptKey } from '../../../../node/platform/attempts/attempt-layo
 import type { LogOffsets, LogPiece } from '../../../../node/runner/protocol/ports.ts';
 import { HostedFiles, type HostedFilesDependencies } from '../../../../node/server/hosted/hosted-files.ts';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
-import type { Cuts } from '../../../../node/server/logs/pushed-logs.ts';
+import type { TruncatedOutputs } from '../../../../node/server/logs/pushed-logs.ts';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { SecretSealer } from '../../../../node/server/secrets/sealer.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
@@ -29,7 +29,7 @@ export function hostingParts(logs = new Map<string, string>(), trees: HostedTree
     ends: { withLogs: async <Commands>(commands: Commands) => commands },
     logs: {
       begin: async () => {},
-      cuts: (): Cuts => new Map(),
+      cuts: (): TruncatedOutputs => new Map(),
       append: async (key: AttemptKey, pieces: readonly LogPiece[], { stdout, stderr }: LogOffsets) => {
         if ((logs.get(nameOf(key)) ?? '').length < stdout + stderr) return 'gap' as const;
         const text = pieces.map(({ data }) => Buffer.from(data).toString('utf8')).join('');

@@ -13,7 +13,7 @@ import { toLoadSeries } from '../../../../node/server/service/load/load-series.t
 import type { JobLogQuery } from '../../../../node/server/service/logs/log-service.ts';
 import { NO_AUDIT } from '../../../../src/access/audit/entry.ts';
 import type { Identity } from '../../../../src/access/auth.ts';
-import { allowsIn, type Grant, isAmong, type Scope } from '../../../../src/access/grants.ts';
+import { allowsIn, type Grant, matchesAnyName, type Scope } from '../../../../src/access/grants.ts';
 import type { Secret } from '../../../../src/access/secret.ts';
 import type { StateMoment } from '../../../../src/api/endpoints/endpoint.ts';
 import { findGroup } from '../../../../src/api/endpoints/groups.ts';
@@ -181,7 +181,7 @@ export class FakeCore implements CoreServices {
       this.calls.push({ method: 'jobs.list', arguments: [query, consistency] });
       const { projects = ['*'], limit } = query;
       return {
-        items: [...this.stored.values()].filter(({ project }) => isAmong(projects, project)).slice(0, limit),
+        items: [...this.stored.values()].filter(({ project }) => matchesAnyName(projects, project)).slice(0, limit),
         nextCursor: 'next',
       };
     },

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createNodeKey } from '../../../../node/platform/libp2p/identity.ts';
 import type { Witness } from '../../../../node/server/p2p/copy-check.ts';
-import { breaksPromises, type RaftPosition, type Promises } from '../../../../node/server/p2p/log-position.ts';
+import { breaksPromises, type RaftPosition, type RaftPromises } from '../../../../node/server/p2p/log-position.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { bytes, connected, eventually, introduce, membersOf, type NetworkPlan, TestCluster, text } from './support.ts';
 
@@ -14,7 +14,7 @@ function setUp() {
   let starts = 0;
   async function start(index: number, plan: NetworkPlan = {}) {
     const position: RaftPosition = { session: `start-${(starts += 1)}`, term: 1, vote: null, index, lastIndex: index };
-    const promises = new Map<NodeId, Promises>();
+    const promises = new Map<NodeId, RaftPromises>();
     const found: string[] = [];
     const refusals: string[] = [];
     const witness: Witness = {
@@ -102,7 +102,7 @@ describe('the check for copies of a member', () => {
 });
 
 describe('a position', () => {
-  const promises: Promises = { term: 3, vote: A, index: 10 };
+  const promises: RaftPromises = { term: 3, vote: A, index: 10 };
   const same: RaftPosition = { ...promises, session: 's', lastIndex: 10 };
 
   it.each([

@@ -7,7 +7,7 @@ import {
   encodeApplied,
   openStateDatabase,
   type StateOperation,
-  readFormer,
+  readFormerJobs,
 } from '../../../../node/server/storage/state-database.ts';
 import { APPLIED_KEY } from '../../../../node/server/storage/state-keys.ts';
 import { openStateStore } from '../../../../node/server/storage/state-store.ts';
@@ -32,7 +32,7 @@ async function write(folder: string, records: readonly StateRecord[], applied: n
 /** Version 0.4.0 writes records and their index rows, and knows nothing of terms. */
 async function writeWithoutTerms(folder: string, records: readonly StateRecord[], applied: number): Promise<void> {
   const database = await openStateDatabase(join(folder, 'state-1'));
-  const former = await readFormer(database, records);
+  const former = await readFormerJobs(database, records);
   const operations: StateOperation[] = [{ type: 'put', key: APPLIED_KEY, value: encodeApplied(applied) }];
   for (const record of records) addOperations(operations, record, former, 'plain');
   await database.batch(operations);

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type AddressedRun, LOCATED, type ProvenRead } from '../../../../node/blobs/index.ts';
+import { type AddressedRun, LOCATE_TREE_LIMITS, type ProvenRead } from '../../../../node/blobs/index.ts';
 import { ProvenReads } from '../../../../node/blobs/workers/proven-reads.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import type { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
-import { REASONS } from '../../../../node/server/workers/file-rights.ts';
+import { READ_REASONS } from '../../../../node/server/workers/file-rights.ts';
 import { TreeInBucket } from '../../../../node/worker/remote/files/tree-in-bucket.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -134,7 +134,7 @@ it('a member locates only a tree that the worker may read as a tree', async () =
   const inputs = formatName(digestOf(PACK));
   member.assign(1, { inputs: { rootDigest: inputs } });
   const ticketFor = (kind: 'blob' | 'tree'): string =>
-    member.macs.ticket('one' as NodeId, name, { kind, reason: REASONS.inputs(inputs) });
+    member.macs.ticket('one' as NodeId, name, { kind, reason: READ_REASONS.inputs(inputs) });
   expect(await statusFor('one')).toBe(403);
   expect(await statusFor('one', [ticketFor('blob')])).toBe(403);
   expect(await statusFor('other', [ticketFor('tree')])).toBe(403);
@@ -182,7 +182,7 @@ describe('the runs of a tree', () => {
   it('are not loaded at addresses that may have expired', async () => {
     const { machine, countRead } = treeWith({});
     expect(await countRead(0, 32)).toBe(32);
-    machine.now = LOCATED.keptMs;
+    machine.now = LOCATE_TREE_LIMITS.keptMs;
     expect(await countRead(32, 64)).toBe(0);
   });
 });

@@ -1,6 +1,6 @@
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { assert } from '../../../../src/base/errors.ts';
-import { unfinishedOf } from '../../../../src/jobs/group.ts';
+import { countUnfinishedJobs } from '../../../../src/jobs/group.ts';
 import { GROUP_LABELS, isFinished } from '../../../../layers/gitlab/rules/pipelines/pipeline.ts';
 import type { PipelineStatus } from '../../../../layers/gitlab/rules/pipelines/statuses.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -37,7 +37,10 @@ export function checkPipelines({ state }: TestReplica): void {
     assert(isFinished(pipeline) === (finishedAt !== null), 'exactly the finished pipelines have a time of their end');
     assert(status !== 'manual' || group?.state === 'open', 'a pipeline waits only for jobs that can be played');
     if (status === 'running' || status === 'canceled') continue;
-    assert(group !== undefined && unfinishedOf(group) === 0, 'a pipeline has no result while one of its jobs runs');
+    assert(
+      group !== undefined && countUnfinishedJobs(group) === 0,
+      'a pipeline has no result while one of its jobs runs',
+    );
   }
   const owned = new Set(
     state
@@ -88,7 +91,7 @@ function summarize(world: World, { n, m }: Draw): Command[] {
   const group = state.groups.get(id);
   if (pipeline === undefined || group === undefined) return [];
   const ends: readonly PipelineStatus[] = ['success', 'failed', group.state === 'open' ? 'manual' : 'canceled'];
-  const status = unfinishedOf(group) > 0 ? 'running' : pick(ends, n >> 2)!;
+  const status = countUnfinishedJobs(group) > 0 ? 'running' : pick(ends, n >> 2)!;
   const counts = status === 'manual' || n % 5 === 0 ? { manual: 1 } : {};
   const { summaries } = world;
   summaries.push({ kind: 'notePipeline', id, epoch: pipeline.epoch, asOf: index, status, counts, problem: null });

@@ -10,7 +10,7 @@ const KIB = 1024;
  * The sizes of a chunk in bytes. Clients that split blobs themselves receive the average, and derive the minimum as a
  * quarter of it and the maximum as four times it.
  */
-export const CHUNK = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as const;
+export const CDC_CHUNK_BYTES = { min: 128 * KIB, average: 512 * KIB, max: 2048 * KIB } as const;
 
 /**
  * The bits of the rolling hash that must be zero at the end of a chunk: more of them before the average length, fewer
@@ -86,9 +86,9 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
   for await (const bytes of source) {
     held.push(bytes);
     length += bytes.length;
-    if (length < 2 * CHUNK.max) continue;
+    if (length < 2 * CDC_CHUNK_BYTES.max) continue;
     let rest: Uint8Array = Buffer.concat(held);
-    while (rest.length >= CHUNK.max) {
+    while (rest.length >= CDC_CHUNK_BYTES.max) {
       const cut = firstChunkLength(rest);
       yield rest.subarray(0, cut);
       rest = rest.subarray(cut);
@@ -104,17 +104,17 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
 }
 
 /**
- * Returns the length of the first chunk. The bytes must contain the rest of the blob, or at least `CHUNK.max` of it.
+ * Returns the length of the first chunk. The bytes must contain the rest of the blob, or at least `CDC_CHUNK_BYTES.max` of it.
  */
 function firstChunkLength(bytes: Uint8Array): number {
-  const end = Math.min(bytes.length, CHUNK.max);
-  if (end <= CHUNK.min) return end;
+  const end = Math.min(bytes.length, CDC_CHUNK_BYTES.max);
+  if (end <= CDC_CHUNK_BYTES.min) return end;
   // The reference implementation advances two bytes at a time and ignores an odd last one.
-  const center = Math.min(CHUNK.average, end) & ~1;
+  const center = Math.min(CDC_CHUNK_BYTES.average, end) & ~1;
   const last = end & ~1;
   let high = 0;
   let low = 0;
-  for (let at = CHUNK.min; at < last; at += 1) {
+  for (let at = CDC_CHUNK_BYTES.min; at < last; at += 1) {
     const byte = bytes[at] ?? 0;
     const sum = ((low << 1) >>> 0) + (GEAR.low[byte] ?? 0);
     high = (((high << 1) | (low >>> 31)) + (GEAR.high[byte] ?? 0) + (sum > 0xffff_ffff ? 1 : 0)) | 0;

@@ -1,6 +1,6 @@
 import { quote } from '../../../../../src/base/text.ts';
 import { ISOLATED_PATHS } from '../../../../../src/jobs/isolation.ts';
-import { CA_FILE, type CiJob, FOLDERS, PASSWORD_FILE, type FetchedRepository } from '../ci-job.ts';
+import { SERVER_CA_VARIABLE, type CiJob, FOLDERS, GIT_PASSWORD_VARIABLE, type FetchedRepository } from '../ci-job.ts';
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
@@ -16,7 +16,7 @@ type Setting = readonly [key: string, word: string];
  */
 const CONFIG = '"$_temp/.gitconfig"';
 /** A git credential helper that reads the password from a file, so that it is in no argument and in no URL. */
-const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${PASSWORD_FILE}"; printf 'password=%s\\n' "$p"; }; }; f`;
+const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${GIT_PASSWORD_VARIABLE}"; printf 'password=%s\\n' "$p"; }; }; f`;
 
 /** A file that exists if the repository has files in Git LFS that could not be fetched with it. */
 const LACKS_LFS = '"$_files/.lacks-lfs"';
@@ -152,7 +152,9 @@ function serverSettings(
   ];
   return [
     ...(user === null ? [] : credentials),
-    ...(names.get(CA_FILE) === undefined ? [] : [[`http.${origin}.sslCAInfo`, `"$${CA_FILE}"`] as const]),
+    ...(names.get(SERVER_CA_VARIABLE) === undefined
+      ? []
+      : [[`http.${origin}.sslCAInfo`, `"$${SERVER_CA_VARIABLE}"`] as const]),
     ...(forcesHttps ? sshUrls.map((sshUrl) => [base, quote(sshUrl)] as const) : []),
   ];
 }

@@ -29,7 +29,7 @@ const DEVICE_FAULTS = `INSUFFICIENT_STORAGE MEDIA_UNAVAILABLE CONTAINER_ERROR IN
   OLDER_SDK NO_MATCHING_ABIS CPU_ABI_INCOMPATIBLE MISSING_FEATURE MISSING_SHARED_LIBRARY`.split(/\s+/);
 
 /** The names of the files in which the state of a device is captured after a failure. */
-export const CAPTURED = { logcat: 'logcat.txt', screenshot: 'screenshot.png' } as const;
+export const CAPTURED_FILE_NAMES = { logcat: 'logcat.txt', screenshot: 'screenshot.png' } as const;
 
 /**
  * The shell functions that every step begins with. `adb logcat` would wait forever for a device that is gone, so logcat
@@ -42,8 +42,8 @@ fail() { expect_device; printf %s "$1" | tr '\\r\\n' '  '; exit "\${2:-1}"; }
 ${EXPECT_ANDROID}
 capture() {
   mkdir -p "$1"
-  [ -n "$no_screenshots" ] || adb exec-out screencap -p >"$1/${CAPTURED.screenshot}"
-  adb shell logcat -d -v threadtime -t ${LOGCAT_LINES} >"$1/${CAPTURED.logcat}"
+  [ -n "$no_screenshots" ] || adb exec-out screencap -p >"$1/${CAPTURED_FILE_NAMES.screenshot}"
+  adb shell logcat -d -v threadtime -t ${LOGCAT_LINES} >"$1/${CAPTURED_FILE_NAMES.logcat}"
 } </dev/null
 record() {
   count=0 result=

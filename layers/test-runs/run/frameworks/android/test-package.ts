@@ -12,7 +12,7 @@ import { clipOutput } from '../../results/describe-case.ts';
 import type { TestStepResult } from '../common/framework.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
-import { CAPTURED, type Instrumentation } from './adb-scripts.ts';
+import { CAPTURED_FILE_NAMES, type Instrumentation } from './adb-scripts.ts';
 import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
 import { ANDROID_DOWN } from './device-health.ts';
 import type { DexClass } from './dex.ts';
@@ -365,7 +365,7 @@ function resultEntry(
  * screenshot.
  */
 function attachmentsIn(capture: string, { folder }: TestStepResult): readonly Attachment[] {
-  return Object.values(CAPTURED)
+  return Object.values(CAPTURED_FILE_NAMES)
     .filter((name) => statSync(join(folder, posix.basename(capture), name), { throwIfNoEntry: false })?.size)
     .map((name) => ({ name, path: posix.join(capture, name) }));
 }

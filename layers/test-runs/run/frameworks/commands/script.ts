@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
-import { isEnvironment } from '../../project/python-environments.ts';
+import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
@@ -25,7 +25,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
     ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
     script: { id, detect },
     // Workers get a virtual environment only if the command uses it.
-    installed: ENVIRONMENTS.filter((name) => words.includes(name) && isEnvironment(join(folder, name))),
+    installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
   };
   return existsSync(join(folder, 'CMakeLists.txt')) ? expectingOwnBuilds(framework, request) : framework;

@@ -39,7 +39,7 @@ export interface WholeCommand {
 }
 
 /** Returns the notice that tells the user why a command is not divided. */
-export function wholeNotice(id: string, reason: string): string {
+export function notDividedNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
 }
 
@@ -53,7 +53,7 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
     name: 'command',
     startupMs: 20,
     isOneTest: true,
-    notices: reason === null ? [] : [wholeNotice(command.id, reason)],
+    notices: reason === null ? [] : [notDividedNotice(command.id, reason)],
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],

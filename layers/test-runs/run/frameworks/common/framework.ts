@@ -38,7 +38,7 @@ export type FinalPart = Readonly<Record<string, string>>;
  * The prefix of the names of the final files that only reports need. If they are too large, the run goes on without
  * them.
  */
-export const FINAL_REPORT = 'final-report';
+export const FINAL_REPORT_PREFIX = 'final-report';
 
 /** What a step has produced so far. */
 export interface TestStepResult {

@@ -16,7 +16,7 @@ const SHOWN_LINES = 200;
 const LINE_MAX_LENGTH = 200 * 1024 * 1024;
 
 /** The exit codes of a shell that cannot start a program. */
-export const NOT_STARTED: readonly (number | null)[] = [126, 127];
+export const NOT_STARTED_EXIT_CODES: readonly (number | null)[] = [126, 127];
 
 /** Yields the lines of a file that a step has left, or nothing if the file is missing. */
 export function readStepLines({ folder }: TestStepResult, name: string): AsyncGenerator<string, void> {

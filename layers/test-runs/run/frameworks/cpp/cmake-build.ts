@@ -3,14 +3,14 @@ import { hostname } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../../src/base/text.ts';
 import { foldersFrom } from '../../project/copied-folders.ts';
-import { TIMES } from '../../project/relocate.ts';
+import { TIMES_SCRIPT_FILE } from '../../project/relocate.ts';
 import type { FrameworkRequest, TestStep } from '../common/framework.ts';
 
 const CACHE_FILE = 'CMakeCache.txt';
 const MOVE = readFileSync(new URL('../plugins/move-cmake-build.pl', import.meta.url), 'utf8');
 
 /** A shell condition that holds on the user's machine, where the original of a build folder is as good as its copy. */
-export const IS_LOCAL = `[ ! -f "$_work/${TIMES}" ]`;
+export const IS_LOCAL = `[ ! -f "$_work/${TIMES_SCRIPT_FILE}" ]`;
 
 /**
  * A script that enters a further copy of the project, in which it replaces the paths of the builds. The worker's own

@@ -9,16 +9,16 @@ const SWITCH =
 const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 
 /** A path to the work folder that is the same on all workers. `STABLE_PATHS` opens that folder as descriptor 7. */
-export const OWN_WORK = '/proc/self/fd/7';
+export const GO_WORK_FOLDER_PATH = '/proc/self/fd/7';
 
 /**
- * A script that enters the project through `OWN_WORK`, a path that on Linux is the same in all runs. The keys of Go's
+ * A script that enters the project through `GO_WORK_FOLDER_PATH`, a path that on Linux is the same in all runs. The keys of Go's
  * cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
  */
-const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d ${OWN_WORK}/project ]; then
-  cd "${OWN_WORK}\${PWD#"$_work"}" && export PWD || exit
-  case $GOMODCACHE in "$_work"/*) GOMODCACHE=${OWN_WORK}\${GOMODCACHE#"$_work"} ;; esac
-  case $GOWORK in "$_work"/*) GOWORK=${OWN_WORK}\${GOWORK#"$_work"} ;; esac
+const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d ${GO_WORK_FOLDER_PATH}/project ]; then
+  cd "${GO_WORK_FOLDER_PATH}\${PWD#"$_work"}" && export PWD || exit
+  case $GOMODCACHE in "$_work"/*) GOMODCACHE=${GO_WORK_FOLDER_PATH}\${GOMODCACHE#"$_work"} ;; esac
+  case $GOWORK in "$_work"/*) GOWORK=${GO_WORK_FOLDER_PATH}\${GOWORK#"$_work"} ;; esac
 fi`;
 
 /**

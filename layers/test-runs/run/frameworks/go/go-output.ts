@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
-import { NOT_STARTED } from '../common/step-files.ts';
+import { NOT_STARTED_EXIT_CODES } from '../common/step-files.ts';
 import { appendLine, joinResults, type StartedCase, summaryOf, Transcript } from '../common/transcript.ts';
-import { OWN_WORK } from './go-command.ts';
+import { GO_WORK_FOLDER_PATH } from './go-command.ts';
 
 const text = z.string().default('');
 const EVENT = z.object({ Action: z.string(), Package: text, Test: text, Output: text, Elapsed: z.number().default(0) });
@@ -31,12 +31,12 @@ export async function readGoEvents(
   const packages = new Map(bySuite.entries().map(([suite, own]) => [suite, new PackageRun(own, afterFailure)]));
   const ofGo = { output: '' };
   for await (const line of lines) {
-    const { data: event } = EVENT.safeParse(parseJsonOrNull(line.replaceAll(`${OWN_WORK}/project/`, '')));
+    const { data: event } = EVENT.safeParse(parseJsonOrNull(line.replaceAll(`${GO_WORK_FOLDER_PATH}/project/`, '')));
     if (event?.Package) packages.get(event.Package)?.add(event);
     else appendLine(ofGo, event?.Output.trimEnd() ?? line);
   }
   // If this worker lacks Go, its packages get no result, so that another worker runs them.
-  const hasGoFailed = exitCode && !NOT_STARTED.includes(exitCode);
+  const hasGoFailed = exitCode && !NOT_STARTED_EXIT_CODES.includes(exitCode);
   const broken = hasGoFailed ? [...bySuite].filter(([suite]) => packages.get(suite)?.isBroken) : [];
   const ran = [...packages.values()].filter(({ isBroken }) => !isBroken || !exitCode).map((one) => one.results());
   const unbuilt = broken.flatMap(([suite, own]) => {

@@ -102,7 +102,7 @@ export interface NodeInvocation {
 }
 
 /** Reports the cases of a JavaScript framework whose command runs whole. */
-export const OBSERVER: Observer = {
+export const JAVASCRIPT_OBSERVER: Observer = {
   step: (command, whole) => withPlugins({ script: startOf(command) }, { whole }),
 };
 
@@ -147,7 +147,8 @@ export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'start
     list: withPlugins({ script: list }, request),
     async readList(result) {
       listing = await readListing(result);
-      if (result.exitCode === 0 && listing.undivided !== undefined) throw new NotDivided(listing.undivided, OBSERVER);
+      if (result.exitCode === 0 && listing.undivided !== undefined)
+        throw new NotDivided(listing.undivided, JAVASCRIPT_OBSERVER);
       return await readList(result);
     },
     configured: () => listing,
@@ -195,7 +196,7 @@ export function findNodeTool(request: FrameworkRequest, tool: string, undivided:
   const program = command.slice(0, found?.program.length);
   const args = command.slice(program.length);
   const flag = args.find((word) => undivided.test(word.replace(/=.*/s, '')));
-  if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, OBSERVER);
+  if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, JAVASCRIPT_OBSERVER);
   // An installed tool is started without npx, because npx needs longer to start than many tests need to run.
   const isInstalled = program.join(' ') === `npx ${tool}` && existsSync(join(folder, 'node_modules/.bin', tool));
   const launcher = existsSync(join(folder, '.pnp.cjs')) && program[0] !== 'yarn' ? ['yarn', 'exec'] : [];

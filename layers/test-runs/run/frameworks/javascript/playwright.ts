@@ -1,6 +1,6 @@
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
-import { FINAL_REPORT, type Framework, type FrameworkRequest, type TestStep } from '../common/framework.ts';
+import { FINAL_REPORT_PREFIX, type Framework, type FrameworkRequest, type TestStep } from '../common/framework.ts';
 import { shellWords, withoutFlags } from '../common/invocation.ts';
 import { findNodeTool, lastFlagValue, type PluginListing, pluginSteps } from './node-plugin.ts';
 
@@ -19,7 +19,7 @@ const BLOB = '"$QUORATE_TEST_IN/blob.zip"';
  * interrupted, and may have written only a part of the file.
  */
 const RETURN_BLOB = `code=$?
-if [ $code -le 1 ] && base64 <${BLOB} >"$QUORATE_TEST_IN/blob"; then mv "$QUORATE_TEST_IN/blob" "$QUORATE_TEST_OUT/${FINAL_REPORT}-blob"; fi
+if [ $code -le 1 ] && base64 <${BLOB} >"$QUORATE_TEST_IN/blob"; then mv "$QUORATE_TEST_IN/blob" "$QUORATE_TEST_OUT/${FINAL_REPORT_PREFIX}-blob"; fi
 exit $code`;
 const UNPACK_BLOBS = `mkdir "$QUORATE_TEST_IN/blobs" || exit
 for part in "$QUORATE_TEST_IN"/part-*; do base64 -d <"$part" >"$QUORATE_TEST_IN/blobs/\${part##*/}.zip" || exit; done`;

@@ -9,7 +9,7 @@ import {
   hashJobPath,
   NO_DECISIONS,
   computePipelineState,
-  type Submitted,
+  type SubmittedPipelineJob,
 } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 import type { PipelineRecord } from '../../../../../layers/gitlab/pipelines/run/record.ts';
 import type { GroupView, JobView } from '../../../../../src/api/views/views.ts';
@@ -25,7 +25,7 @@ async function recordOf(config: object): Promise<PipelineRecord> {
 /** @param child the configuration that each trigger job has started */
 async function runOf(config: object, child: object = { x: job(), y: job({ stage: 'deploy' }) }) {
   const [record, childRecord] = await Promise.all([recordOf(config), recordOf(child)]);
-  const submitted = new Map<string, Submitted>();
+  const submitted = new Map<string, SubmittedPipelineJob>();
   const run = {
     group: { state: 'open', cancelledBy: null } as GroupView,
     level: FEATURES.resetManualJobs as number,

@@ -1,6 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEGINNING, readLog, readLogEnd } from '../../../../../layers/gitlab/runner-api/translation/log-lines.ts';
+import {
+  INITIAL_LOG_READING,
+  readLog,
+  readLogEnd,
+} from '../../../../../layers/gitlab/runner-api/translation/log-lines.ts';
 
 const NOW = Date.UTC(2030, 0, 1);
 const at = (time: string, rest: string) => `2026-12-18T01:18:${time}Z ${rest}`;
@@ -8,7 +12,7 @@ const at = (time: string, rest: string) => `2026-12-18T01:18:${time}Z ${rest}`;
 /** The outputs after all parts of a log were read. */
 function read(...parts: readonly string[]) {
   const outputs = { stdout: '', stderr: '' };
-  let reading = BEGINNING;
+  let reading = INITIAL_LOG_READING;
   const add = ({ pieces, reading: next }: ReturnType<typeof readLog>): void => {
     for (const { stream, data, offset } of pieces) {
       expect(offset).toBe(Buffer.byteLength(outputs[stream], 'latin1'));
@@ -57,7 +61,7 @@ describe('the log of a gitlab-runner', () => {
 
   it('is passed on in parts while a line has no end', () => {
     const text = 'x'.repeat(150_000);
-    const { pieces, reading } = readLog(BEGINNING, Buffer.from(at('02.414992', `01E ${text}`)), NOW);
+    const { pieces, reading } = readLog(INITIAL_LOG_READING, Buffer.from(at('02.414992', `01E ${text}`)), NOW);
     expect(pieces.reduce((sum, { data }) => sum + data.length, 0)).toBeGreaterThan(100_000);
     expect(reading.rest.length).toBeLessThan(65_536);
     const lines = `${at('02.414992', `01E ${text}`)}\n${at('02.414993', `01E+${text}`)}\n${text}\nend`;
@@ -67,7 +71,7 @@ describe('the log of a gitlab-runner', () => {
   });
 
   it('has the times of its lines', () => {
-    const { pieces } = readLog(BEGINNING, Buffer.from(`${at('02.414992', '01O x')}\n`), NOW);
+    const { pieces } = readLog(INITIAL_LOG_READING, Buffer.from(`${at('02.414992', '01O x')}\n`), NOW);
     expect(pieces).toMatchObject([{ at: '2026-12-18T01:18:02.414Z' }]);
   });
 });

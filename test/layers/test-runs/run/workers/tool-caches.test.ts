@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { KEPT, scriptInJob } from '../../../../../layers/test-runs/run/workers/job-layout.ts';
+import { PREPARED_OUTPUTS, scriptInJob } from '../../../../../layers/test-runs/run/workers/job-layout.ts';
 import type { JobSpec } from '../../../../../src/api/fields/job-spec.ts';
 import { tempFolder } from '../../../../node/server/storage/temp-folder.ts';
 
@@ -62,7 +62,7 @@ it('uses the packages of an image, with what the preparation has added to them',
     for (const one of [path, dirname(path)]) utimesSync(one, 0, 0);
   }
   expect(startJob().run('list "$maven"')).toEqual([]);
-  const preparer = startJob({ image: 'java', outputs: KEPT });
+  const preparer = startJob({ image: 'java', outputs: PREPARED_OUTPUTS });
   const worker = startJob({ image: 'java' });
   preparer.run('add "$maven/b"');
   expect(readdirSync(join(preparer.home, '.gradle'))).toEqual([]);
@@ -72,5 +72,5 @@ it('uses the packages of an image, with what the preparation has added to them',
     './b',
     './caches/a',
   ]);
-  startJob({ image: 'java', outputs: KEPT }).run('sh -c "exit 3"', 3);
+  startJob({ image: 'java', outputs: PREPARED_OUTPUTS }).run('sh -c "exit 3"', 3);
 });

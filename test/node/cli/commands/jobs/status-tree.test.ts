@@ -1,11 +1,20 @@
 import { expect, it } from 'vitest';
 import { describeTree } from '../../../../../node/cli/commands/jobs/status-tree.ts';
-import { BLANK, NO_CHILDREN, type TreeNode } from '../../../../../src/client/job-tree/tree-node.ts';
+import { TREE_NODE_DEFAULTS, NO_CHILDREN, type TreeNode } from '../../../../../src/client/job-tree/tree-node.ts';
 
 const START = '2026-01-01T00:00:00.250Z';
 
 function node(name: string, changes: Partial<TreeNode> = {}): TreeNode {
-  return { ...BLANK, kind: 'job', id: name, project: 'p', name, state: 'running', children: NO_CHILDREN, ...changes };
+  return {
+    ...TREE_NODE_DEFAULTS,
+    kind: 'job',
+    id: name,
+    project: 'p',
+    name,
+    state: 'running',
+    children: NO_CHILDREN,
+    ...changes,
+  };
 }
 
 it('prints a line for each node, and says what is left out', () => {

@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { withManager } from '../../../../../node/cli/commands/pools/pools.ts';
+import { untilPoolHasManager } from '../../../../../node/cli/commands/pools/pools.ts';
 import { registerStateMetrics } from '../../../../../node/server/service/cluster/state-metrics.ts';
 import { toExplanationView } from '../../../../../src/api/views/explanation-view.ts';
 import { toPoolView } from '../../../../../src/api/views/pool-view.ts';
@@ -150,5 +150,5 @@ it('reports the demand for managed pools, and for those that only have a token',
 
 it('waits for the manager of a new pool', async () => {
   const managed = toPoolView(pool('a'), [], { scopes: ['admin'] }, START);
-  expect(await withManager({ get: async () => managed }, { ...managed, manager: null })).toBe(managed);
+  expect(await untilPoolHasManager({ get: async () => managed }, { ...managed, manager: null })).toBe(managed);
 });

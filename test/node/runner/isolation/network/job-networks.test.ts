@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { chooseLauncher } from '../../../../../node/runner/launch/choose-launcher.ts';
-import { failureIn } from '../../../../../node/runner/isolation/container/container.ts';
+import { readContainerFailure } from '../../../../../node/runner/isolation/container/container.ts';
 import { JobNetworks } from '../../../../../node/runner/isolation/network/job-networks.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../../../../node/runner/system/make-pipe.ts';
 import { createMakeMemoryFile } from '../../../../../node/runner/system/memory-file.ts';
@@ -64,13 +64,13 @@ test('a network that cannot be created is blamed on the machine, unless the cont
   const { networks } = await setUp(Infinity, script);
   const network = networks.take({ reach: 'none', api: null });
   network.opened();
-  expect(failureIn(folder, network)).toBe(null);
+  expect(readContainerFailure(folder, network)).toBe(null);
   writeFileSync(join(folder, 'fail'), '');
   await until(() => network.problem() !== null);
   const reason = 'this machine could not create its network: no tun device';
-  expect(failureIn(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
+  expect(readContainerFailure(folder, network)).toMatchObject({ outcome: 'lost', causedBy: 'machine', reason });
   writeFileSync(join(folder, 'job.pid'), '7');
-  expect(failureIn(folder, network)).toBe(null);
+  expect(readContainerFailure(folder, network)).toBe(null);
 });
 
 test('a pasta that fails leaves no process behind', async () => {

@@ -8,7 +8,7 @@ import type { FromProcess, ToProcess } from '../../../../../node/runner/protocol
 import type { ProcessChannel } from '../../../../../node/worker/exec/process-channel.ts';
 import { EXEC_ALIVE_MS, type ExecAnswer } from '../../../../../src/api/views/exec-messages.ts';
 import { jobPrincipal, JOB_SCOPES } from '../../../../../src/access/auth.ts';
-import { START_MS } from '../../../../../node/server/http/routes/exec.ts';
+import { EXEC_START_TIMEOUT_MS } from '../../../../../node/server/http/routes/exec.ts';
 import { execInJob } from '../../../../../src/client/streams/exec-in-job.ts';
 import { Transport } from '../../../../../src/client/http/transport.ts';
 import { BASE, FakeCore } from '../fake-core.ts';
@@ -107,7 +107,7 @@ describe('GET /v1/jobs/ID/exec', () => {
     onTestFinished(() => void vi.useRealTimers());
     const { socket, answers, closed } = connect(port);
     await once(socket, 'open');
-    vi.advanceTimersByTime(START_MS);
+    vi.advanceTimersByTime(EXEC_START_TIMEOUT_MS);
     await closed;
     expect(answers).toMatchObject([{ type: 'error', code: 'timedOut' }]);
   });

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   ROUND_WAIT_MS,
   SubmissionRounds,
-  UNGATHERED,
+  UNBATCHED_SUBMISSIONS,
 } from '../../../../../node/server/service/jobs/submission-rounds.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -18,9 +18,9 @@ async function busy() {
     return { ...end, result };
   };
   const first = submit('first');
-  for (let count = 1; count < UNGATHERED; count += 1) submit('early');
+  for (let count = 1; count < UNBATCHED_SUBMISSIONS; count += 1) submit('early');
   await vi.advanceTimersByTimeAsync(0);
-  expect(begun.splice(0)).toHaveLength(UNGATHERED);
+  expect(begun.splice(0)).toHaveLength(UNBATCHED_SUBMISSIONS);
   submit('a');
   submit('b');
   await vi.advanceTimersByTimeAsync(0);

@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { JobMetrics } from '../../../../../node/server/service/jobs/job-metrics.ts';
-import { NAMED_SERIES, OTHERS } from '../../../../../node/server/service/jobs/use-metrics.ts';
+import { NAMED_SERIES, OTHERS_LABEL } from '../../../../../node/server/service/jobs/use-metrics.ts';
 import type { Command } from '../../../../../src/state/proposal.ts';
 import { assign, assignSuccessor, ended, START, started, submit, TestReplica } from '../../../../src/builders.ts';
 
@@ -59,5 +59,5 @@ it('adds up the projects beyond a limit', async () => {
   replica.local(...Array.from({ length: NAMED_SERIES + 3 }, (_, n) => inProject(n + 1, `project-${n}`)));
   const queued = (await lines()).filter((line) => /^quorate_project_jobs.*"queued"/.test(line));
   expect(queued).toHaveLength(NAMED_SERIES + 1);
-  expect(queued).toContain(`quorate_project_jobs{project="${OTHERS}",state="queued"} 3`);
+  expect(queued).toContain(`quorate_project_jobs{project="${OTHERS_LABEL}",state="queued"} 3`);
 });

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { treatmentOf } from '../../../../../node/doctor/report/warning-repairs.ts';
+import { severityAndRepairOf } from '../../../../../node/doctor/report/warning-repairs.ts';
 import { NodeWarnings } from '../../../../../node/platform/node-warnings.ts';
 import { NAMED_SERIES } from '../../../../../node/server/service/jobs/use-metrics.ts';
 import { registerLimitMetrics } from '../../../../../node/server/service/storage/limit-metrics.ts';
@@ -58,7 +58,7 @@ it('warns of projects without naming them, and the doctor knows how to make room
   const detail =
     '2 projects have used at least 80 % of their limits on content that cannot be evicted (blobSpaceBytes): see quorate storage show';
   expect(warnings.list()).toEqual([{ code: 'projectNearlyFull', detail }]);
-  const { repair } = treatmentOf({ code: 'projectNearlyFull', detail, member: 'node-1' });
+  const { repair } = severityAndRepairOf({ code: 'projectNearlyFull', detail, member: 'node-1' });
   expect(repair.commands).toEqual(['quorate project set NAME --image-ttl DURATION']);
 
   node.exact = content({ 'secret-a': 10 });
