@@ -26,8 +26,7 @@ export function stringParsedBy<Value>(
 }
 
 /**
- * Text that is passed to the operating system as bytes. An unpaired surrogate has no UTF-8 encoding, and would silently
- * become another character.
+ * A string that can be encoded as UTF-8. An unpaired surrogate cannot, and would silently become another character.
  */
 export const wellFormed = z.string().refine((value) => value.isWellFormed(), 'must not contain an unpaired surrogate');
 export const text = wellFormed.refine((value) => !value.includes('\0'), 'must not contain NUL');

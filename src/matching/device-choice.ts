@@ -80,7 +80,10 @@ export function hasSuitableDevices(machine: Machine, requirements: DeviceRequire
   );
 }
 
-/** Whether the device would refuse the job, because it has apps or files of another project. */
+/**
+ * Whether the device would refuse the job, because it has apps or files of another project. A job that can run as a
+ * plain process, and asks for no isolation, is never refused.
+ */
 export function isKeptFrom(machine: Machine, requirements: DeviceRequirements, { keptFor }: OfferedDevice): boolean {
   if (keptFor === undefined || requirements.project === undefined || requirements.project === keptFor) return false;
   return asksForIsolation(requirements) || !Object.hasOwn(machine.labels, isolationLabel('process'));

@@ -76,7 +76,10 @@ export interface Schedule extends ScheduleSettings {
   readonly revision: number;
   /** The principal that set its spec or took it over. Its jobs are submitted in the name of this principal. */
   readonly owner: Principal;
-  /** The limits of the token that set its spec; they apply to every firing. Absent: none, or below level 3. */
+  /**
+   * The limits of the token that set its spec; they apply to every firing. Absent if the token had no limits, or if the
+   * cluster was below level 3.
+   */
   readonly limits?: JobLimits;
   readonly createdAt: Timestamp;
   readonly changedAt: Timestamp;
@@ -168,7 +171,7 @@ export function recordFiring(schedule: Schedule, firing: Firing, now: Moment): S
   };
 }
 
-/** Returns the latest times after `at` for which the schedule has fired. */
+/** Returns the due times after `at` that have already fired, oldest first. Only the last `KEPT_FIRINGS` count. */
 export function firedAfter({ firings, firedEarly = [] }: Schedule, at: Timestamp): readonly Timestamp[] {
   const times = new Set(firedEarly);
   for (const { due, outcome } of firings) {

@@ -20,7 +20,7 @@ export const RESERVE_AFTER_MS = 60_000;
 const RUNNERS_PER_RESERVATION = 8;
 /** The maximum number of runners that are reserved for one kind of job. */
 const MOST_RESERVED = 128;
-/** How many other runners a single runner is compared with. */
+/** The maximum size of the sample of runners with which `isAmongNearest` compares the shortfall of a runner. */
 const COMPARED = 256;
 /** The maximum number of kinds for which one call reserves runners. */
 const MOST_KINDS = 8;
@@ -29,8 +29,8 @@ const MOST_KINDS = 8;
 export interface NearTurns {
   readonly next: Lane;
   /**
-   * Returns whether the jobs of this class are next or nearly next, or null if they are neither or a limit forbids
-   * them. Jobs of the next lane that a limit holds back only for now count as `near`.
+   * Returns `next` if it is the turn of this class, `near` if it soon will be, and otherwise null. A class that a limit
+   * blocks gets null too, except that it gets `near` if it is in the next lane and the block is temporary.
    */
   turnOf(lane: Lane, jobClass: JobRequirements): 'next' | 'near' | null;
 }
@@ -41,7 +41,7 @@ export interface RunnerReservation {
   readonly demand: Resources;
 }
 
-/** Jobs with the same demand, the first of which has waited for long. */
+/** Jobs of one class with the same `PlacementNeed`, the first of which has waited for `RESERVE_AFTER_MS` or more. */
 interface Kind {
   readonly wanted: PlacementNeed;
   /** `next` if one of them is next in fair-share order. */
@@ -93,8 +93,9 @@ export function chooseReservations(
 }
 
 /**
- * Returns the demands for which a single runner is reserved, given the state that it will have. Like `chooseReservations`, it
- * reserves the runner if few enough runners have a smaller shortfall.
+ * Returns the demands for which one runner is reserved. As in `chooseReservations`, it is reserved if few enough
+ * runners have a smaller shortfall.
+ * @param only the allocation that the runner is about to have
  */
 export function demandsKeeping(
   only: Allocation,
@@ -129,7 +130,7 @@ function isKeptAlone({ turn, waitingSince }: Kind, now: Timestamp): boolean {
 
 /**
  * Whether the runner is among those with the smallest shortfall. If there are many runners, it is compared with a
- * sample. That is accurate enough, because the leader assigns what is left idle here.
+ * sample. A needless reservation does little harm, because the leader fills the idle runner in its next round.
  */
 function isAmongNearest(only: Allocation, allocations: readonly Allocation[], kind: Kind, now: Timestamp): boolean {
   const shortfall = shortfallOf(only, kind.wanted);

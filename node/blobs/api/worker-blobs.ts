@@ -3,8 +3,8 @@ import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { KeepOptions } from './job-trees.ts';
 
 /**
- * An entry of a folder, given by the folder's position and the entry's hash. Position 0 is the root, and the steps are
- * numbered from 1.
+ * One step from a folder to the entry in it that has this hash. The folder is given by its position: 0 is the root,
+ * and n is the entry that the nth step has reached.
  */
 export type ProofStep = readonly [folder: number, hash: string];
 
@@ -53,11 +53,11 @@ export interface AddressedRun extends AddressedBlob {
 export interface LocatedFiles {
   readonly runs: readonly AddressedRun[];
   readonly large: readonly AddressedFile[];
-  /** Absent if the cluster has a bucket. */
+  /** False if the cluster has no bucket, and otherwise absent. */
   readonly hasBucket?: false;
 }
 
-/** A short body is passed whole, because a stream between threads takes three more messages. */
+/** Bytes that pass between threads: whole if they are few, because a stream takes three more messages. */
 export type Transferred = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** What a worker needs to compute `wantedHolders`, according to the member `self`. */
@@ -72,7 +72,7 @@ export interface WorkerPut extends KeepOptions {
   readonly key: Uint8Array;
   /** The number of bytes that the attempt may still add to the store. */
   readonly maxBytes: number;
-  /** The root of a tree that may consist of exactly these blobs. */
+  /** Set if these blobs might be a whole tree with this root. If they are, `Receipt.tree` has the checked tree. */
   readonly root?: BlobName | undefined;
 }
 

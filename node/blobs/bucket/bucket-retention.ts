@@ -68,8 +68,8 @@ export class BucketRetention {
     // Rounds never move backwards, so a round that was begun with a wrong clock may lie in the future.
     const time = Math.min(round, now());
     needed.forgetStale();
-    // Named content with too many entries is normally deleted by an eviction. With a bucket, the disks run no such
-    // eviction, and neither does a bucket that has room, so each round deletes that content here.
+    // Enforce the limit on the entries of named content in each round. Without a bucket, the eviction of the disks does
+    // that, but the eviction of a bucket runs only when the bucket is full.
     await this.#eviction.releaseCrowding();
     try {
       await this.#settleCondemned(time);
@@ -85,7 +85,8 @@ export class BucketRetention {
   }
 
   /**
-   * Saves the blobs that are needed after all or that a wrong clock has condemned, and drops those whose grace is over.
+   * Lifts the condemnation of blobs that are needed again or were condemned at a future time, by a wrong clock. Drops
+   * the other condemned blobs once their grace period is over.
    */
   async #settleCondemned(time: Timestamp): Promise<void> {
     const { catalog, needed } = this.#dependencies;
@@ -132,9 +133,9 @@ export class BucketRetention {
   }
 
   /**
-   * Returns the top-level projects that need a folder whose content may become known again. An operator can restore a
-   * damaged object, and the files of its folders must still exist then. A folder that the catalog does not list is
-   * permanently lost.
+   * Returns the top-level projects whose blobs must not expire, because they need a folder that is unread or damaged
+   * and might refer to any of them. An operator can still restore a damaged folder. A folder that the catalog does not
+   * list is lost for good, and does not count.
    */
   async #projectsWithUnknownNeeds(): Promise<ReadonlySet<string>> {
     const { catalog, needed } = this.#dependencies;

@@ -7,7 +7,7 @@ import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketSettings } from '../api/bucket.ts';
 
 /**
- * Clients wait for reads, and uploads are repeated by the next sweep, so a request is repeated only for some seconds.
+ * Retries end after a few seconds: a client is waiting for each read, and the next sweep makes up for a failed upload.
  */
 const RETRIES: S3Retries = { count: 4, minMs: 100, maxMs: 2000 };
 /** Parts are small because the blob thread hashes a whole part at once, and serves no request meanwhile. */

@@ -4,8 +4,8 @@ import { hostOf, isLoopback } from '../net/address.ts';
 
 /**
  * Returns the proxy for a URL, or null. The variables are read as Docker, containerd and gitlab-runner read them,
- * because they are usually set once for all of these: this machine is never reached through a proxy, and NO_PROXY may
- * list networks.
+ * because they are usually set once for all of these: loopback hosts are never reached through a proxy, and NO_PROXY
+ * may list networks.
  * @throws Fault `peerUnreachable` if the variable is malformed
  */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {

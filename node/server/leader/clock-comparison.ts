@@ -8,7 +8,7 @@ import { every, type Repeating } from '../../platform/every.ts';
 export class ClockComparison {
   readonly #member: Member;
   readonly #inquiry: Pick<MemberInquiry, 'positions'>;
-  /** Receives the answers of the other voters, which contain more than their clocks. */
+  /** Receives the positions that the other voters report with their clocks, so that they need not be asked twice. */
   readonly #answered: (positions: readonly MemberPosition[]) => void;
   #timer: Repeating | null = null;
   #comparedAt = -Infinity;

@@ -19,8 +19,8 @@ import { MANAGER_LIMITS, MANAGER_TIMES } from './limits.ts';
 import type { OpenDriver } from './open-driver.ts';
 
 /**
- * How many characters of a text are searched for secrets. This is longer than any secret, so a secret that begins in
- * the kept part of the text is found whole.
+ * How many characters of a message are searched for secrets before it is cut to `messageLength`. This is longer than
+ * any secret, so a secret that crosses the cut is still masked.
  */
 const SEARCHED_LENGTH = 128 * 1024;
 /** Matches every kind of Quorate token. */

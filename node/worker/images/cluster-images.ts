@@ -45,8 +45,8 @@ export interface ClusterImage {
 /** An image of another registry that this cluster mirrors. */
 export interface MirroredImage extends MirroredReference {
   /**
-   * The name under which this machine stores the image. An image with a tag keeps the name that it has without this
-   * cluster.
+   * The name under which this machine stores the image. For a tag it is `REGISTRY/PATH:TAG`, as after a direct pull.
+   * For a digest it is a name below `STORED_UNDER`.
    */
   readonly storedAs: string;
 }
@@ -62,7 +62,7 @@ const NESTED_INDEXES_MAX = 4;
 /** The domain of the names under which images are stored. It is reserved, so no registry can have it. */
 const STORED_UNDER = 'quorate.invalid';
 
-/** The images that this cluster has or fetches for all its members, as jobs use them. */
+/** Finds the image of a job in the registry or the mirror of the cluster, and writes it to this machine. */
 export class ClusterImages {
   readonly #dependencies: ClusterImagesDependencies;
 
@@ -95,7 +95,7 @@ export class ClusterImages {
     const { registry, path } = repository;
     if (!(await this.#dependencies.mirror.has(registry))) return null;
     const [tag, hash] = reference.split(':', 2);
-    // An engine names images only by tags, so a digest becomes a tag.
+    // A container engine names images only by tags, so a digest becomes a tag.
     const storedAs =
       hash === undefined
         ? `${registry}/${path}:${tag}`

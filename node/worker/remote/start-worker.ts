@@ -61,8 +61,8 @@ interface RunningWorker {
 
 /**
  * Runs a worker until it ends, and returns why it did.
- * @throws Rejection if the cluster refuses it; Fault `peerUnreachable` after the time without a member; other faults of
- *   this machine
+ * @throws Rejection if the cluster refuses it; Fault `peerUnreachable` if it reaches no member for too long; other
+ *   faults of this machine
  */
 export async function runWorker(
   { layers, logger, signal, ready }: WorkerProcessDependencies,

@@ -24,8 +24,8 @@ const PROTECTED_CACHE = refuse(
 );
 
 /**
- * Returns whether a job is denied what belongs to protected refs. Outside CI, a job with access to its project is not:
- * it acts for its submitter, and may use protected variables too.
+ * Returns whether a job is barred from the caches and images of protected refs. A job outside CI with `access: project`
+ * may use them, because it acts for its submitter, who may use protected variables too.
  */
 export function isUnprotectedJob(state: Pick<ClusterState, 'cluster'>, { spec, inCi }: Job): boolean {
   return clusterHas(state, 'protectedRefs') && !isOfProtectedRef(spec) && (inCi === true || spec.access !== 'project');
@@ -56,7 +56,8 @@ export function limitProtection(
   if (author?.job?.inCi && !author.job.ofProtectedRef)
     return withoutLabel(usesProtected ? { ...spec, caches: open } : spec);
   if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutLabel(spec);
-  // A child continues the work of its parent, so it inherits the label. A pipeline has a ref of its own, and does not.
+  // A child with `access: project` inherits the label, because it continues the work of its parent. The job of a
+  // pipeline, which has a `keyScope`, does not, because the pipeline has a ref of its own.
   const inherits = keyScope === undefined && caller.kind === 'job' && isOfProtectedRef(caller.job.spec);
   return inherits && spec.access === 'project'
     ? { ...spec, labels: { [PROTECTED_LABEL]: 'true', ...spec.labels } }

@@ -15,7 +15,10 @@ import {
 interface ReportOptions {
   readonly signal: AbortSignal;
   readonly secretsOf: (names: readonly string[], since: number) => Promise<readonly string[] | 'unknown'>;
-  /** Called if the cluster refuses even a test run without cases. That does not change the result of the pipeline. */
+  /**
+   * Called if the cluster refuses the reports of a job, and also the empty test run that would record this problem.
+   * The result of the pipeline does not change.
+   */
   readonly onFailure: (job: string, reason: string) => void;
 }
 
@@ -57,7 +60,7 @@ export class JUnitRecorder {
 
   /**
    * Waits for the queued reports.
-   * @throws The first error that might not occur with another token or at another time.
+   * @throws The first error for which a later try, or another token, may help. Rejected requests go to `onFailure`.
    */
   async finished(): Promise<void> {
     await this.#queue;

@@ -11,7 +11,7 @@ export const flag = z.stringbool({
   error: 'must be true or false',
 });
 
-/** Returns the schema of an integer from `min` to `max`. */
+/** Returns the schema of a whole number written as text, such as `1_000`. Both bounds are inclusive. */
 export function integerSchema(min: number, max = Infinity): z.ZodType<number> {
   return numberLike(/^\d[\d_]*$/, 'a whole number', min, max);
 }
@@ -29,7 +29,10 @@ function numberLike(form: RegExp, what: string, min: number, max: number): z.Zod
     .pipe(z.number().min(min, message).max(max, message));
 }
 
-/** Returns the schema of an instant, or of a duration that is added to `now`. It yields milliseconds since 1970. */
+/**
+ * Returns the schema of a time in the past, written as an instant or as a negative duration from `now`. It yields
+ * milliseconds since 1970, and 0 if the field is absent.
+ */
 export function timeLimit(now: number): z.ZodType<number> {
   const message = 'must be in the past: an instant as 2026-03-14T09:00:00Z, or a negative duration as -PT1H or -P30D';
   const parse = (value: string): number =>
@@ -41,7 +44,7 @@ export function timeLimit(now: number): z.ZodType<number> {
 
 /**
  * The schema of a regular expression of Java, which yields a function that tests a whole name. RE2 understands Java's
- * `(?i)` and `\Q`, and JavaScript its lookarounds, so both are tried.
+ * `(?i)` and `\Q` but no lookarounds, so a pattern that RE2 rejects is compiled as JavaScript.
  */
 export const regex = parsedBy((source): ((name: string) => boolean) => {
   try {

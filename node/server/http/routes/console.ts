@@ -29,13 +29,14 @@ const STATIC = {
 } as const;
 
 /**
- * Redirects a browser to the console. The route is not registered, so API clients get the answer for an unknown path.
+ * Redirects a browser from `/` to the console. It is used only if `isBrowserAtRoot`, and is not in the table of routes,
+ * so for API clients `/` is an unknown path.
  */
 export const CONSOLE_REDIRECT_ROUTE: HttpRoute = {
   ...STATIC,
   path: '/',
-  // The location is relative, so that a browser below the path prefix of a proxy reaches the page that explains the
-  // problem.
+  // The location is relative, so that a browser keeps the path prefix of a proxy and is told that the console does not
+  // work below a prefix.
   handle: async () => ({ kind: 'empty', status: 302, headers: { location: `.${ROOT}` } }),
 };
 
@@ -45,8 +46,8 @@ export function isBrowserAtRoot({ method, url = '', headers }: IncomingMessage):
 }
 
 /**
- * Returns an explanation for a path without a route if a browser may have come through a proxy that keeps its path
- * prefix, and otherwise null.
+ * Returns the error for a browser that requests an unknown path, which may be caused by the path prefix of a proxy.
+ * Returns null for other clients and for paths of the API.
  */
 export function refusePathPrefix({ method, url = '', headers }: IncomingMessage): Rejection | null {
   if (method !== 'GET' || /^\/v\d\//.test(url) || headers.accept?.includes('text/html') !== true) return null;

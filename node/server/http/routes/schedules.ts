@@ -63,8 +63,8 @@ export function scheduleRoutes(core: CoreServices): readonly HttpRoute[] {
     handle(setSchedule, async (request) => {
       const { body, query, identity } = request;
       const name = await find(request, 'jobs:write');
-      // A spec without a project keeps the schedule's project. It means `default` only if neither the query nor the
-      // token names a project.
+      // If the new spec names no project, the schedule stays in its project, provided that the query or the token names
+      // one. Otherwise the schedule moves to `default`.
       const stays = query.project !== undefined || defaultProject(identity) !== DEFAULT_NAME;
       const spec = stays && body.spec && { spec: { project: name.project, ...body.spec } };
       return json(await core.schedules.set(identity, name, toSettings({ ...body, ...spec }), query.ifIndex));
@@ -82,9 +82,8 @@ export function scheduleRoutes(core: CoreServices): readonly HttpRoute[] {
 }
 
 /**
- * Returns the caller's only schedule among several of one name, if it is the oldest. A name thus keeps meaning the
- * caller's own schedule when others use it later. A newer schedule is never chosen, because a call that reached the
- * older one would then silently reach another.
+ * Chooses among schedules of the same name: returns the oldest, if it is the only one that belongs to the caller. So
+ * creating a schedule with a name that is already in use never redirects an existing call to the new schedule.
  */
 function ownScheduleIfOldest(schedules: readonly Schedule[], identity: Identity): Schedule | undefined {
   const isOwn = (schedule: Schedule): boolean =>

@@ -17,7 +17,7 @@ export interface EndedCache extends CacheOfJob {
   readonly outcome: AttemptEnd['outcome'];
   /** Whether the spec asks to store the cache after this outcome. */
   readonly isToStore: boolean;
-  /** Whether no process with fewer rights than this process can reach the given folder of the job. */
+  /** Whether only processes with at least the rights of this one can reach the given folder of the job. */
   readonly isPrivate: (folder: Stats) => boolean;
 }
 

@@ -18,10 +18,10 @@ export interface PackRequest {
   /** A repository with the refs and the shallow commits for jobs. It borrows its objects from the source. */
   readonly copy: string;
   readonly commit: string;
-  /** The number of commits. 0 means the full history, with all branches and tags. */
+  /** The depth of the shallow clone, in commits. 0 means the full history, with all branches and tags. */
   readonly depth: number;
   readonly catalog: Pick<PackCatalog, 'list' | 'readIndex'>;
-  /** The key of the list in the catalog. */
+  /** The key under which the catalog lists the stored packs that may be reused. */
   readonly key: string;
 }
 
@@ -65,8 +65,8 @@ export async function packHistory(request: PackRequest): Promise<PackedHistory> 
     listInCopy(copy, '--all'),
     depth > 0 ? listInCopy(copy, '--all', '--filter=tree:0') : new Map<string, string>(),
   ]);
-  // A script may test for a commit before it fetches more, so a shallow repository must not have older ones. Its
-  // commits and tags therefore get a pack that is never used again.
+  // A shallow clone must contain no commit beyond its depth, because a script may fetch only if a commit is missing.
+  // So commits and tags go into a separate pack, which later pipelines do not reuse.
   await writePack(copy, commits);
   const wanted = new Set(all.keys().filter((id) => !commits.has(id)));
   const { reused, obsolete, remaining } = chooseStoredPacks(await readCandidates(request, listed, ancestry), wanted);
@@ -74,7 +74,7 @@ export async function packHistory(request: PackRequest): Promise<PackedHistory> 
   const written: WrittenPack[] = [];
   for (const { objects, tip } of await divide(request, selectFrom(all, remaining), ancestry)) {
     const name = await writePack(copy, objects);
-    // A complete history has no use for older objects, so its packs need no tips.
+    // Tips show whether the extra objects of a pack come from ancestors of a commit. Only shallow clones need that.
     if (name !== null) written.push({ name, tips: depth > 0 && tip !== null ? [tip] : [] });
   }
   const handled = new Set([...reused, ...obsolete].map(({ stored }) => stored));

@@ -77,7 +77,7 @@ def cases_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> li
 
 
 def outside_case(config: pytest.Config, report: Any) -> Fields:
-    """Returns the case of a collector or a subtest, which have no case if they pass."""
+    """Returns the case for a collector or subtest that did not pass. A failure is marked as `outside`."""
     return dict(case_of(config, [report], report.nodeid), **({"outside": True} if report.failed else {}))
 
 
@@ -91,7 +91,7 @@ def attachments_of(item: pytest.Item, output_folder: object) -> list[dict[str, s
 
 
 class Observer:
-    """Reports the cases of a run that it does not change, also if xdist distributes it."""
+    """Reports the cases of a pytest run without selecting or reordering tests. Also works with xdist."""
 
     def __init__(self, config: pytest.Config) -> None:
         self.config = config
@@ -108,5 +108,5 @@ class Observer:
             emit("end", test=REQUEST["observed"], ms=0, cases=cases)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
-        # pytest-rerunfailures starts a test again.
+        # Forget the reports of the previous try when pytest-rerunfailures starts a test again.
         self.reports.pop(nodeid, None)

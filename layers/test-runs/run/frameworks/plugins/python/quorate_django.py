@@ -74,12 +74,13 @@ def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
 
     class Runner(runner):
         def build_suite(self, *args: Any, **named: Any) -> Any:
-            # Django would ask before it replaces the database that a stopped batch has left.
+            # Turn off `interactive`, or Django would prompt before replacing a database that a stopped batch has left.
             self.parallel, self.failfast, self.interactive = 0, False, False
             suite = super().build_suite(*args, **named)
             self.selection = select_from(suite)
             rename_databases()
-            # The whole suite decides which databases are set up. Otherwise, a plain TestCase could reach a real one.
+            # Return the whole suite, not the selection, so that Django sets up every test database. Otherwise a plain
+            # TestCase could query the real database.
             return suite
 
         def run_suite(self, suite: Any, **named: Any) -> Any:
