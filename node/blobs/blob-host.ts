@@ -47,9 +47,9 @@ import type {
   BlobPlacement,
   ProvenRead,
   Receipt,
-  Transferred,
+  BytesOrStream,
   WorkerBlobs,
-  WorkerPut,
+  WorkerPutOptions,
 } from './api/worker-blobs.ts';
 import { LevelCatalogTable } from './bucket/catalog-table.ts';
 import { type BlobRange, concat, limitedTo, WHOLE_BLOB } from './bytes/blob-bytes.ts';
@@ -342,7 +342,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
     return { self: this.#options.network.self, holders: this.#holders.all(), copies: this.#options.copies };
   }
 
-  async readProven(read: ProvenRead): Promise<Transferred | AddressedBlob> {
+  async readProven(read: ProvenRead): Promise<BytesOrStream | AddressedBlob> {
     return await this.#proven.read(read);
   }
 
@@ -350,7 +350,7 @@ export class BlobHost implements BlobStore, JobTreeStore, LogArchives, RegistryM
     return await this.#locations.locate(root);
   }
 
-  async putForWorker(source: Transferred, put: WorkerPut): Promise<Receipt> {
+  async putForWorker(source: BytesOrStream, put: WorkerPutOptions): Promise<Receipt> {
     return await putForWorker(source, this.#cluster, put);
   }
 

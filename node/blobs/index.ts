@@ -36,7 +36,7 @@ export type {
   BlobPlacement,
   ProvenRead,
   ProofStep,
-  Transferred,
+  BytesOrStream,
   WorkerBlobs,
 } from './api/worker-blobs.ts';
 export type { BlobHost, BlobHostOptions } from './blob-host.ts';

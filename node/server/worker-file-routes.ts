@@ -10,7 +10,7 @@ import { LIMITS } from '../../src/base/limits.ts';
 import { parseJson } from '../../src/base/parse-json.ts';
 import { parseFileBlobName } from '../../src/content/cas/digest.ts';
 import { levelOfVersion } from '../../src/state/tables/cluster-level.ts';
-import type { Transferred } from '../blobs/index.ts';
+import type { BytesOrStream } from '../blobs/index.ts';
 import { isBucketFault } from '../platform/object-storage/await-bucket.ts';
 import { SharedLimit } from '../platform/shared-limit.ts';
 import {
@@ -165,7 +165,7 @@ async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);
 }
 
-async function blobsIn(raw: IncomingMessage): Promise<Transferred> {
+async function blobsIn(raw: IncomingMessage): Promise<BytesOrStream> {
   const isShort = Number(raw.headers['content-length'] ?? Infinity) <= SHORT_BODY.value;
   return isShort ? await readBytes(raw, SHORT_BODY) : readChunks(raw);
 }

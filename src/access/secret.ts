@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { text, variableName } from '../base/fields.ts';
+import { textWithoutNul, variableName } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Timestamp } from '../base/time.ts';
 
@@ -46,7 +46,7 @@ export const secretNames = z
   .max(LIMITS.jobSecrets)
   .refine((names) => new Set(names).size === names.length, 'must not list a secret twice');
 
-export const secretValue = text
+export const secretValue = textWithoutNul
   .refine(
     (value) => bytesOf(value) <= LIMITS.secretBytes,
     `must have at most ${LIMITS.secretBytes} bytes (secretBytes)`,

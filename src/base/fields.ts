@@ -29,13 +29,13 @@ export function stringParsedBy<Value>(
  * A string that can be encoded as UTF-8. An unpaired surrogate cannot, and would silently become another character.
  */
 export const wellFormed = z.string().refine((value) => value.isWellFormed(), 'must not contain an unpaired surrogate');
-export const text = wellFormed.refine((value) => !value.includes('\0'), 'must not contain NUL');
+export const textWithoutNul = wellFormed.refine((value) => !value.includes('\0'), 'must not contain NUL');
 
 /** A name for display, or a short value of any form. */
-export const shortText = text.max(LIMITS.nameLength);
+export const shortText = textWithoutNul.max(LIMITS.nameLength);
 export const labelValue = wellFormed.max(LIMITS.nameLength);
 /** A program and its arguments. */
-export const commandWords = z.array(text).max(LIMITS.commandArguments);
+export const commandWords = z.array(textWithoutNul).max(LIMITS.commandArguments);
 
 /**
  * The name of an environment variable, as Kubernetes allows it. Names such as `discovery.type` are valid, because
@@ -45,8 +45,8 @@ export const variableName = z
   .string()
   .regex(/^[ -<>-~]+$/, 'must be the name of a variable: printable ASCII characters without "="');
 
-export const environment = z
-  .record(variableName, text)
+export const envVariablesSchema = z
+  .record(variableName, textWithoutNul)
   .refine((env) => Object.keys(env).length <= LIMITS.envVariables, `at most ${LIMITS.envVariables} variables`);
 
 /** A name that may be part of keys and labels. */

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { Rejection } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
-import { jobReference, text } from '../base/fields.ts';
+import { jobReference, textWithoutNul } from '../base/fields.ts';
 import { expectInputsFit, inputsSchema, relativePath } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
 import { dependencyOn, type JobSpec, jobSpecSchema } from './spec.ts';
@@ -11,7 +11,7 @@ import { dependencyOn, type JobSpec, jobSpecSchema } from './spec.ts';
  * A name that the client gives to a line. Later lines of the batch depend on it by this name, before its job id is
  * known.
  */
-const lineName = text.min(1).max(LIMITS.batchRefLength);
+const lineName = textWithoutNul.min(1).max(LIMITS.batchRefLength);
 
 /** Refers to a job by its id, or to an earlier line by its `ref`. Exactly one of the two is set. */
 export const namedJobSchema = z.strictObject({ job: jobReference.optional(), ref: lineName.optional() });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checkInput } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
-import { fieldPath, text } from '../base/fields.ts';
+import { fieldPath, textWithoutNul } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { omitNullLists } from '../base/omit-null-lists.ts';
 import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
@@ -12,7 +12,7 @@ import { type JobSpec, jobSpecSchema } from './spec.ts';
 const { command, env, workdir, inputs, outputs, constraints } = jobSpecSchema.shape;
 const path = relativePathUpTo(LIMITS.treePathBytes);
 /** Any name of a variable that an operating system accepts. */
-const variableName = text.regex(/^[^=]+$/, 'must be the name of a variable, without "="');
+const variableName = textWithoutNul.regex(/^[^=]+$/, 'must be the name of a variable, without "="');
 
 /**
  * The job spec without the limits that only the HTTP API sets for its lists, paths and names of variables. The state
@@ -21,8 +21,8 @@ const variableName = text.regex(/^[^=]+$/, 'must be the name of a variable, with
  */
 export const largeSpecSchema = jobSpecSchema
   .extend({
-    command: z.array(text).describe(command.description ?? ''),
-    env: replacing(env, z.record(variableName, text)),
+    command: z.array(textWithoutNul).describe(command.description ?? ''),
+    env: replacing(env, z.record(variableName, textWithoutNul)),
     workdir: replacing(workdir, path),
     inputs: replacing(inputs, inputsSchema.extend({ folders: replacing(inputsSchema.shape.folders, z.array(path)) })),
     outputs: replacing(outputs, z.array(path)),

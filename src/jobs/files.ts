@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { parseFileBlobName } from '../content/cas/digest.ts';
 import { Rejection } from '../base/errors.ts';
 import { LIMITS } from '../base/limits.ts';
-import { jobReference, stringParsedBy, text } from '../base/fields.ts';
+import { jobReference, stringParsedBy, textWithoutNul } from '../base/fields.ts';
 import { pathPattern } from './path-pattern.ts';
 
 /** The files of a job: what its work folder contains when it starts, and what is kept of it when it has ended. */
@@ -17,7 +17,7 @@ const isInside = (path: string): boolean => !path.startsWith('/') && !path.split
 export const relativePath = relativePathUpTo(LIMITS.workdirBytes);
 
 export function relativePathUpTo(maxBytes: number) {
-  return text
+  return textWithoutNul
     .min(1)
     .refine(isInside, 'must be a relative path without ..')
     .refine(

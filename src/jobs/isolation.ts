@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { secretName } from '../access/secret.ts';
 import { Rejection } from '../base/errors.ts';
-import { environment, commandWords, shortText } from '../base/fields.ts';
+import { envVariablesSchema, commandWords, shortText } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import type { Constraint } from '../resources/constraint.ts';
 
@@ -49,7 +49,7 @@ const serviceSchema = z.strictObject({
     .describe('Further host names of the service. They may contain underscores.'),
   entrypoint: commandWords.optional(),
   command: commandWords.optional(),
-  env: environment.optional(),
+  env: envVariablesSchema.optional(),
   credentials: imageSchema.shape.credentials,
   optional: z
     .literal(true)

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { secretNames } from '../access/secret.ts';
 import {
-  environment,
+  envVariablesSchema,
   givenTime,
   groupReference,
   identifier,
@@ -146,7 +146,7 @@ export const jobSpecSchema = z.strictObject({
     .describe("The project of the job. Default: the project of a team's token, or else `default`."),
   queue: identifier.optional().describe('The queue that the job waits in. Default: `default`.'),
   labels: labelsSchema.optional().describe('Labels by which lists of jobs and events can be filtered.'),
-  env: environment
+  env: envVariablesSchema
     .optional()
     .describe('Environment variables, in addition to `PATH`, `HOME` and the others that every job gets.'),
   baseEnv: z

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { secretName } from '../access/secret.ts';
-import { identifier, shortText, text } from '../base/fields.ts';
+import { identifier, shortText, textWithoutNul } from '../base/fields.ts';
 import { DRIVER_KINDS, type DriverKind, type DriverSettings } from './pool.ts';
 
 /** The field `driver` of a pool: the options of each kind of driver, and at the end `driverSchema`, their union. */
 
 export const commandOptions = z.strictObject({
   parameters: z
-    .record(identifier, z.union([text, z.number(), z.boolean()]))
+    .record(identifier, z.union([textWithoutNul, z.number(), z.boolean()]))
     .superRefine((parameters, context) => {
       for (const [key, value] of Object.entries(parameters)) {
         if (!key.endsWith('Secret') || secretName.safeParse(value).success) continue;
@@ -85,14 +85,14 @@ const podTemplate = z
 
 export const kubernetesOptions = z
   .strictObject({
-    image: text.min(1).describe('The image of the workers. Its entrypoint must be `quorate`.'),
+    image: textWithoutNul.min(1).describe('The image of the workers. Its entrypoint must be `quorate`.'),
     namespace: z
       .string()
       .regex(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, 'must be the name of a namespace')
       .optional()
       .describe('The namespace of the Pods. Default: the namespace of the engine.'),
     template: podTemplate.optional().describe('A Pod template, which is merged with the container `worker`.'),
-    gpuResource: text
+    gpuResource: textWithoutNul
       .min(1)
       .optional()
       .describe('The name of the Kubernetes resource for GPUs. Default: `nvidia.com/gpu`.'),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checkInput, misspeltField } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
-import { fieldPath, identifier, labelValue, stringParsedBy, shortText, text } from '../base/fields.ts';
+import { fieldPath, identifier, labelValue, stringParsedBy, shortText, textWithoutNul } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../base/units.ts';
 import { isolationLabel, ISOLATIONS, OFFERED } from '../jobs/isolation.ts';
@@ -209,7 +209,7 @@ export function checkPoolFile(value: unknown): PoolFile {
   // the text of every value here.
   expectEach(value, [], 'is nested too deeply', (_, depth) => depth <= DEPTH_MAX);
   const file = checkInput(poolFileSchema, value, (issues) => misspeltField(poolFileSchema, issues));
-  const isText = (part: unknown): boolean => typeof part !== 'string' || text.safeParse(part).success;
+  const isText = (part: unknown): boolean => typeof part !== 'string' || textWithoutNul.safeParse(part).success;
   expectEach(file, [], 'must not contain NUL or an unpaired surrogate', isText);
   return file;
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identifier, text, variableName } from '../base/fields.ts';
+import { identifier, textWithoutNul, variableName } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
 import { type Device, deviceId } from './devices.ts';
 
@@ -8,7 +8,7 @@ const DEVICE =
   'must be a kind, labels and at least one variable, such as android,abi=x86_64,env.ANDROID_SERIAL=emulator-5554';
 const AMOUNT = 'must be a positive number, such as 4';
 
-const device = text
+const device = textWithoutNul
   .max(LIMITS.deviceLength, `must have at most ${LIMITS.deviceLength} characters (deviceLength)`)
   .transform((given, context) => {
     const parsed = parseDevice(given);

@@ -172,7 +172,7 @@ export function recordFiring(schedule: Schedule, firing: Firing, now: Moment): S
 }
 
 /** Returns the due times after `at` that have already fired, oldest first. Only the last `KEPT_FIRINGS` count. */
-export function firedAfter({ firings, firedEarly = [] }: Schedule, at: Timestamp): readonly Timestamp[] {
+export function dueTimesAlreadyFired({ firings, firedEarly = [] }: Schedule, at: Timestamp): readonly Timestamp[] {
   const times = new Set(firedEarly);
   for (const { due, outcome } of firings) {
     if (due !== null && (outcome === 'fired' || outcome === 'buffered')) times.add(due);

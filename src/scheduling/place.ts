@@ -12,7 +12,7 @@ import type { LoadOf } from './measured-load.ts';
 import { admits, type PlacementNeed, needOf } from './need.ts';
 import { MOST_UNPLACED, preempt } from './preemption.ts';
 import { COMPARE_ALL_UP_TO, pickBest, probe, type Random } from './rank.ts';
-import { demandsKeeping, chooseReservations } from './reservation.ts';
+import { reservedDemandsOf, chooseReservations } from './reservation.ts';
 import { mayHaveRoom } from './room-views.ts';
 import { costOf, type Search, offerOf, Offers, placementAt, type Runners, withWarm } from './offers.ts';
 import { type QueueState, type JobTurn, FairShareOrder } from './fair-share-order.ts';
@@ -221,7 +221,7 @@ function reserveRunners(round: Round, { job }: JobTurn): void {
     for (const { allocation, demand } of chooseReservations(state, near, priority, limit)) {
       round.offers.reserve(allocation, demand);
     }
-  } else for (const demand of demandsKeeping(only, state, near, priority)) round.offers.reserve(only, demand);
+  } else for (const demand of reservedDemandsOf(only, state, near, priority)) round.offers.reserve(only, demand);
 }
 
 /** Places the jobs that are exceptions to the fair-share order. */

@@ -75,7 +75,7 @@ export function chooseReservations(
   const shortfallsFor = shortfallsIn(state.runnerIndex);
   const choices = kinds.map((kind) => {
     const shortfalls = shortfallsFor(kind.wanted);
-    const isNeeded = shortfalls.roomy <= limit && (shortfalls.able > 1 || isKeptAlone(kind, cluster.clock));
+    const isNeeded = shortfalls.roomy <= limit && (shortfalls.able > 1 || reservesOnlyRunner(kind, cluster.clock));
     const nearest = isNeeded ? shortfalls.nearest(mostOf(shortfalls.able)) : [];
     return { kind, nearest, untried: nearest.values() };
   });
@@ -97,7 +97,7 @@ export function chooseReservations(
  * runners have a smaller shortfall.
  * @param only the allocation that the runner is about to have
  */
-export function demandsKeeping(
+export function reservedDemandsOf(
   only: Allocation,
   state: Cluster,
   near: NearTurns,
@@ -124,7 +124,7 @@ function mostOf(able: number): number {
  * Unless a job of the kind is next, the runner alternates: it is reserved for one minute, then open for two, then
  * reserved for four, and so on. So both large and small jobs get it eventually, however long the current jobs run.
  */
-function isKeptAlone({ turn, waitingSince }: Kind, now: Timestamp): boolean {
+function reservesOnlyRunner({ turn, waitingSince }: Kind, now: Timestamp): boolean {
   return turn === 'next' || Math.floor(Math.log2((now - waitingSince) / RESERVE_AFTER_MS)) % 2 === 0;
 }
 
@@ -148,18 +148,18 @@ function isAmongNearest(only: Allocation, allocations: readonly Allocation[], ki
       nearer += step;
     if (nearer >= most) return false;
   }
-  return others > 0 || isKeptAlone(kind, now);
+  return others > 0 || reservesOnlyRunner(kind, now);
 }
 
 /** Returns the kinds that jobs with smaller demands keep passing, the longest waiting first. */
 function passedKinds(state: Cluster, near: NearTurns, priority: number, since: Timestamp): Kind[] {
   return kindsThatWait(state, near, priority, since)
-    .filter(({ wanted }) => isPassed(state.queue, wanted))
+    .filter(({ wanted }) => isOvertaken(state.queue, wanted))
     .toSorted((a, b) => a.waitingSince - b.waitingSince)
     .slice(0, MOST_KINDS);
 }
 
-function isPassed(queue: Cluster['queue'], wanted: JobRequirements): boolean {
+function isOvertaken(queue: Cluster['queue'], wanted: JobRequirements): boolean {
   if (!queue.mayHaveDemand((demand) => !mayUse(wanted.demand, { demand }))) return false;
   for (const { lanes } of queue.queues.values()) {
     for (const { classes } of lanes.values()) {

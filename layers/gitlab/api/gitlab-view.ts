@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { shortText, text } from '../../../src/base/fields.ts';
+import { shortText, textWithoutNul } from '../../../src/base/fields.ts';
 import type { GitlabConnection } from '../rules/connection.ts';
 import { imageName } from '../../../src/jobs/isolation.ts';
 import { jobSpecSchema } from '../../../src/jobs/spec.ts';
@@ -29,7 +29,9 @@ const common = {
     .refine(isServer, 'must be an http or https URL without credentials or a query')
     .describe('The URL of the server, such as `https://gitlab.example`.'),
   ca: z
-    .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
+    .exactOptional(
+      textWithoutNul.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
+    )
     .describe('CA certificates that verify the server, in PEM format.'),
   defaultImage: z.exactOptional(imageName).describe('The image for jobs that specify none. Needs cluster level 5.'),
   privileged: z

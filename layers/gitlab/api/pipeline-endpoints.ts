@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Sees } from '../../../src/access/grants.ts';
 import { secretValue } from '../../../src/access/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { identifier, jobReference, stringParsedBy, shortText, text } from '../../../src/base/fields.ts';
+import { identifier, jobReference, stringParsedBy, shortText, textWithoutNul } from '../../../src/base/fields.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
@@ -39,7 +39,7 @@ const pipeline = { 200: { description: 'The pipeline.', schema: pipelineView } }
 const started = { 200: { description: 'The pipeline, and the jobs that were started.', schema: startedJobsView } };
 
 const ownSecret = z.string().regex(OWN_SECRET, 'must be PIPELINE_ and 16 hex digits');
-const jobName = text
+const jobName = textWithoutNul
   .min(1)
   .describe('The full name of a job, such as `deploy > test`, or the name of its `parallel` definition.');
 const subject = {
@@ -233,7 +233,9 @@ export const playPipeline = endpoint({
   body: jsonBody(
     z.strictObject({
       job: jobName,
-      variables: z.record(z.string().regex(/^\w+$/, 'must be a name of letters, digits and _'), text).optional(),
+      variables: z
+        .record(z.string().regex(/^\w+$/, 'must be a name of letters, digits and _'), textWithoutNul)
+        .optional(),
     }),
     { types: 'orUntyped' },
   ),

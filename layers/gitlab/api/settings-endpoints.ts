@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { secretValue } from '../../../src/access/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { shortText, text } from '../../../src/base/fields.ts';
+import { shortText, textWithoutNul } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import {
   ALL_ENVIRONMENTS,
@@ -27,7 +27,7 @@ const variableName = z.strictObject({
 
 const variable = variableName
   .extend({
-    value: text,
+    value: textWithoutNul,
     private: z
       .boolean()
       .optional()

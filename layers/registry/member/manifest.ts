@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checkInput } from '../../../src/base/check-input.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { text, wellFormed } from '../../../src/base/fields.ts';
+import { textWithoutNul, wellFormed } from '../../../src/base/fields.ts';
 import {
   type Descriptor,
   isForeignLayer,
@@ -71,8 +71,8 @@ function partsOf(manifest: OciManifest): Readonly<Record<'files' | 'manifests', 
  * it also reads manifests that earlier versions stored and those of other registries.
  */
 const pushed = z.object({
-  artifactType: text.nullable(),
-  config: z.object({ mediaType: text.nullish() }).nullish(),
+  artifactType: textWithoutNul.nullable(),
+  config: z.object({ mediaType: textWithoutNul.nullish() }).nullish(),
   annotations: z.record(wellFormed, wellFormed),
 });
 

@@ -1,7 +1,14 @@
 import { z } from 'zod';
 import type { Sees } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
-import { groupReference, identifier, jobReference, stringParsedBy, shortText, text } from '../../../src/base/fields.ts';
+import {
+  groupReference,
+  identifier,
+  jobReference,
+  stringParsedBy,
+  shortText,
+  textWithoutNul,
+} from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import {
@@ -30,7 +37,7 @@ import { endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 
 const params = z.strictObject({ id: anyId });
 const oneRun = { 200: { description: 'The test run.', schema: testRunView } };
-const note = text.max(LIMITS.testRunTextLength);
+const note = textWithoutNul.max(LIMITS.testRunTextLength);
 
 const progress = z
   .strictObject({
@@ -210,7 +217,7 @@ export const readTestRunFile = endpoint({
   scope: 'jobs:read',
   own: 'project',
   summary: 'Download a report or an attachment of a test run, or a range of it',
-  params: z.strictObject({ id: anyId, '*': text.min(1).max(LIMITS.treePathBytes) }),
+  params: z.strictObject({ id: anyId, '*': textWithoutNul.min(1).max(LIMITS.treePathBytes) }),
   query: readQuery,
   headers: z.object({ range: z.string().optional() }),
   responses: {

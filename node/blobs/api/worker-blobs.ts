@@ -39,7 +39,7 @@ export interface AddressedBlob {
   readonly size: number;
 }
 
-export interface AddressedFile extends AddressedBlob {
+export interface AddressedBlobWithHash extends AddressedBlob {
   readonly hash: string;
 }
 
@@ -52,13 +52,13 @@ export interface AddressedRun extends AddressedBlob {
 /** Where the bucket has files of a tree. Any file may be left out. */
 export interface LocatedFiles {
   readonly runs: readonly AddressedRun[];
-  readonly large: readonly AddressedFile[];
+  readonly large: readonly AddressedBlobWithHash[];
   /** False if the cluster has no bucket, and otherwise absent. */
   readonly hasBucket?: false;
 }
 
 /** Bytes that pass between threads: whole if they are few, because a stream takes three more messages. */
-export type Transferred = Uint8Array | AsyncIterable<Uint8Array>;
+export type BytesOrStream = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** What a worker needs to compute `wantedHolders`, according to the member `self`. */
 export interface BlobPlacement {
@@ -67,7 +67,7 @@ export interface BlobPlacement {
   readonly copies: number;
 }
 
-export interface WorkerPut extends KeepOptions {
+export interface WorkerPutOptions extends KeepOptions {
   /** The key with which the receipts of one attempt are computed. */
   readonly key: Uint8Array;
   /** The number of bytes that the attempt may still add to the store. */
@@ -113,7 +113,7 @@ export interface WorkerBlobs {
    * digest. Only a `direct` read may get an address instead.
    * @throws Rejection `forbidden` for a wrong step, `tooLarge`; as `BlobStore.open`
    */
-  readProven(read: ProvenRead): Promise<Transferred | AddressedBlob>;
+  readProven(read: ProvenRead): Promise<BytesOrStream | AddressedBlob>;
   /**
    * Returns where the bucket has the files of a tree. The `LocatedFiles` are encoded as JSON here, so that the thread
    * that runs consensus only forwards bytes.
@@ -125,7 +125,7 @@ export interface WorkerBlobs {
    * Stores a worker's blobs, each of which is preceded by its digest in `source`, and returns their receipt.
    * @throws Rejection `invalidRequest`, `tooLarge`; as `BlobStore.put`
    */
-  putForWorker(source: Transferred, put: WorkerPut): Promise<Receipt>;
+  putForWorker(source: BytesOrStream, put: WorkerPutOptions): Promise<Receipt>;
   /**
    * Verifies that the receipts cover a tree, and measures its folder at `path`. Returns null if there is no such
    * folder.

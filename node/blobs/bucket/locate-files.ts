@@ -1,5 +1,5 @@
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import type { AddressedFile, AddressedRun, LocatedFiles } from '../api/worker-blobs.ts';
+import type { AddressedBlobWithHash, AddressedRun, LocatedFiles } from '../api/worker-blobs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogEntry } from './catalog-format.ts';
@@ -38,7 +38,7 @@ export async function locateFiles(
     .slice(0, limits.bucketTreeAddresses);
   const pack = runs.find(isInPack);
   const allowsPacks = pack !== undefined && (await objects.enforcesRanges('content', pack.object));
-  const located: { runs: AddressedRun[]; large: AddressedFile[] } = { runs: [], large: [] };
+  const located: { runs: AddressedRun[]; large: AddressedBlobWithHash[] } = { runs: [], large: [] };
   for (const run of allowsPacks ? runs : runs.filter((one) => !isInPack(one))) {
     const { object, offset, length, entries } = run;
     const address = await objects.addressOf('content', object, isInPack(run) ? { offset, length } : undefined);

@@ -6,7 +6,7 @@ import { decodeDirectory, invalidTreeError } from '../../../src/content/cas/dire
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
-import type { AddressedBlob, ProvenRead, Transferred } from '../api/worker-blobs.ts';
+import type { AddressedBlob, ProvenRead, BytesOrStream } from '../api/worker-blobs.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
 import { rethrowMissing } from '../trees/read-directory.ts';
@@ -52,7 +52,7 @@ export class ProvenReads {
   }
 
   /** Answers a read of a worker: see `WorkerBlobs.readProven`. */
-  async read(read: ProvenRead): Promise<Transferred | AddressedBlob> {
+  async read(read: ProvenRead): Promise<BytesOrStream | AddressedBlob> {
     const found = await this.#follow(read);
     const wanted = read.wanted.map((position) => found[position] ?? notInTree());
     const withAhead = mayReadAhead(read) ? await this.#readAhead(read) : null;

@@ -7,7 +7,7 @@ import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { HeldBlob, Stored } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
-import type { CheckedTree, ClaimedTree, Receipt, Transferred, WorkerPut } from '../api/worker-blobs.ts';
+import type { CheckedTree, ClaimedTree, Receipt, BytesOrStream, WorkerPutOptions } from '../api/worker-blobs.ts';
 import { wrongHash } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { ClusterStore } from '../cluster/cluster-store.ts';
@@ -30,9 +30,9 @@ const MACS_PER_TURN = 1024;
 
 /** Stores a worker's blobs, and returns their receipt: see `WorkerBlobs.putForWorker`. */
 export async function putForWorker(
-  source: Transferred,
+  source: BytesOrStream,
   blobs: Pick<ClusterStore, 'put' | 'putMany'>,
-  { key, maxBytes, root, ...options }: WorkerPut,
+  { key, maxBytes, root, ...options }: WorkerPutOptions,
 ): Promise<Receipt> {
   let receipt = NO_RECEIPT;
   let addedBytes = 0;

@@ -20,7 +20,7 @@ import {
   NO_RECEIPT,
   type PartResult,
   tooLargeForNode,
-  type Transferred,
+  type BytesOrStream,
   type WorkerBlobs,
 } from '../../blobs/index.ts';
 import { createLru } from '../../platform/lru.ts';
@@ -77,7 +77,7 @@ export class WorkerFiles {
    * Reads blobs to which the worker has a right.
    * @throws as `WorkerBlobs.readProven`
    */
-  async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<Transferred | AddressedBlob> {
+  async read(worker: NodeId, { root, ...rest }: z.output<typeof readRequest>): Promise<BytesOrStream | AddressedBlob> {
     const { kind } = await this.#rightTo(
       worker,
       root,
@@ -100,7 +100,7 @@ export class WorkerFiles {
   async write(
     worker: NodeId,
     { root, ...owner }: z.output<typeof writeQuery>,
-    body: Transferred,
+    body: BytesOrStream,
   ): Promise<WriteAnswer> {
     const { blobs } = this.#dependencies;
     const { job, added, limit, put } = await this.#termsOf(worker, owner);

@@ -35,7 +35,7 @@ export function storingWaitMs(error: unknown): number {
  * Returns `failed` if the job's inputs are invalid, or `lost` if this machine could not fetch or write them, so that
  * another attempt is made. A shared job fails if they are unavailable, because its client then uploads them again.
  */
-export function endWithoutInputs(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
+export function attemptEndForInputError(error: unknown, { shared }: Pick<LiveJob, 'shared'>): AttemptEnd {
   const isAway = error instanceof Fault && error.code === 'blobUnavailable';
   const isFinal = error instanceof Rejection || (isAway && shared !== undefined);
   const cause = `its inputs: ${errorMessage(error)}`;

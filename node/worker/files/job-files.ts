@@ -12,7 +12,7 @@ import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/j
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
 import {
-  endWithoutInputs,
+  attemptEndForInputError,
   endWithoutOutputs,
   isMachineFault,
   isRetryable,
@@ -130,7 +130,7 @@ export class JobFiles {
         await this.discard(folder);
         return { kind: 'stopped' };
       }
-      const end = endWithoutInputs(error, job);
+      const end = attemptEndForInputError(error, job);
       if (end.outcome === 'lost')
         this.#dependencies.logger.warn({ err: error }, 'the inputs of a job could not be fetched');
       return { kind: 'failed', end: await this.#confirmCause(end, []) };

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { AUDIT_KINDS, canonicalKind, parseAuditPosition } from '../../access/audit/entry.ts';
-import { givenTime, identifier, text } from '../../base/fields.ts';
+import { givenTime, identifier, textWithoutNul } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { consistency, pageQuery } from '../fields/fields.ts';
 import { auditPage } from '../views/audit-view.ts';
 import { endpoint } from './endpoint.ts';
 
-const name = text.min(1).max(LIMITS.contentNameLength).optional();
+const name = textWithoutNul.min(1).max(LIMITS.contentNameLength).optional();
 const moment = givenTime.transform((at) => Date.parse(at)).optional();
 const position = z
   .string()

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { BACKUP_ERROR_LENGTH } from '../../backups/backups.ts';
 import { Rejection } from '../../base/errors.ts';
-import { identifier, shortText, text } from '../../base/fields.ts';
+import { identifier, shortText, textWithoutNul } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { ClusterState } from '../../state/index.ts';
 import { readQuery } from '../fields/fields.ts';
@@ -28,7 +28,7 @@ export const noteBackup = endpoint({
       scope: backupScope,
       target: shortText.min(1),
       id: identifier.optional().describe('The id of the backup, if it is a full backup that was completed.'),
-      error: text.min(1).max(BACKUP_ERROR_LENGTH).optional(),
+      error: textWithoutNul.min(1).max(BACKUP_ERROR_LENGTH).optional(),
     }),
   ),
   responses: { 200: { description: 'The result was recorded.', schema: backupsView } },
@@ -53,7 +53,7 @@ export const setBackupSchedule = endpoint({
   summary: 'Make a full backup now and at the times of a cron expression; replaces all earlier settings',
   body: jsonBody(
     z.strictObject({
-      cron: text
+      cron: textWithoutNul
         .min(1)
         .max(LIMITS.cronLength)
         .describe('A cron expression, in the same format as for schedules of jobs.'),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { text } from '../../base/fields.ts';
+import { textWithoutNul } from '../../base/fields.ts';
 import { jobParams, numberIn } from '../fields/fields.ts';
 import { logLinesView, logMatchesView, logOutlineView } from '../views/log-view.ts';
 import { endpoint } from './endpoint.ts';
@@ -80,7 +80,7 @@ export const searchLog = endpoint({
   params: jobParams,
   query: z.strictObject({
     attempt,
-    text: text.min(1).max(SEARCH_TEXT_MAX).describe('The plain text to find. Case and colours are ignored.'),
+    text: textWithoutNul.min(1).max(SEARCH_TEXT_MAX).describe('The plain text to find. Case and colours are ignored.'),
     direction: z.enum(['forward', 'backward']).default('forward'),
     from: firstLine.optional().describe('The first line to search. Default: 1, or -1 when searching backward.'),
     limit: numberIn(z.int().min(1).max(MATCHES_MAX)).default(MATCHES_MAX),

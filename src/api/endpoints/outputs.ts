@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { text } from '../../base/fields.ts';
+import { textWithoutNul } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { endpoint } from './endpoint.ts';
 import { anyId, consistency, jobId, jobParams, numberIn } from '../fields/fields.ts';
 import { outputsView } from '../views/outputs-view.ts';
 
-const filePath = text.min(1).max(LIMITS.treePathBytes);
+const filePath = textWithoutNul.min(1).max(LIMITS.treePathBytes);
 const attempt = numberIn(z.int().min(1)).optional().describe('The number of the attempt. Default: the last one.');
 
 export const listOutputs = endpoint({

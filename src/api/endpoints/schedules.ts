@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checkInput } from '../../base/check-input.ts';
 import { Rejection } from '../../base/errors.ts';
-import { identifier, shortText, text } from '../../base/fields.ts';
+import { identifier, shortText, textWithoutNul } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { checkJobSpec } from '../../jobs/check-spec.ts';
 import { type JobSpec, jobSpecSchema } from '../../jobs/spec.ts';
@@ -29,7 +29,7 @@ const CATCH_UP_MIN_MS = 1000;
 const schedule = { 200: { description: 'The schedule.', schema: scheduleView } };
 
 const settings = {
-  cron: text
+  cron: textWithoutNul
     .min(1)
     .describe('A cron expression of five fields, six with seconds, or seven with a year; or a name such as "@daily".'),
   timeZone: shortText.optional().describe(`An IANA name, such as "Europe/Stockholm". Default: ${DEFAULT_TIME_ZONE}.`),

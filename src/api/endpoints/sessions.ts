@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { identifier, text } from '../../base/fields.ts';
+import { identifier, textWithoutNul } from '../../base/fields.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import type { Wire } from '../fields/wire.ts';
 import { callerView } from '../views/token-view.ts';
@@ -42,7 +42,7 @@ export const createSession = endpoint({
   path: '/v1/session',
   scope: 'public',
   summary: 'Log a browser in: keep a token in a cookie that scripts cannot read',
-  body: jsonBody(z.strictObject({ key, token: text }), { limit: 'publicBodyBytes' }),
+  body: jsonBody(z.strictObject({ key, token: textWithoutNul }), { limit: 'publicBodyBytes' }),
   responses: { 200: { description: 'The cookie is set.', schema: callerView } },
 });
 
@@ -62,7 +62,7 @@ export const finishSingleSignOn = endpoint({
   path: '/v1/session/sso/finish',
   scope: 'public',
   summary: 'Finish the login of a browser that has returned from an identity provider',
-  body: jsonBody(z.strictObject({ key, query: text.describe("The query of the provider's redirect.") }), {
+  body: jsonBody(z.strictObject({ key, query: textWithoutNul.describe("The query of the provider's redirect.") }), {
     limit: 'publicBodyBytes',
   }),
   responses: { 200: { description: 'The cookie is set.', schema: callerView } },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { workerIdOf } from '../../access/worker-credential.ts';
-import { identifier, shortText, text } from '../../base/fields.ts';
+import { identifier, shortText, textWithoutNul } from '../../base/fields.ts';
 import type { TokenId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { anyId, lifetimeMs, nodeId, pageSchema } from '../fields/fields.ts';
@@ -91,7 +91,7 @@ export const exchangeToken = endpoint({
   summary: 'Exchange an identity token of another system for a token of this cluster',
   body: jsonBody(
     z.strictObject({
-      token: text
+      token: textWithoutNul
         .max(LIMITS.identityTokenLength)
         .describe('A JSON Web Token from an identity provider that the cluster knows.'),
     }),

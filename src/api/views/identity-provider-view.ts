@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { CLUSTER_ROLES, PROJECT_SCOPES, ROLES } from '../../access/grants.ts';
 import { type IdentityProvider, LOGIN_FLOWS } from '../../access/identity-provider.ts';
-import { shortText, text } from '../../base/fields.ts';
+import { shortText, textWithoutNul } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { formatDuration } from '../../base/units.ts';
 import { lifetimeMs } from '../fields/fields.ts';
@@ -30,9 +30,9 @@ export function isSecureUrl(given: string): boolean {
 
 const jwk = z
   .object({ kty: z.enum(['RSA', 'EC', 'OKP'], 'must be a public key: RSA, EC or OKP') })
-  .catchall(z.union([text, z.array(text), z.boolean(), z.number()]))
+  .catchall(z.union([textWithoutNul, z.array(textWithoutNul), z.boolean(), z.number()]))
   .refine(
-    (key) => Object.keys(key).every((name) => text.safeParse(name).success),
+    (key) => Object.keys(key).every((name) => textWithoutNul.safeParse(name).success),
     'must not have NUL or an unpaired surrogate in a name',
   )
   .refine((key) => !('d' in key), 'must be a public key, not a private key');
@@ -115,7 +115,9 @@ const common = {
     .exactOptional(keySet)
     .describe('The public keys of the provider. Default: they are fetched from the provider.'),
   ca: z
-    .exactOptional(text.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'))
+    .exactOptional(
+      textWithoutNul.max(LIMITS.identityKeysLength).regex(/-----BEGIN CERTIFICATE-----/, 'must be in PEM format'),
+    )
     .describe('CA certificates that verify the server, in PEM format.'),
 };
 

@@ -6,7 +6,7 @@ import type { Timestamp } from '../../base/time.ts';
 import { withPrecaution } from '../../jobs/interruptions.ts';
 import { expireJob, extendClaim, releaseJob } from '../../jobs/lifecycle.ts';
 import { restartWait } from '../../jobs/restart-wait.ts';
-import { firedAfter, type Schedule, type Timing } from '../../schedules/schedule.ts';
+import { dueTimesAlreadyFired, type Schedule, type Timing } from '../../schedules/schedule.ts';
 import { removeRunner } from '../cluster/removal.ts';
 import { releasePermits, restartLeases } from '../jobs/lost-attempts.ts';
 import { type ChangeSet, DONE } from '../tables/change-set.ts';
@@ -119,7 +119,7 @@ export const setClock = defineLogCommand({
       const schedule = state.schedules.get(key);
       if (schedule === undefined) continue;
       const timing: Timing = isPlannedFor(schedule, at) ? schedule.timing : { state: 'unplanned', after: at };
-      const firedEarly = firedAfter(schedule, at);
+      const firedEarly = dueTimesAlreadyFired(schedule, at);
       if (timing === schedule.timing && firedEarly.length === 0) continue;
       changes.putSchedule({ ...schedule, timing, firedEarly, index: now.index });
     }

@@ -16,7 +16,7 @@ export function integerSchema(min: number, max = Infinity): z.ZodType<number> {
   return numberLike(/^\d[\d_]*$/, 'a whole number', min, max);
 }
 
-export function decimal(min: number, max: number): z.ZodType<number> {
+export function decimalSchema(min: number, max: number): z.ZodType<number> {
   return numberLike(/^\d*\.?\d+$/, 'a number', min, max);
 }
 
@@ -33,7 +33,7 @@ function numberLike(form: RegExp, what: string, min: number, max: number): z.Zod
  * Returns the schema of a time in the past, written as an instant or as a negative duration from `now`. It yields
  * milliseconds since 1970, and 0 if the field is absent.
  */
-export function timeLimit(now: number): z.ZodType<number> {
+export function pastTimeSchema(now: number): z.ZodType<number> {
   const message = 'must be in the past: an instant as 2026-03-14T09:00:00Z, or a negative duration as -PT1H or -P30D';
   const parse = (value: string): number =>
     /^[+-]?P/i.test(value)

@@ -14,7 +14,7 @@ import {
   times,
 } from '../../../../src/testing/strategies.ts';
 import type { BaseTestSettings } from '../settings/settings.ts';
-import { decimal, flag, kind, regex, text, timeLimit, integerSchema } from './fields.ts';
+import { decimalSchema, flag, kind, regex, text, pastTimeSchema, integerSchema } from './fields.ts';
 import { filteringSchema } from './filters.ts';
 import { parseMarathonfile } from './parse-marathonfile.ts';
 import { screenRecordingSchema } from './screen-recording.ts';
@@ -41,7 +41,7 @@ const NO_SCREEN = 'ignoring screenRecordingPolicy in the Marathonfile: only Andr
 const NO_COVERAGE = 'ignoring isCodeCoverageEnabled in the Marathonfile: the command decides whether it is measured';
 
 const WrittenFilters = z.object({ filteringConfiguration: z.unknown() });
-const percentile = decimal(0, 100).default(50);
+const percentile = decimalSchema(0, 100).default(50);
 const runs = integerSchema(1, LIMITS.testRuns);
 
 /**
@@ -140,7 +140,7 @@ function batchingSchema(now: number): z.ZodType<Batching> {
     size: integerSchema(1),
     durationMillis: integerSchema(0).default(Infinity),
     percentile,
-    timeLimit: timeLimit(now),
+    timeLimit: pastTimeSchema(now),
     lastMileLength: integerSchema(0).default(0),
   };
   return z.discriminatedUnion('type', [
@@ -162,10 +162,10 @@ function sortingSchema(now: number): z.ZodType<Sorting> {
   return z.discriminatedUnion('type', [
     kind('no-sorting', {}).transform(asListed),
     kind('random-order', {}).transform(() => randomOrder(now)),
-    kind('execution-time', { percentile, timeLimit: timeLimit(now) }).transform((one) =>
+    kind('execution-time', { percentile, timeLimit: pastTimeSchema(now) }).transform((one) =>
       longestFirst({ percentile: one.percentile, since: one.timeLimit }),
     ),
-    kind('success-rate', { ascending: flag.default(false), timeLimit: timeLimit(now) }).transform((one) =>
+    kind('success-rate', { ascending: flag.default(false), timeLimit: pastTimeSchema(now) }).transform((one) =>
       bySuccessRate(one.ascending ? 'ascending' : 'descending', { since: one.timeLimit }),
     ),
   ]);
@@ -174,9 +174,11 @@ function sortingSchema(now: number): z.ZodType<Sorting> {
 function flakinessSchema(now: number): z.ZodType<Repetition> {
   return z.discriminatedUnion('type', [
     kind('ignore', {}).transform(() => times(1)),
-    kind('probability', { minSuccessRate: decimal(0, 1), maxCount: runs, timeLimit: timeLimit(now) }).transform(
-      ({ minSuccessRate, maxCount, timeLimit: since }) => preventive({ minSuccessRate, maxCount, since }),
-    ),
+    kind('probability', {
+      minSuccessRate: decimalSchema(0, 1),
+      maxCount: runs,
+      timeLimit: pastTimeSchema(now),
+    }).transform(({ minSuccessRate, maxCount, timeLimit: since }) => preventive({ minSuccessRate, maxCount, since })),
   ]);
 }
 

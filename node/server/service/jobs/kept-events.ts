@@ -1,9 +1,9 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { KeptEvent } from '../../../../src/api/views/to-event-view.ts';
 
-export const BLOCK_EVENTS = 256;
+export const EVENTS_PER_BLOCK = 256;
 /**
- * A block is compressed once fewer than `BLOCK_EVENTS` events were added in this time. Live readers are past the block
+ * A block is compressed once fewer than `EVENTS_PER_BLOCK` events were added in this time. Live readers are past the block
  * by then.
  */
 export const PACK_AFTER_MS = 3_000;
@@ -24,7 +24,7 @@ interface Block {
  * longer busy, because as objects they would be most of the heap of a node that has run many jobs.
  */
 export class EventBuffer {
-  /** Full blocks, by the number of their first event divided by `BLOCK_EVENTS`. */
+  /** Full blocks, by the number of their first event divided by `EVENTS_PER_BLOCK`. */
   readonly #blocks = new Map<number, Block>();
   #newest: KeptEvent[] = [];
   #first = 0;
@@ -49,7 +49,7 @@ export class EventBuffer {
   push(event: KeptEvent): void {
     this.#newest.push(event);
     this.#end += 1;
-    if (this.#newest.length < BLOCK_EVENTS) return;
+    if (this.#newest.length < EVENTS_PER_BLOCK) return;
     const block = { events: this.#newest, packed: null };
     this.#blocks.set(blockOf(this.#end - 1), block);
     this.#newest = [];
@@ -60,7 +60,7 @@ export class EventBuffer {
   at(number: number): KeptEvent | undefined {
     if (number < this.#first || number >= this.#end) return undefined;
     const block = this.#blocks.get(blockOf(number));
-    const place = number % BLOCK_EVENTS;
+    const place = number % EVENTS_PER_BLOCK;
     if (block?.events[place] === null) {
       unpack(block);
       this.#packLater(block);
@@ -79,13 +79,13 @@ export class EventBuffer {
 
   #packLater(block: Block): void {
     const end = this.#end;
-    const packIfQuiet = (): void => (this.#end - end < BLOCK_EVENTS ? pack(block) : this.#packLater(block));
+    const packIfQuiet = (): void => (this.#end - end < EVENTS_PER_BLOCK ? pack(block) : this.#packLater(block));
     block.timer = setTimeout(packIfQuiet, PACK_AFTER_MS).unref();
   }
 }
 
 function blockOf(number: number): number {
-  return Math.floor(number / BLOCK_EVENTS);
+  return Math.floor(number / EVENTS_PER_BLOCK);
 }
 
 function pack(block: Block): void {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RemoteBlobs } from '../../../../node/blobs/cluster/remote-blobs.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { readListed } from '../../../../node/blobs/trees/read-directory.ts';
-import { endWithoutInputs, missingInputOf } from '../../../../node/worker/files/file-failures.ts';
+import { attemptEndForInputError, missingInputOf } from '../../../../node/worker/files/file-failures.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 
@@ -11,7 +11,7 @@ const INPUT = digestOf(Buffer.from('input'));
 async function missingInputWith(open: Parameters<typeof readListed>[0]['open']) {
   const error = await readListed({ open }, INPUT).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(Error);
-  return missingInputOf(endWithoutInputs(error, {}).reason ?? '');
+  return missingInputOf(attemptEndForInputError(error, {}).reason ?? '');
 }
 
 it.each([0, 2])('finds the missing blob in the reason of an attempt, with %i members away', async (away) => {

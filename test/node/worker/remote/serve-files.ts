@@ -3,7 +3,7 @@ import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
-import type { WorkerPut } from '../../../../node/blobs/api/worker-blobs.ts';
+import type { WorkerPutOptions } from '../../../../node/blobs/api/worker-blobs.ts';
 import type { BlobClient } from '../../../../node/server/blobs/blob-client.ts';
 import { workerFileRoutes } from '../../../../node/server/worker-file-routes.ts';
 import { FileMacs } from '../../../../node/server/workers/file-rights.ts';
@@ -43,7 +43,7 @@ export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDep
     ['one', []],
     ['other', []],
   ]);
-  const puts: WorkerPut[] = [];
+  const puts: WorkerPutOptions[] = [];
   /** The hashes of the entries that were read. */
   const read: string[] = [];
   /** Why the worker has stopped using the bucket. */

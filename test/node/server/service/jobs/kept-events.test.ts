@@ -1,17 +1,17 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { BLOCK_EVENTS, EventBuffer, PACK_AFTER_MS } from '../../../../../node/server/service/jobs/kept-events.ts';
+import { EVENTS_PER_BLOCK, EventBuffer, PACK_AFTER_MS } from '../../../../../node/server/service/jobs/kept-events.ts';
 import { keptChange, type KeptEvent } from '../../../../../src/api/views/to-event-view.ts';
 import { job, jobId } from '../../storage/state-builders.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-const COUNT = 3 * BLOCK_EVENTS + 5;
+const COUNT = 3 * EVENTS_PER_BLOCK + 5;
 
 /** The first event of each block is not about a job. */
 function eventOf(n: number): KeptEvent {
   const change = keptChange(
-    n % BLOCK_EVENTS === 0
+    n % EVENTS_PER_BLOCK === 0
       ? { kind: 'queue', name: `q${n}`, queue: null }
       : n % 7 === 0
         ? { kind: 'purged', id: jobId(n) }
@@ -39,11 +39,11 @@ describe('kept events', () => {
 
   it('keep their numbers when older ones are dropped, or all', () => {
     const { kept, events } = filled();
-    kept.dropBefore(BLOCK_EVENTS + 1);
+    kept.dropBefore(EVENTS_PER_BLOCK + 1);
     expect(vi.getTimerCount()).toBe(2);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
-    expect(kept.at(BLOCK_EVENTS)).toBeUndefined();
-    expect(kept.at(BLOCK_EVENTS + 1)).toEqual(events[BLOCK_EVENTS + 1]);
+    expect(kept.at(EVENTS_PER_BLOCK)).toBeUndefined();
+    expect(kept.at(EVENTS_PER_BLOCK + 1)).toEqual(events[EVENTS_PER_BLOCK + 1]);
     kept.dropBefore(kept.end);
     for (const event of events) kept.push(event);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
@@ -55,7 +55,7 @@ describe('costs', () => {
   it('nothing is packed while many events arrive', () => {
     const { kept, events } = filled();
     for (let round = 0; round < 3; round += 1) {
-      for (const event of events.slice(0, BLOCK_EVENTS)) kept.push(event);
+      for (const event of events.slice(0, EVENTS_PER_BLOCK)) kept.push(event);
       vi.advanceTimersByTime(PACK_AFTER_MS - 1);
     }
     expect(kept.unpacked).toBe(kept.end);
@@ -67,7 +67,7 @@ describe('costs', () => {
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
     expect(kept.unpacked).toBe(3 + 5);
     kept.at(1);
-    expect(kept.unpacked).toBe(BLOCK_EVENTS + 2 + 5);
+    expect(kept.unpacked).toBe(EVENTS_PER_BLOCK + 2 + 5);
     vi.advanceTimersByTime(2 * PACK_AFTER_MS);
     expect(kept.unpacked).toEqual(3 + 5);
     expect(vi.getTimerCount()).toBe(0);
