@@ -96,8 +96,9 @@ export class Scrubber {
 }
 
 /** Returns whether a read has failed for a lack of file descriptors or memory, which says nothing about the blob. */
-function isLackOfResources({ causedBy, cause }: Fault): boolean {
-  return causedBy === 'machine' && errorCode(cause) !== 'EIO';
+function isLackOfResources({ cause }: Fault): boolean {
+  const code = errorCode(cause);
+  return code === 'EMFILE' || code === 'ENFILE' || code === 'ENOMEM';
 }
 
 /**

@@ -49,6 +49,7 @@ test('blobs with changed or missing bytes are found and set aside; the others st
 test.each([
   ['EMFILE', 0],
   ['EIO', 1],
+  ['LEVEL_IO_ERROR', 1],
   ['EACCES', 1],
 ])('after a read that fails with %s, %i blobs are set aside', async (code, damaged) => {
   const disk = systemDisk(new Semaphore(2));
