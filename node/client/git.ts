@@ -3,7 +3,7 @@ import { runTool } from '../platform/run-tool.ts';
 
 const OUTPUT_BYTES = 256 * 1024 * 1024;
 /**
- * The variables with which git tells its hooks where the repository is. If they were inherited, commands for a
+ * The variables with which git passes the repository's location to its hooks. If they were inherited, commands for a
  * temporary repository would act on the user's repository.
  */
 const LOCATIONS = ['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'GIT_OBJECT_DIRECTORY', 'GIT_COMMON_DIR'];

@@ -33,7 +33,7 @@ export const FEATURES = {
   rewordedTexts: 3,
   /** The state can hold short logs. */
   keptLogs: 4,
-  /** The response to the final report of an attempt tells its machine how long to keep the log. */
+  /** The response to the final report of an attempt states how long its machine keeps the log. */
   localLogRetention: 4,
   /** Members and workers resume a command in a running job instead of starting it again. */
   resumableExec: 4,
@@ -178,7 +178,7 @@ export const FEATURES = {
   lifetimeMargin: 4,
   /** A machine that lacks what its pool declares gets no job. */
   drainingOfLackingMachines: 4,
-  /** A worker with a limit of jobs is told how many more jobs it may run. */
+  /** A worker with a limit of jobs is notified of how many more jobs it may run. */
   jobsLeftAtWorkers: 4,
   /** A pool is refused if it has the address of a member with the wrong scheme. */
   memberSchemeCheck: 4,

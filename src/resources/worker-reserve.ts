@@ -4,7 +4,7 @@ import type { Resources } from './resources.ts';
 /** What a worker needs of its machine besides what it offers to jobs. */
 
 /**
- * The environment variable that tells a worker its disk limit, as a size. A machine that uses more is terminated, even
+ * The environment variable that holds a worker's disk limit, as a size. A machine that uses more is terminated, even
  * if its file system has space left.
  */
 export const DISK_LIMIT_VARIABLE = 'QUORATE_DISK_LIMIT';

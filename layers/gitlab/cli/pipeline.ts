@@ -112,7 +112,7 @@ export const pipeline: Action<typeof PIPELINE> = {
     const which = namesPipeline ? job : id;
     const run = await openRun(context, which, options);
     const jobs = name === undefined ? undefined : [name];
-    // The request is checked here first, because the node's refusal does not tell a wrong name from a wrong state.
+    // The request is checked here first, because the node's refusal is the same for a wrong name and a wrong state.
     const { decisions } = decideRetry(run, jobs ?? null, await readClusterLevel(run.client));
     // The retry resets failed manual jobs, such as a deployment, so that they wait to be played again. They are still
     // required to succeed, because the command would otherwise exit with 0.

@@ -85,7 +85,7 @@ export function httpRoutes(
     hostedHolder: (headers: IncomingHttpHeaders) => holderIn(core, headers),
     checkTokens: (headers: IncomingHttpHeaders) => checkTokens(core, headers),
   };
-  // These routes work without a quorum, so that a partitioned member can still tell a runner to stop its job before the
+  // These routes work without a quorum, so that a partitioned member can still ask a runner to stop its job before the
   // other members start that job again.
   const aboutJobs: readonly string[] = [report.path, log.path, files.path];
   return [

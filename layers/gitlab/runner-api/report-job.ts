@@ -148,7 +148,7 @@ function expectLease(core: CoreServices, { id }: LiveJob): void {
 }
 
 /**
- * Returns the headers that tell a runner the status of its job. With `canceling`, the runner kills the script and
+ * Returns the headers that report the status of a job to its runner. With `canceling`, the runner kills the script and
  * reports the end. With `canceled`, it kills everything and makes no further call, so the attempt is ended here. Older
  * runners know only `canceled`.
  */

@@ -25,7 +25,7 @@ import { RunStatus } from './run-status.ts';
 
 /** The number of failures that are shown with their output. Further failures get one line each. */
 const DETAILED_FAILURES = 30;
-/** After preparation has taken this long, the user is told how to watch it. */
+/** After preparation has taken this long, the user is shown how to watch it. */
 const LONG_STEP_MS = 60_000;
 const UPLOAD_WORDS = { read: 'reading files', sent: 'uploading' };
 const STARTING = 'starting workers and listing tests';

@@ -23,8 +23,8 @@ export interface RetentionDependencies extends Pick<EvictionDependencies, 'quota
 
 /**
  * Decides which blobs leave the bucket. A blob is first condemned, and dropped from the catalog `bucketGraceMs` later
- * if nothing has used or needed it meanwhile. So a client that was just told that the blob exists can still submit its
- * job, and a running backup can still read it.
+ * if nothing has used or needed it meanwhile. So a client that has just learned that the blob exists can still submit
+ * its job, and a running backup can still read it.
  */
 export class BucketRetention {
   readonly #dependencies: RetentionDependencies;

@@ -18,8 +18,8 @@ export class Observations {
   }
 
   /**
-   * Whether the changes should be written without delay. A check is urgent because clients are told that a damaged blob
-   * exists until the catalog records the damage.
+   * Whether the changes should be written without delay. A check is urgent because a damaged blob is reported to
+   * clients as present until the catalog records the damage.
    */
   get isUrgent(): boolean {
     return this.#hasChecks || this.#changes.size >= this.#limits.bucketObservations;

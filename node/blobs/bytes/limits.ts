@@ -126,7 +126,7 @@ export const BLOB_LIMITS = {
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
   /**
-   * For this long after a blob was lost, the file of any blob is checked before a client is told that the blob exists.
+   * For this long after a blob was lost, the file of any blob is checked before the blob is reported as present.
    */
   checkAfterLossMs: 10 * 60_000,
   /** The maximum number of damaged files that are kept for an operator to inspect. */

@@ -96,7 +96,7 @@ const SYNC_READS_MAX = 64;
  */
 export class BlobIndex {
   /**
-   * The id of the store. It changes when the index is recreated, which tells other members that blobs stored here may
+   * The id of the store. It changes when the index is recreated, which shows other members that blobs stored here may
    * be gone.
    */
   readonly storeId: string;

@@ -20,7 +20,7 @@ export interface ResultBlobsDependencies {
 
 /** What is done for a blob after the look-up has been answered. */
 interface FollowUp {
-  /** `reportUse` tells the other holders that the blob is in use. `fetch` gives this node a spare copy. */
+  /** `reportUse` notifies the other holders that the blob is in use. `fetch` gives this node a spare copy. */
   readonly kind: 'reportUse' | 'fetch';
   readonly digest: Digest;
   readonly project: string;

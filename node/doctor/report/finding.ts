@@ -67,7 +67,7 @@ export function repair(how: string, ...commands: SuggestedRepair['commands']): S
 }
 
 /**
- * Returns a repair that moves the data folder. It tells the operator to move existing data, because a start in an empty
+ * Returns a repair that moves the data folder. It asks the operator to move existing data, because a start in an empty
  * folder would create a new node, and with `--bootstrap` a new cluster.
  */
 export function moveDataRepair(place: string, start: string): SuggestedRepair {

@@ -15,7 +15,9 @@ export interface ClusterProtocols {
   readonly bulk: string;
   readonly bulkRequests: string;
   readonly join: string;
-  /** The protocol that tells a member from a copy of it with the same id. Members before 0.5 do not support it. */
+  /**
+   * The protocol that distinguishes a member from a copy of it with the same id. Members before 0.5 do not support it.
+   */
   readonly position: string;
   readonly kad: string;
   readonly capacityTopic: string;

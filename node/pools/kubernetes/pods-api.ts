@@ -71,7 +71,7 @@ export class PodsApi {
 }
 
 function classifyFailure(status: number, message: string): EngineError['kind'] {
-  // An exhausted quota has the same status and reason as missing rights, so only the message tells them apart.
+  // An exhausted quota has the same status and reason as missing rights, so only the message distinguishes them.
   if (status === 403 && message.includes('exceeded quota')) return 'shortage';
   // Status 409 counts as temporary, because concurrent requests can conflict while they update the usage of a quota.
   return status >= 500 || [408, 409, 429].includes(status) ? 'unreachable' : 'refused';

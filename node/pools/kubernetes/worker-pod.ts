@@ -135,7 +135,7 @@ function limitOf(container: unknown, resource: string): unknown {
 }
 
 /**
- * Returns the variable that tells the worker at which disk use its Pod is evicted. The worker cannot measure that,
+ * Returns the variable that holds the disk use at which the worker's Pod is evicted. The worker cannot measure that,
  * because an emptyDir shows the free space of its node.
  */
 function diskLimitOf({ options }: Context, limit: unknown): readonly Named[] {

@@ -20,7 +20,7 @@ const POSITION = answerCodec(logPositionSchema);
 const VERDICT = answerCodec(z.object({ copy: copyKindSchema.nullable() }));
 
 /**
- * Supplies what the network needs to tell members from their copies. A copy is a process that was started from a
+ * Supplies what the network needs to distinguish members from their copies. A copy is a process that was started from a
  * duplicate or an old image of a member's data folder.
  */
 export interface Witness {

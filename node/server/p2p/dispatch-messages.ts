@@ -151,7 +151,7 @@ export const DISPATCH = new MemberProtocol([
   /** Asks the leader to raise the level of the cluster. */
   defineCall('raiseLevel', noFields, z.null()),
   /**
-   * Tells a member to store `key` or, without one, to use the keys of this phase of a rotation. The leader sends it.
+   * Asks a member to store `key` or, without one, to use the keys of this phase of a rotation. The leader sends it.
    */
   defineCall(
     'updateKeys',
@@ -164,7 +164,7 @@ export const DISPATCH = new MemberProtocol([
   ),
   /** Asks any member for the digest of its state at a log index. */
   defineCall('getStateDigest', z.object({ index: count }), reportedDigest),
-  /** Tells a member that its digests at `index` differ from those of the majority. */
+  /** Notifies a member that its digests at `index` differ from those of the majority. */
   defineCall('reportWrongState', z.object({ index: count, majority: tableDigests }), z.null()),
 ]);
 

@@ -21,8 +21,8 @@ interface Series {
 }
 
 /**
- * Tracks machines that die while running their first jobs, to tell a broken pool from a job that kills its machines.
- * The count is not stored, so a new manager starts from zero.
+ * Tracks machines that die while running their first jobs, to distinguish a broken pool from a job that kills its
+ * machines. The count is not stored, so a new manager starts from zero.
  */
 export class Casualties {
   #series: Series | null = null;

@@ -241,7 +241,7 @@ export class Gateway {
         connection.close(new Fault('peerUnreachable', 'the member could not send the assignments'));
       },
     });
-    // Renew the lease now, because that tells the leader which member has the session.
+    // Renew the lease now, because the renewal shows the leader which member has the session.
     const known = replica.state.runners.get(id);
     if (known !== undefined) void this.#renew(session, known.incarnation);
     return { protocol: Math.min(hello.protocol, current), member: self, leaseMs: this.#leaseMs, now: now() };

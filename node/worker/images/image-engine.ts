@@ -39,7 +39,9 @@ export interface ImageEngine {
    * @param names the names in its record; the image may remain under other names
    */
   remove(id: string, names: readonly string[]): Promise<void>;
-  /** Returns a text that changes whenever the stored images may have changed, or null if the engine cannot tell. */
+  /**
+   * Returns a text that changes whenever the stored images may have changed, or null if the engine cannot detect that.
+   */
   version(): Promise<string | null>;
 }
 

@@ -147,7 +147,7 @@ async function defaultStorage(options: EngineOptions): Promise<string | null> {
 }
 
 /**
- * Reads the fields that podman does not report from the config in its storage. The fields are only used to tell the
+ * Reads the fields that podman does not report from the config in its storage. The fields are only used to show the
  * user what is ignored, so it is harmless if a storage with another layout yields none.
  */
 async function unreportedFields(roots: readonly string[], id: string): Promise<object> {

@@ -93,7 +93,7 @@ export interface AssignmentUpdate {
   readonly jobsLeft?: number;
 }
 
-/** Tells a worker its jobs. The changes that a call has caused arrive before its answer. */
+/** Notifies a worker of its jobs. The changes that a call has caused arrive before its answer. */
 export const assignments = defineNotification('assignments', fromMember<AssignmentUpdate>());
 
 const amount = count.max(AMOUNT_MAX);

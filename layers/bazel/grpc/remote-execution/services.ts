@@ -129,7 +129,7 @@ function subjectOfResource({ resourceName }: { readonly resourceName: string }):
   return log === null ? { kind: 'instance', name: readInstanceName(resourceName) } : { kind: 'job', id: log.job };
 }
 
-/** Returns the handler that tells clients which parts of the API this cluster supports. */
+/** Returns the handler that reports which parts of the API this cluster supports. */
 export function capabilitiesService(): GrpcHandlers<typeof Capabilities.method> {
   const priorities = { priorities: [{ minPriority: -LIMITS.priorityMax, maxPriority: LIMITS.priorityMax }] };
   return {

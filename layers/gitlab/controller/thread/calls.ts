@@ -51,7 +51,7 @@ export interface ThreadCalls {
   ping(): Promise<void>;
   /** Advances a pipeline until no job is due or running. */
   drive(access: PipelineAccess, driving: DriveTask, signal: AbortSignal): Promise<DriveProgress>;
-  /** Tells a task that a job has changed. If `job` is null, the pipeline's group has changed. */
+  /** Notifies a task that a job has changed. If `job` is null, the pipeline's group has changed. */
   changed(task: number, job: string | null, index: number): Promise<void>;
   listJobs(access: PipelineAccess, page: JobsPage): Promise<PipelineJobsView>;
   jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;

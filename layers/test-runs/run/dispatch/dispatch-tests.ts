@@ -64,7 +64,7 @@ export async function dispatchTests(
 }
 
 /**
- * Tells the user that filters and the quarantine do not apply to the single cases of a command that is not split.
+ * Notifies the user that filters and the quarantine do not apply to the single cases of a command that is not split.
  * @param what names the command in the notices
  */
 export function warnOfUnsplitCommand({ settings, onEvent }: DispatchContext, what: string): void {

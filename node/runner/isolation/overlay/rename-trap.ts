@@ -55,7 +55,7 @@ export async function openRenameTrap(folder: string): Promise<RenameTrap | strin
     server: calls.listen(folder, SOCKET_NAME),
   };
   const wake = (): void => void writeSync(data.wake, WAKE);
-  // The thread blocks in a system call and would keep the process from exiting, so it is woken and told to end.
+  // The thread blocks in a system call and would keep the process from exiting, so it is woken and asked to end.
   process.once('exit', () => {
     slot.close();
     wake();

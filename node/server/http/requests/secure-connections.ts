@@ -13,7 +13,7 @@ const HANDSHAKE = 0x16;
 /**
  * Makes an HTTP server accept HTTPS, and reloads the certificate when its files change. The same port still accepts
  * plain HTTP, so that local programs, above all jobs, need not trust the certificate. Remote clients that use plain
- * HTTP get an error that tells them to use HTTPS.
+ * HTTP get an error that asks them to use HTTPS.
  */
 export class SecureConnections {
   readonly #tls: TlsServer;

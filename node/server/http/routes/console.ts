@@ -35,7 +35,7 @@ const STATIC = {
 export const CONSOLE_REDIRECT_ROUTE: HttpRoute = {
   ...STATIC,
   path: '/',
-  // The location is relative, so that a browser keeps the path prefix of a proxy and is told that the console does not
+  // The location is relative, so that a browser keeps the path prefix of a proxy and shows that the console does not
   // work below a prefix.
   handle: async () => ({ kind: 'empty', status: 302, headers: { location: `.${ROOT}` } }),
 };

@@ -50,7 +50,7 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
 
 /**
  * Compares two listings of a folder. A process can set every time of a file except its ctime, so a file with the same
- * ctime is unchanged. For a file with another ctime only the contents can tell, since it may just have a new owner or
+ * ctime is unchanged. A file with another ctime must be compared by its contents, since it may just have a new owner or
  * link. The times of folders do not count, because they change whenever a tool writes a temporary file.
  * @returns the paths of the files and links that may have changed, or null if the folder has certainly changed
  */

@@ -53,7 +53,7 @@ export interface FileTransfers extends Pick<JobTreeStore, 'lendInputs' | 'takeBa
   putOwn(name: BlobName, bytes: Uint8Array): Promise<void>;
 }
 
-/** What the thread for files tells the main thread, which has the log. */
+/** The events that the thread for files reports to the main thread, which has the log. */
 export interface TransferEvents {
   /** Reports that downloads from the bucket have failed, and are paused. */
   bucketPaused(reason: string): void;

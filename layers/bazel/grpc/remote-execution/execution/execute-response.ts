@@ -60,8 +60,8 @@ export async function buildResponse(
 
 /**
  * Returns why an action with an image cannot be started for now, or null if it can or has not been tried twice. The
- * cluster keeps trying for about an hour, as for any job. The client is told earlier, because the name of the registry
- * may be wrong and the build would otherwise hang without a message.
+ * cluster keeps trying for about an hour, as for any job. The client is notified earlier, because the name of the
+ * registry may be wrong and the build would otherwise hang without a message.
  */
 export function whyCannotStart({ spec, waitsFor, attempts }: JobView): string | null {
   const last = attempts.at(-1);

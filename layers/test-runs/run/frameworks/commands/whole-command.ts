@@ -38,7 +38,7 @@ export interface WholeCommand {
   readonly folder: string;
 }
 
-/** Returns the notice that tells the user why a command is not divided. */
+/** Returns the notice that explains why a command is not divided. */
 export function notDividedNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
 }

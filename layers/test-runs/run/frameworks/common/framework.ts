@@ -185,8 +185,8 @@ export interface FolderPull {
 }
 
 /**
- * The text that a device sends instead of an archive if the folder does not exist. An empty answer could not be told
- * from a lost connection.
+ * The text that a device sends instead of an archive if the folder does not exist. An empty answer would look like a
+ * lost connection.
  */
 export const NO_FOLDER = 'QUORATE_NO_FOLDER';
 
