@@ -9,6 +9,7 @@ const { O_APPEND, O_CREAT, O_RDONLY, O_WRONLY } = constants;
 export function createNodeLauncher(): ProcessLauncher {
   return {
     name: 'node',
+    adoptsOrphans: false,
     launch(request, listener) {
       let child;
       try {

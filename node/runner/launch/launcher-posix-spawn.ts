@@ -96,6 +96,7 @@ export async function createPosixSpawnLauncher(options: { readonly orphans: Orph
 
   return {
     name: 'posixSpawn',
+    adoptsOrphans: orphans.areAdopted,
     launch(request, listener) {
       let spawned = spawn(request);
       // As with execvp, a script without an interpreter line is run by the shell.

@@ -69,6 +69,8 @@ export interface LaunchListener {
  */
 export interface ProcessLauncher {
   readonly name: 'posixSpawn' | 'node';
+  /** Whether the orphans of started processes become children of this process, and not of one of its ancestors. */
+  readonly adoptsOrphans: boolean;
   /**
    * Starts a process.
    * @returns the pid, which is also the process group id; null if the start fails and `failed` is called

@@ -10,12 +10,12 @@ import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 10;
 
-type Orphans = Pick<ProcessLauncher, 'leftBehind'>;
+type Orphans = Pick<ProcessLauncher, 'adoptsOrphans' | 'leftBehind'>;
 
 /**
  * Keeps track of processes on machines without control groups. It finds the processes of an attempt by their process
  * group. On Linux it also finds those that have left the group, as daemons do: they descend from the first process, or
- * are orphans that this process has adopted.
+ * are orphans that this process or one of its ancestors has adopted.
  */
 export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
   const firsts = new Set<unknown>();
@@ -99,11 +99,12 @@ class SearchedProcesses implements JobProcesses {
       pid === first ? !isReused : (session === first && !isReused) || belongsToFolder(pid, this.#folder);
     // Another thread may have started the first process, which the children of the main thread do not list then.
     const started = readProcessStat(first)?.parent === process.pid ? [first] : [];
+    const adopters = this.#orphans.adoptsOrphans ? [process.pid] : ownLineage();
     const found = new Map<number, ProcessStat>();
     const seen = new Set<number>();
-    // The search repeats, because this process may adopt further orphans while it reads its children.
+    // The search repeats, because further orphans may be adopted while the children are read.
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
-      const children = new Set([...started, ...childrenOf(process.pid)]);
+      const children = new Set([...started, ...adopters.flatMap((pid) => childrenOf(pid))]);
       const roots = [...children].filter((pid) => !seen.has(pid) && (pid === first || !this.#firsts.has(pid)));
       if (roots.length === 0) break;
       for (const pid of roots) {
@@ -114,6 +115,13 @@ class SearchedProcesses implements JobProcesses {
     }
     return { found, isReused };
   }
+}
+
+/** Returns the pids of this process and of all its ancestors. Linux hands an orphan to one of them. */
+function ownLineage(): readonly number[] {
+  const pids: number[] = [];
+  for (let pid = process.pid; pid > 0 && !pids.includes(pid); pid = readProcessStat(pid)?.parent ?? 0) pids.push(pid);
+  return pids;
 }
 
 function addWithDescendants(

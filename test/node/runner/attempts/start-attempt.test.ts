@@ -25,7 +25,13 @@ async function start(enclose: Enclose) {
   const started = startAttempt(
     {
       logger: silent,
-      launcher: { name: 'posixSpawn', launch: (_, to) => listeners.push(to), leftBehind: () => 'nothing', close() {} },
+      launcher: {
+        name: 'posixSpawn',
+        adoptsOrphans: true,
+        launch: (_, to) => listeners.push(to),
+        leftBehind: () => 'nothing',
+        close() {},
+      },
       enclosures: new Map([['process', enclose]]),
       makePipe: await chooseMakePipe(),
       processes: { create: () => PROCESSES },

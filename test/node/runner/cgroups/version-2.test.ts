@@ -156,7 +156,7 @@ test('limits without a controller are reported by the trial, and by each attempt
   const place = { ...whole, controllers: new Map([...whole.controllers].filter(([name]) => name !== 'memory')) };
   expect(tryLimits(files, whole)).toBeNull();
   expect(tryLimits(files, place)).toEqual(expect.stringMatching(/: memory \(no/));
-  const launcher = { leftBehind: () => 'nothing' as const };
+  const launcher = { adoptsOrphans: true, leftBehind: () => 'nothing' as const };
   function reasonWith(factory: JobProcessesFactory, limits: Partial<AttemptLimits>): string | null {
     const processes = factory.create({ limits: { ...USUAL_LIMITS, ...limits } }, { root: '/attempt' });
     processes.start(() => undefined);

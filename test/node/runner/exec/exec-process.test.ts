@@ -16,6 +16,7 @@ async function runningCommand() {
   const started = Promise.withResolvers<LaunchListener>();
   const launcher: ProcessLauncher = {
     name: 'node',
+    adoptsOrphans: false,
     launch(_, listener) {
       started.resolve(listener);
       return 2 ** 30;

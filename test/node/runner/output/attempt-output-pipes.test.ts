@@ -37,8 +37,9 @@ describe.each(['posixSpawn', 'node'] as const)('a job with secrets started by %s
     expect(node.output(key) === `${'x'.repeat(3_000_000)}***`).toBe(true);
   });
 
-  test('ends soon after its first process, and ends one that left its group and still has the output open', async () => {
-    const node = shared();
+  // Only root has control groups on every machine, so the search for processes is tested explicitly.
+  test.for(['groups', 'search'] as const)('ends a daemon that keeps its output open (%s)', async (processes) => {
+    const node = await connect({ processes, openOutputMs: 100 });
     const script =
       'setsid sh -c \'echo $$ > "$QUORATE_OUTPUTS/pid"; sleep 600\' & while [ ! -s "$QUORATE_OUTPUTS/pid" ]; do sleep 0.01; done; echo done';
     const key = node.start(sh(script), { secrets });

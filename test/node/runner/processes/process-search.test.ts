@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { searchProcesses } from '../../../../node/runner/processes/process-search.ts';
 
 test('a process that has the pid of an ended one is not killed with the job of that one', async () => {
-  const processes = searchProcesses({ launcher: { leftBehind: () => 'maybe' } });
+  const processes = searchProcesses({ launcher: { adoptsOrphans: true, leftBehind: () => 'maybe' } });
   const job = processes.create({}, { root: '/attempts/ended' });
   const other = spawn('cat', { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
   const pid = other.pid ?? 0;
