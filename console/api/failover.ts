@@ -36,8 +36,8 @@ export async function moveToOtherMember(others: SessionView['others']): Promise<
 }
 
 /**
- * Stores the key that `moveToOtherMember` has passed in the address. The key is accepted only from a page of another member,
- * because otherwise any link could log the user in as its author.
+ * Stores the key that `moveToOtherMember` has passed in the address. The key is accepted only from a page of another
+ * member, because otherwise any link could log the user in as its author.
  * @returns Whether the page has to be loaded again.
  */
 export async function acceptHandover(): Promise<boolean> {

@@ -143,8 +143,8 @@ function coreDuties(member: Foundation, services: Services, gateway: Duty): read
   return [
     { roleChanged: ({ role, term, leader }) => logger.info({ role, term, leader }, 'the role of this node changed') },
 
-    // Later duties may act on an entry at once. So these duties come first: they record the level in the data folder, and
-    // send the bucket and the needed blobs to the blob thread and the list of members to the network.
+    // Later duties may act on an entry at once. So these duties come first: they record the level in the data folder,
+    // and send the bucket and the needed blobs to the blob thread and the list of members to the network.
     new LevelWatch(member, { folder: member.folder, blobs: services.blobs, membership: services.membership }),
     services.bucketFeed,
     {

@@ -23,7 +23,9 @@ import { WorkerFiles } from './workers/worker-files.ts';
 import { WorkerLogs } from './workers/worker-logs.ts';
 import { WorkerPlaces } from './workers/worker-places.ts';
 
-/** Makes this member ready for workers. The gateway is a duty, and the routes serve their sessions, files and images. */
+/**
+ * Makes this member ready for workers. The gateway is a duty, and the routes serve their sessions, files and images.
+ */
 export function openGateway(
   member: Foundation,
   services: Services,

@@ -56,8 +56,8 @@ export interface JobLimits {
    */
   readonly priority?: number;
   /**
-   * The allowed isolations. The default is `DEFAULT_ALLOWED_ISOLATIONS`, because plain processes can reach the files of other jobs and
-   * the data of the node.
+   * The allowed isolations. The default is `DEFAULT_ALLOWED_ISOLATIONS`, because plain processes can reach the files of
+   * other jobs and the data of the node.
    */
   readonly isolation?: readonly ('process' | 'sandbox' | 'image')[];
   /** The allowed images, without tags. A name includes its registry, unless that is the cluster's own. Absent: all. */

@@ -304,7 +304,9 @@ export const LIMITS = {
   testGitContentBytes: 32 * 1024 * 1024,
   /** How long the copy of a project's dependencies or git history for test workers is kept without a run. */
   testDependenciesTtlMs: 7 * 24 * 60 * 60 * 1000,
-  /** Projects in each of the user's caches of dependencies and of git packs. Those used in the last hour always stay. */
+  /**
+   * Projects in each of the user's caches of dependencies and of git packs. Those used in the last hour always stay.
+   */
   testCachedProjects: 16,
   /** A Marathonfile, or a file with names of tests. */
   testFileBytes: 8 * 1024 * 1024,
@@ -408,7 +410,10 @@ export const LIMITS = {
   preemptions: 3,
   /** Lost runners that ran one job and did not return. Then the job ends as `lost`, because it may be the cause. */
   runnersLost: 4,
-  /** Started attempts of one job that planned ends stop. If the last was in a pool or at a deadline, the job is `lost`, unless `retry.lostMax` allows more. */
+  /**
+   * How many started attempts of one job may be stopped by planned ends. If the last one was in a pool or at a
+   * deadline, the job is `lost`, unless `retry.lostMax` allows more.
+   */
   plannedEnds: 4,
   /** Like `plannedEnds`, but for attempts that had not started yet. */
   plannedEndsUnstarted: 10,

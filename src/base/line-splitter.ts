@@ -11,8 +11,8 @@ export interface LineOptions {
 }
 
 /**
- * Splits UTF-8 into lines without their endings, in linear time. Chunks may be cut anywhere. Invalid bytes become U+FFFD,
- * and a leading byte-order mark is dropped.
+ * Splits UTF-8 into lines without their endings, in linear time. Chunks may be cut anywhere. Invalid bytes become
+ * U+FFFD, and a leading byte-order mark is dropped.
  */
 export class LineSplitter {
   readonly #options: LineOptions;

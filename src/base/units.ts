@@ -87,7 +87,8 @@ export function parseSize(size: string | number): number {
  * Writes `512M` as `512MB` and `1Gi` as `1GiB`, and returns other text unchanged.
  *
  * The state machine reads the sizes of job specs with `parseSize`, and replicas of release 0c4d90f know only the units
- * of `SIZE_UNITS`. So the short units are replaced before a spec enters the log, and `parseSize` must never accept them.
+ * of `SIZE_UNITS`. So the short units are replaced before a spec enters the log, and `parseSize` must never accept
+ * them.
  */
 export function expandSizeUnit(text: string): string {
   const match = text.length > MAX_TEXT_LENGTH ? null : SHORT_SIZE.exec(text);

@@ -137,8 +137,8 @@ export type EndedAttempt = AttemptBase &
     readonly startedAt: Timestamp | null;
     readonly endedAt: Timestamp;
     /**
-     * The attempt was lost together with its runner. The job itself may have caused the loss, unless the runner was removed
-     * from the cluster, or left it as planned (`leavingRunner`).
+     * The attempt was lost together with its runner. The job itself may have caused the loss, unless the runner was
+     * removed from the cluster, or left it as planned (`leavingRunner`).
      */
     readonly lostWith?: 'runner' | 'removedRunner' | 'leavingRunner';
     /** A restored backup lacked some or all of its `outputs`, so they no longer count against its project. */

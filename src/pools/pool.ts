@@ -133,7 +133,10 @@ export interface PoolUse {
   readonly pool: string;
   /** The project, or null for all projects for which `poolUseRecords` left no room. */
   readonly project: string | null;
-  /** The time of their attempts, each multiplied by the largest share that it requested of a resource of its machine. */
+  /**
+   * The total duration of the project's attempts. Each duration is multiplied by the largest share of any resource of
+   * its machine that the attempt requested.
+   */
   readonly machineMs: number;
 }
 

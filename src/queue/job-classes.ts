@@ -14,7 +14,9 @@ export interface JobClass {
   readonly jobs: SortedRun<QueuedJob>;
 }
 
-/** Queued jobs in order, grouped by class, so that the scheduler can skip a million jobs that fit nowhere in one step. */
+/**
+ * Queued jobs in order, grouped by class, so that the scheduler can skip a million jobs that fit nowhere in one step.
+ */
 export class JobClasses {
   readonly #byKey = new Map<string, JobClass>();
   readonly #byFirst = new SortedRun<JobClass>();

@@ -10,8 +10,8 @@ import { orderKey, priorityKey, SEQUENCES_PER_PRIORITY } from './order-key.ts';
 export type SharedClasses = Map<string, Pick<JobClass, 'demand' | 'constraints'> & { lanes: number }>;
 
 /**
- * The queued jobs of one project in one queue, in order: the highest priority first, then the oldest submission. Actions
- * are also listed by their build, so that `LaneOrder` can let builds take turns.
+ * The queued jobs of one project in one queue, in order: the highest priority first, then the oldest submission.
+ * Actions are also listed by their build, so that `LaneOrder` can let builds take turns.
  */
 export class Lane {
   readonly queue: string;

@@ -1,6 +1,9 @@
 import { Rejection } from '../base/errors.ts';
 
-/** One line of `constraints` in a spec, parsed: `os == linux`, `pool != spot`, `arch in (amd64, arm64)`, `zone not in (a)`. */
+/**
+ * One line of `constraints` in a spec, parsed: `os == linux`, `pool != spot`, `arch in (amd64, arm64)`,
+ * `zone not in (a)`.
+ */
 export interface Constraint {
   readonly label: string;
   readonly operator: 'in' | 'notIn';

@@ -10,7 +10,9 @@ import { CACHE_SPACE, type ContentName, IMAGE_SPACE, PIPELINE_SPACE, TEST_RUN_SP
 export const BLOB_KINDS = ['outputs', 'logs', 'buildCache'] as const;
 export type BlobKind = (typeof BLOB_KINDS)[number];
 
-/** Content of these kinds is useful only if it is complete, so its name is deleted before any of its blobs is evicted. */
+/**
+ * Content of these kinds is useful only if it is complete, so its name is deleted before any of its blobs is evicted.
+ */
 export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 

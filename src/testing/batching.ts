@@ -32,7 +32,10 @@ export interface Outlook {
  */
 export type Batching = <Item extends Candidate>(queue: readonly Item[], outlook: Outlook) => readonly Item[];
 
-/** The fraction of its share of the remaining work that a worker gets, when all durations are known and when none is. */
+/**
+ * A worker gets this fraction of its share of the remaining work: `known` if all durations are known, and `unknown` if
+ * none is.
+ */
 const FRACTION = { known: 0.8, unknown: 0.5 };
 /** Scales the length of a batch whose durations are unknown. The value was found with the simulator. */
 const BLIND_FACTOR = 2;

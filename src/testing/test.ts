@@ -81,7 +81,9 @@ export interface TestResult {
   readonly cases: readonly CaseResult[];
   /** The test is not meant for this type of device. The result counts only if no other type runs it. */
   readonly isUnsuited?: true;
-  /** The test has no result of its own, as after a crash of its device. The failure counts after `uncompletedRetries`. */
+  /**
+   * The test has no result of its own, as after a crash of its device. The failure counts after `uncompletedRetries`.
+   */
   readonly isUncompleted?: true;
   /** The name of the test has selected nothing. The result counts only if the test ran with `runsWithSuite`. */
   readonly needsSuite?: true;

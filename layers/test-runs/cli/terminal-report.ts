@@ -41,8 +41,8 @@ export interface TerminalOptions extends QuietOption {
 }
 
 /**
- * Prints the events of a test run: results on standard output, and progress and notices on standard error. With `--json`
- * it prints only the final report, which includes the warnings.
+ * Prints the events of a test run: results on standard output, and progress and notices on standard error. With
+ * `--json` it prints only the final report, which includes the warnings.
  */
 export class TerminalReport implements Disposable {
   readonly #context: ActionContext;

@@ -112,8 +112,8 @@ export class BucketObjects {
   }
 
   /**
-   * Returns whether the service enforces the range of a signed URL (`StorageTarget.enforcesRanges`). The result is also false
-   * if the service does not answer in time, and for a while after a failure.
+   * Returns whether the service enforces the range of a signed URL (`StorageTarget.enforcesRanges`). The result is also
+   * false if the service does not answer in time, and for a while after a failure.
    */
   async enforcesRanges(folder: ObjectFolder, id: string): Promise<boolean> {
     const { clock } = this.#dependencies;

@@ -52,8 +52,8 @@ const holderReport = z.object({
 export type HolderReport = z.output<typeof holderReport>;
 
 /**
- * Asks which blobs the receiver has. The answer has a `BlobHolding` for each name. Blobs that are present are pinned for
- * `keepMs`. If `sizes` lists a size for each name, the blobs of those sizes are marked as used instead.
+ * Asks which blobs the receiver has. The answer has a `BlobHolding` for each name. Blobs that are present are pinned
+ * for `keepMs`. If `sizes` lists a size for each name, the blobs of those sizes are marked as used instead.
  */
 const have = defineCall(
   'have',

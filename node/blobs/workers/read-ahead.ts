@@ -35,8 +35,8 @@ export class ReadAhead {
   }
 
   /**
-   * Chooses and reads blobs below the root, level by level and within `READ_AHEAD_LIMITS`. A folder that was sent before is
-   * skipped with everything below it.
+   * Chooses and reads blobs below the root, level by level and within `READ_AHEAD_LIMITS`. A folder that was sent
+   * before is skipped with everything below it.
    */
   async below(worker: string, root: BlobName, rootBytes: Uint8Array): Promise<readonly BlobAhead[]> {
     const salt = crc32(worker);

@@ -23,7 +23,9 @@ const MESSAGE_LENGTH = 2000;
 
 type Method<Input, Output> = DescMethod & { readonly input: Input; readonly output: Output };
 
-/** A running plugin. It is killed if a call exceeds `PLUGIN_CALL_MS`, and its `FleetingGroup` then starts a new process. */
+/**
+ * A running plugin. It is killed if a call exceeds `PLUGIN_CALL_MS`, and its `FleetingGroup` then starts a new process.
+ */
 export class Plugin {
   readonly process: PluginProcess;
   readonly #client: Client;

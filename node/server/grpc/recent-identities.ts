@@ -9,8 +9,8 @@ type Authenticate = GuardDependencies['authenticate'];
 export const IDENTITY_CACHE_MS = 100;
 
 /**
- * Caches the result of `authenticate` for up to `IDENTITY_CACHE_MS`. A build makes about ten calls for each action, and asking
- * the main thread is a large part of each call. Refusals are not cached, so only valid tokens use memory.
+ * Caches the result of `authenticate` for up to `IDENTITY_CACHE_MS`. A build makes about ten calls for each action, and
+ * asking the main thread is a large part of each call. Refusals are not cached, so only valid tokens use memory.
  * @param clock a monotonic clock in milliseconds
  */
 export function withRecentIdentities(authenticate: Authenticate, clock: () => number): Authenticate {

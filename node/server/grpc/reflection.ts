@@ -18,8 +18,8 @@ import type { ServerReflectionRequest as AlphaRequest } from './protocol/gen/grp
 type Request = ServerReflectionRequest | AlphaRequest;
 
 /**
- * Describes services to clients, so that tools need no .proto files. Versions v1 and v1alpha of the protocol differ only
- * in their name.
+ * Describes services to clients, so that tools need no .proto files. Versions v1 and v1alpha of the protocol differ
+ * only in their name.
  */
 export class Reflection {
   readonly #services: readonly DescService[];

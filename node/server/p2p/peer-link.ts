@@ -195,8 +195,8 @@ export class PeerLink {
     session.end(reason);
     session.connection.abort(reason);
     const { host, peer, bulk, logger, onState } = this.#dependencies;
-    // The bulk connections of the peer have failed too, or will. Their readers must not wait for that, and the next dial
-    // must not reuse one of them.
+    // The bulk connections of the peer have failed too, or will. Their readers must not wait for that, and the next
+    // dial must not reuse one of them.
     bulk.drop(peer, reason);
     for (const connection of host.getConnections(peer)) if (bulk.holds(connection)) connection.abort(reason);
     logger.debug({ peer: peer.toString(), reason: reason.message }, 'lost the session with a member');

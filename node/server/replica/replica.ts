@@ -206,8 +206,8 @@ export class Replica {
   }
 
   /**
-   * The position that this node reports to other members for `CopyCheck`. The applied index serves as `RaftPromises.index`,
-   * because a node applies only entries that are committed and on its own disk.
+   * The position that this node reports to other members for `CopyCheck`. The applied index serves as
+   * `RaftPromises.index`, because a node applies only entries that are committed and on its own disk.
    */
   get position(): RaftPosition {
     const { ballot, core } = this.#loop;

@@ -7,8 +7,8 @@ import type { TicketedBlob, SealedTree, TicketKind, UploadOwner } from '../../wo
 import { deriveKey, type IssuingKeys, keyAt, keysSince, perKey } from '../secrets/cluster-keys.ts';
 
 /**
- * Builds the `BlobReadRight.reason` strings. A reason names the part of a job's spec, such as its inputs or a cache, that
- * justifies reading a blob.
+ * Builds the `BlobReadRight.reason` strings. A reason names the part of a job's spec, such as its inputs or a cache,
+ * that justifies reading a blob.
  */
 export const READ_REASONS = {
   inputs: (root: string): string => `inputs ${root}`,
@@ -61,8 +61,8 @@ export class FileMacs {
   }
 
   /**
-   * Returns a ticket: a signed `BlobReadRight` that lets this worker read this blob. The ticket names the blob itself, because
-   * the tag or cache key that led to it may point elsewhere by the time of the read.
+   * Returns a ticket: a signed `BlobReadRight` that lets this worker read this blob. The ticket names the blob itself,
+   * because the tag or cache key that led to it may point elsewhere by the time of the read.
    */
   ticket(worker: NodeId, name: string, right: BlobReadRight): string {
     return this.#ticket(keyAt(this.#keys), worker, name, right);

@@ -105,8 +105,8 @@ class DockerRecords {
 }
 
 /**
- * Images as folders, for engines whose storage has no folders that could be mounted: docker keeps them in the storage of
- * containerd since version 29.
+ * Images as folders, for engines whose storage has no folders that could be mounted: docker keeps them in the storage
+ * of containerd since version 29.
  */
 export class UnpackedImages {
   readonly #call: ImageEngineCall;

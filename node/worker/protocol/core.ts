@@ -160,5 +160,7 @@ export const probe = defineCall('probe', noFields, noFields);
 /** Asks the cluster to assign no further jobs to this runner process. */
 export const stop = defineCall('stop', z.object({ incarnation }), noFields);
 
-/** Queues the worker's remaining jobs again, and removes its record and credential. The session ends after the answer. */
+/**
+ * Queues the worker's remaining jobs again, and removes its record and credential. The session ends after the answer.
+ */
 export const leave = defineCall('leave', noFields, noFields);

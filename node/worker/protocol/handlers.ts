@@ -22,8 +22,8 @@ type CallHandler<Peer, Request, Answer> = (
 type StreamHandler<Peer, Request> = (request: Request, stream: Duplex, peer: Peer) => void | Promise<void>;
 
 /**
- * What one side does with the messages of the other. One table serves all its connections. A `Rejection` or `Fault` that
- * a handler throws reaches the caller.
+ * The handlers of one side for the messages of the other. One table serves all its connections. A `Rejection` or
+ * `Fault` that a handler throws reaches the caller.
  */
 export class SessionHandlers<Peer> {
   readonly calls = new Map<string, CallHandler<Peer, unknown, unknown>>();

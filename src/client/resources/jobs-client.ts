@@ -150,7 +150,9 @@ export class JobsClient {
    * and gives the same answers.
    */
   submitAll(specs: readonly BatchJobSpec[], options?: BatchOptions): BatchAnswers & PromiseLike<BatchAnswers>;
-  /** Submits any number of jobs, even if nothing iterates. The answers come in order while jobs are still being sent. */
+  /**
+   * Submits any number of jobs, even if nothing iterates. The answers come in order while jobs are still being sent.
+   */
   submitAll(specs: AsyncIterable<BatchJobSpec>, options?: BatchOptions): BatchAnswers;
   submitAll(specs: readonly BatchJobSpec[] | AsyncIterable<BatchJobSpec>, options: BatchOptions = {}): BatchAnswers {
     const work = this.#startBatch(toLines(specs), options);

@@ -53,7 +53,9 @@ export async function openMapGroup(
   }
 }
 
-/** Creates the group of a map that no later start can continue, and whose jobs should therefore end with the program. */
+/**
+ * Creates the group of a map that no later start can continue, and whose jobs should therefore end with the program.
+ */
 export async function openLeasedMapGroup(
   { groups }: MapGroupDependencies,
   request: BodyOf<'POST /v1/groups'>,

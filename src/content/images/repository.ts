@@ -2,8 +2,8 @@ import { identifier } from '../../base/fields.ts';
 import { IMAGE_SPACE, type NameReference } from '../content-name.ts';
 
 /**
- * A repository of the cluster's registry. Its names in the replicated state are `PATH:TAG` and `PATH@DIGEST` for its tags
- * and manifests. Neither a path nor a tag contains `:` or `@`.
+ * A repository of the cluster's registry. Its names in the replicated state are `PATH:TAG` and `PATH@DIGEST` for its
+ * tags and manifests. Neither a path nor a tag contains `:` or `@`.
  */
 export interface ImageRepository {
   /** The name as clients write it. */

@@ -49,7 +49,9 @@ export interface FetchedRepository {
   readonly kind: 'repository';
   /** The URL, without credentials. */
   readonly url: string;
-  /** The user name, or null if no credentials are needed. The password is in the file variable `GIT_PASSWORD_VARIABLE`. */
+  /**
+   * The user name, or null if no credentials are needed. The password is in the file variable `GIT_PASSWORD_VARIABLE`.
+   */
   readonly user: string | null;
   readonly ref: string;
   readonly sha: string;

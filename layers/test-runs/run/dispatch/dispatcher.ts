@@ -42,7 +42,9 @@ interface OpenWorker {
   readonly onBatch: () => void;
 }
 
-/** Keeps a worker in each slot. Each worker sets itself up, lists the tests, and then runs batches until none is left. */
+/**
+ * Keeps a worker in each slot. Each worker sets itself up, lists the tests, and then runs batches until none is left.
+ */
 export class Dispatcher {
   readonly #dependencies: DispatcherDependencies;
   readonly #crew = new Crew(() => this.#policy.update());

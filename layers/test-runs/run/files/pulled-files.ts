@@ -41,8 +41,9 @@ const INCOMPLETE =
   'not pulled completely; check that the device has tar, that the app is debuggable, and that its files are readable';
 
 /**
- * Unpacks the folders that come from devices. A device chooses all names, kinds and sizes in an archive, so only regular
- * files are created, and no path can lead through a link. What goes wrong here is a notice, and never changes a verdict.
+ * Unpacks the folders that come from devices. A device chooses all names, kinds and sizes in an archive, so only
+ * regular files are created, and no path can lead through a link. A failure here is reported as a notice, and never
+ * changes a verdict.
  */
 export class PulledFiles {
   readonly #options: PulledFilesOptions;

@@ -28,7 +28,9 @@ const IGNORED_OPTIONS = {
     'deviceInitializationTimeoutMillis vendor.adbInitTimeoutMillis vendor.waitForDevicesTimeoutMillis vendor.timeoutConfiguration',
 };
 
-/** Options that mainly add files to the reports. Version 0.4.0 accepted any value, so an invalid one is only a warning. */
+/**
+ * Options that mainly add files to the reports. Version 0.4.0 accepted any value, so an invalid one is only a warning.
+ */
 const LENIENT_OPTIONS = [
   'isCodeCoverageEnabled',
   'screenRecordingPolicy',

@@ -7,9 +7,9 @@ import { frameworkMayUse } from './languages.ts';
 import { isVirtualEnvironment } from './python-environments.ts';
 
 /**
- * Poetry, Pipenv and PDM find their virtual environment by the path of the project. In a worker's copy they would create
- * an empty one, and start the machine's pytest. So the launcher is asked for its environment where that was installed,
- * and workers name it in VIRTUAL_ENV, which all three accept.
+ * Poetry, Pipenv and PDM find their virtual environment by the path of the project. In a worker's copy they would
+ * create an empty one, and start the machine's pytest. So the launcher is asked for its environment where that was
+ * installed, and workers name it in VIRTUAL_ENV, which all three accept.
  *
  * Hatch ignores that variable, and fills a new environment from its configuration. A framework that was installed by
  * hand is missing there, so the programs of the original environment precede those of the machine in PATH.

@@ -55,7 +55,9 @@ export interface ProjectFiles {
   readonly outside: readonly CopiedFolder[];
   /** The variables of workers on a cluster. */
   readonly env: Readonly<Record<string, string>>;
-  /** Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder. */
+  /**
+   * Shell commands that start each step, on any site. They point variables such as PATH into `$_work`, the work folder.
+   */
   readonly exports: string;
   /** Shell commands that follow `--prepare` on a cluster, and write the files that `exports` reads. */
   readonly afterPreparing: string;

@@ -98,8 +98,8 @@ export function timesScript(
     .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs ?? 0 }))
     .toSorted((a, b) => b.ms - a.ms);
   const words: string[] = [];
-  // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years earlier.
-  // `ctimeMs` shows a change even where all files have a fixed time, as in a job.
+  // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years
+  // earlier. `ctimeMs` shows a change even where all files have a fixed time, as in a job.
   const state = createHash('sha256')
     .update(newestFirst.map(({ path }) => path).join('\0'))
     .update(new Float64Array(newestFirst.map(({ ms }) => ms)))

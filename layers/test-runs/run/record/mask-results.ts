@@ -43,7 +43,9 @@ export function maskNames(one: CaseReport, secrets: Secrets): CaseReport {
   };
 }
 
-/** Masks texts and attributes after decoding them, so that no escape or encoding hides a secret. Comments are dropped. */
+/**
+ * Masks texts and attributes after decoding them, so that no escape or encoding hides a secret. Comments are dropped.
+ */
 export async function maskXml(content: AsyncIterable<Uint8Array>, texts: MaskedTexts): Promise<MaskedXml> {
   const decoded = new ObservedMask(texts);
   const raw = new ObservedMask(texts);

@@ -44,8 +44,8 @@ export type TestRunEvent =
   /** A job of the run does not start. Each reason is reported once. */
   | { readonly kind: 'waiting'; readonly notice: WaitNotice }
   /**
-   * Each pool runs all these tests. `workers` is the most that the run uses, in all pools together. A script is listed as
-   * one command, and each framework that it starts is listed later.
+   * Each pool runs all these tests. `workers` is the most that the run uses, in all pools together. A script is listed
+   * as one command, and each framework that it starts is listed later.
    */
   | {
       readonly kind: 'listed';

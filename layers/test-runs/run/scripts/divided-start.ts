@@ -19,7 +19,10 @@ import { type Label, labelled, withBothLabels } from './labels.ts';
 import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
-/** The raw data of coverage tools. These files are watched even if `isToolCachePath` holds, as a later step may read them. */
+/**
+ * The raw data of coverage tools. These files are watched even if `isToolCachePath` holds, as a later step may read
+ * them.
+ */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
 
 /**

@@ -45,7 +45,9 @@ const RETENTION = '1d';
 const END_MS = 300;
 const DEVICE_CHECK_MS = 2000;
 
-/** Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches. */
+/**
+ * Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches.
+ */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site<CopyWorkspace>> {
   const { suite, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
   const common = { ...templateOf(request), ...(await awaitedByField(client, request.env)) };

@@ -88,9 +88,9 @@ function parameters(place: 'path' | 'query' | 'header', schema: z.ZodType | unde
 }
 
 /**
- * Gives a number or list one type, because generators make a class of a union and do not send that as its value. The wider
- * types of released documents stay in `allOf`, for tools that compare documents. They restrict nothing, and generators
- * use the first member.
+ * Gives a number or list one type, because generators make a class of a union and do not send that as its value. The
+ * wider types of released documents stay in `allOf`, for tools that compare documents. They restrict nothing, and
+ * generators use the first member.
  */
 function parameterSchema(schema: PortableSchema): PortableSchema {
   const { type, format, items } = schema;

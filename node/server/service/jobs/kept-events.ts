@@ -3,8 +3,8 @@ import type { KeptEvent } from '../../../../src/api/views/to-event-view.ts';
 
 export const EVENTS_PER_BLOCK = 256;
 /**
- * A block is compressed once fewer than `EVENTS_PER_BLOCK` events were added in this time. Live readers are past the block
- * by then.
+ * A block is compressed once fewer than `EVENTS_PER_BLOCK` events were added in this time. Live readers are past the
+ * block by then.
  */
 export const PACK_AFTER_MS = 3_000;
 

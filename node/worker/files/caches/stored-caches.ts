@@ -162,8 +162,8 @@ export class StoredCaches {
     // The attribute list is written to a separate folder, because processes of the job may still control the work
     // folder.
     const outputs = attributes === null || attributes.size === 0 ? null : `${work}.attributes`;
-    // A link into the work folder of a sandbox becomes relative, so that it also works for plain processes. The script of
-    // a GitLab job moves its caches, so there only the absolute link leads to the right file.
+    // A link into the work folder of a sandbox becomes relative, so that it also works for plain processes. The script
+    // of a GitLab job moves its caches, so there only the absolute link leads to the right file.
     const hasRelativeLinks = job.spec.image === undefined && cache.keepTimes !== true;
     try {
       if (outputs !== null && attributes !== null) {

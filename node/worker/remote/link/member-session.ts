@@ -68,7 +68,10 @@ export class MemberSession {
     this.#options = options;
   }
 
-  /** Resolves with Rejection `unauthenticated` or `conflict`, Fault `peerUnreachable`, or the reason that `close` was given. */
+  /**
+   * Resolves with Rejection `unauthenticated` or `conflict`, Fault `peerUnreachable`, or the reason that `close` was
+   * given.
+   */
   get ended(): Promise<SessionFailure> {
     return this.#ended.promise;
   }

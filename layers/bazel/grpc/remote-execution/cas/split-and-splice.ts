@@ -104,7 +104,8 @@ export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGe
 }
 
 /**
- * Returns the length of the first chunk. The bytes must contain the rest of the blob, or at least `CDC_CHUNK_BYTES.max` of it.
+ * Returns the length of the first chunk. The bytes must contain the rest of the blob, or at least `CDC_CHUNK_BYTES.max`
+ * of it.
  */
 function firstChunkLength(bytes: Uint8Array): number {
   const end = Math.min(bytes.length, CDC_CHUNK_BYTES.max);

@@ -68,8 +68,8 @@ export async function outputFilesOf(
 }
 
 /**
- * Returns a function that finds an entry of a tree by a path in the form that `joinInInputRoot` returns. Each folder is read only
- * once, because it may contain thousands of outputs.
+ * Returns a function that finds an entry of a tree by a path in the form that `joinInInputRoot` returns. Each folder is
+ * read only once, because it may contain thousands of outputs.
  */
 function finderIn(store: CasStore, root: BlobName): (path: string) => Promise<Entry | undefined> {
   const folders = new Map<string, ReadonlyMap<string, Entry>>();

@@ -16,8 +16,8 @@ import type { TestPatterns } from '../../settings/settings.ts';
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  *
  * Each worker has a copy of the project as `--prepare` left it, at another path. Existing files in `node_modules` and
- * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep only
- * the order of their times. Without a cluster, all workers share the build folder.
+ * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep
+ * only the order of their times. Without a cluster, all workers share the build folder.
  */
 export interface TestStep {
   readonly script: string;

@@ -12,8 +12,8 @@ const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 export const GO_WORK_FOLDER_PATH = '/proc/self/fd/7';
 
 /**
- * A script that enters the project through `GO_WORK_FOLDER_PATH`, a path that on Linux is the same in all runs. The keys of Go's
- * cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
+ * A script that enters the project through `GO_WORK_FOLDER_PATH`, a path that on Linux is the same in all runs. The
+ * keys of Go's cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
  */
 const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d ${GO_WORK_FOLDER_PATH}/project ]; then
   cd "${GO_WORK_FOLDER_PATH}\${PWD#"$_work"}" && export PWD || exit
