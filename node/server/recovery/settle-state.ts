@@ -7,6 +7,7 @@ import {
   storedBy,
   type ProjectStoredBytes,
 } from '../../../src/projects/stored-bytes.ts';
+import { isLive } from '../../../src/state/index.ts';
 import {
   ChangeSet,
   contentOf,
@@ -100,7 +101,7 @@ async function settleAttempts(store: StateStore, lost: LostContent) {
     return isKept;
   };
   const settleJob = async (job: Job): Promise<void> => {
-    if ('current' in job) await keepsLog(job, job.current);
+    if (isLive(job)) await keepsLog(job, job.current);
     const past: EndedAttempt[] = [];
     for (const attempt of job.past) past.push(await settle(job, attempt));
     if (past.some((attempt, at) => attempt !== job.past[at])) {

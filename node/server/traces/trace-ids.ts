@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Job } from '../../../src/jobs/job.ts';
 import { parseTraceparent, type SpanContext } from '../../../src/jobs/traceparent.ts';
+import { isLive } from '../../../src/state/index.ts';
 import type { Sampler } from './trace-settings.ts';
 
 /** The span of a job itself. */
@@ -43,7 +44,7 @@ export class TraceIds {
   /** Returns the span in which the program of a job runs now, or that of the job itself if it has no attempt. */
   within(job: Job): SpanContext {
     const context = this.ofJob(job);
-    return 'current' in job ? { ...context, spanId: partSpanId(job, job.current.attempt, 'running') } : context;
+    return isLive(job) ? { ...context, spanId: partSpanId(job, job.current.attempt, 'running') } : context;
   }
 
   rootOf(subject: string): SpanContext {

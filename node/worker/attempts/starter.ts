@@ -48,7 +48,7 @@ export interface StarterOptions extends AssignmentSettings {
 type PreparedParts = Pick<Assignment, 'inputs' | 'keptInputs' | 'images' | 'commandLine'>;
 
 /** The result for an attempt that needs no preparation of this kind. */
-const NOTHING = { kind: 'ready' } as const;
+const NOTHING = { kind: 'unneeded' } as const;
 
 /**
  * Passes attempts with their secrets to the runner process. If an attempt needs inputs, an image or the command line,
@@ -101,17 +101,17 @@ export class Starter {
     ]);
     const isWanted = this.#isWanted(job);
     const failure = [inputs, pulled].find((prepared) => prepared.kind === 'failed');
-    if (isWanted && inputs.kind === 'ready' && pulled.kind === 'ready') {
+    if (isWanted && allowsStart(inputs) && allowsStart(pulled)) {
       const prepared: PreparedParts = {
-        ...('folder' in inputs && { inputs: inputs.folder }),
-        ...('keptInputs' in inputs && { keptInputs: inputs.keptInputs }),
-        ...('images' in pulled && { images: { ...pulled.images, ...(helper !== null && { helper }) } }),
+        ...(inputs.kind === 'ready' && { inputs: inputs.folder }),
+        ...(inputs.kind === 'ready' && inputs.keptInputs !== undefined && { keptInputs: inputs.keptInputs }),
+        ...(pulled.kind === 'ready' && { images: { ...pulled.images, ...(helper !== null && { helper }) } }),
         ...(installed !== null && { commandLine: installed }),
       };
       // The isolation is not chosen again, because the files were prepared for the isolation chosen earlier.
       return this.#handOver(job, prepared, isolation);
     }
-    if ('folder' in inputs) await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job))]);
+    if (inputs.kind === 'ready') await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job))]);
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
   }
 
@@ -127,7 +127,7 @@ export class Starter {
     if (isolation === 'image') {
       // The overlay is used only if the job runs as the container's root, which maps to the user of this process. Any
       // other user would need a chown of every file.
-      const isOwnerRight = pulling.then((pulled) => 'images' in pulled && runsAsRoot(spec, pulled.images.job));
+      const isOwnerRight = pulling.then((pulled) => pulled.kind === 'ready' && runsAsRoot(spec, pulled.images.job));
       return { owner: null, isOwnerRight };
     }
     try {
@@ -249,4 +249,8 @@ function isRoot(user: string | null): boolean {
     // The user is invalid, so the result does not matter: the runner process refuses the job with the reason.
     return true;
   }
+}
+
+function allowsStart({ kind }: PreparedInputs | PreparedImages | typeof NOTHING): boolean {
+  return kind === 'ready' || kind === 'unneeded';
 }

@@ -4,6 +4,7 @@ import type { Timestamp } from '../../base/time.ts';
 import { largeSpecSchema } from '../../jobs/check-spec.ts';
 import {
   type EndedAttempt,
+  isFinal,
   type Job,
   JOB_STATES,
   type LiveAttempt,
@@ -117,10 +118,10 @@ export function toJobView(job: Job): JobView {
     queue: job.plan.queue,
     submittedBy: job.submittedBy,
     submittedAt: toTime(job.submittedAt),
-    finalAt: 'finalAt' in job ? toTime(job.finalAt) : null,
+    finalAt: isFinal(job) ? toTime(job.finalAt) : null,
     exitCode: last?.exitCode ?? null,
     signal: last?.signal ?? null,
-    reason: 'finalAt' in job ? job.reason : null,
+    reason: isFinal(job) ? job.reason : null,
     attempts,
     parent: job.plan.parent,
     ...(job.plan.awaitedBy !== undefined && { awaitedBy: job.plan.awaitedBy }),

@@ -1,5 +1,5 @@
 import type { Timestamp } from '../../base/time.ts';
-import type { Job, JobState } from '../../jobs/job.ts';
+import { isFinal, type Job, type JobState } from '../../jobs/job.ts';
 import type { ChangeEvent } from '../../state/index.ts';
 import type { EventKind, EventView, JobEventView, LayerEventKind } from './event-view.ts';
 import { toGroupView } from './group-view.ts';
@@ -147,6 +147,6 @@ function toJobEvent(job: Job, before: JobState | null): JobEventView {
     runner: (live ?? last)?.runner ?? null,
     exitCode: ended?.exitCode ?? null,
     signal: ended?.signal ?? null,
-    reason: 'finalAt' in job ? job.reason : (ended?.reason ?? null),
+    reason: isFinal(job) ? job.reason : (ended?.reason ?? null),
   };
 }

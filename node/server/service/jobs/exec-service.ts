@@ -15,6 +15,7 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
+import { isLive } from '../../../../src/state/index.ts';
 import type { ExecRole, Terminal } from '../../../runner/index.ts';
 import { EXEC, type ExecHere, type ProcessChannel, processChannel } from '../../../worker/index.ts';
 import type { Member } from '../../member/member.ts';
@@ -120,7 +121,7 @@ export class ExecService {
    * still has the last output and the exit.
    */
   #resumedAttempt(job: Job): Pick<LiveAttempt, 'attempt' | 'runner'> {
-    if ('current' in job) return job.current;
+    if (isLive(job)) return job.current;
     const last = job.past.at(-1);
     const runner = last && this.#member.replica.state.runners.get(last.runner);
     if (last && runner && runner.state !== 'lost' && runner.stopped === undefined) return last;
@@ -163,7 +164,7 @@ async function expectDescendant(jobs: Pick<JobStore, 'find'>, own: JobId, descen
 }
 
 function currentAttempt(job: Job): LiveAttempt {
-  if ('current' in job) return job.current;
+  if (isLive(job)) return job.current;
   if (isFinal(job)) throw new Rejection('alreadyFinal', `the job has already ended (${job.state})`);
   throw new Rejection('wrongState', `the job has not started yet: it is ${job.state}`);
 }

@@ -1,4 +1,5 @@
 import { Counter, Histogram, type Registry } from 'prom-client';
+import { isFinal } from '../../../../src/jobs/job.ts';
 import { type ChangeEvent, type ClusterState, countsByState } from '../../../../src/state/index.ts';
 import { queuedByQueue } from '../../../../src/state/member.ts';
 import { collectedMetrics } from '../../observability/collected-metrics.ts';
@@ -64,7 +65,7 @@ export class JobMetrics {
       if (job.state === 'assigned' && job.past.length === 0 && before !== 'assigned') {
         this.#queueSeconds.observe((job.current.assignedAt - job.submittedAt) / 1000);
       }
-      if ('finalAt' in job) {
+      if (isFinal(job)) {
         this.#finished.inc({ state: job.state });
         this.#totalSeconds.observe((job.finalAt - job.submittedAt) / 1000);
       }

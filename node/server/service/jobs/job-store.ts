@@ -7,7 +7,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { copiedLogKey, logKey, type LogLocationRecord } from '../../../../src/state/member.ts';
-import type { ClusterState } from '../../../../src/state/index.ts';
+import { type ClusterState, isLive } from '../../../../src/state/index.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { SearchCandidate } from '../../storage/ports.ts';
 
@@ -151,7 +151,7 @@ function matches(job: Job, { filter, projects }: ListQuery): boolean {
     (filter.awaitedBy === undefined || job.plan.awaitedBy === filter.awaitedBy) &&
     (filter.schedule === undefined || job.schedule?.name === filter.schedule) &&
     (filter.runner === undefined ||
-      endsId(('current' in job ? job.current : job.past.at(-1))?.runner ?? '', filter.runner)) &&
+      endsId((isLive(job) ? job.current : job.past.at(-1))?.runner ?? '', filter.runner)) &&
     (filter.name === undefined || job.spec.name === filter.name) &&
     Object.entries(filter.label ?? {}).every(([name, value]) => job.spec.labels?.[name] === value)
   );

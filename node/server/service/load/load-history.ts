@@ -2,7 +2,7 @@ import { allowsIn, type Rights } from '../../../../src/access/grants.ts';
 import { laneLoads, type LoadHistoryView } from '../../../../src/api/views/load-view.ts';
 import { seesPool } from '../../../../src/api/views/pool-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { FinalState } from '../../../../src/jobs/job.ts';
+import { type FinalState, isFinal } from '../../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../../src/state/index.ts';
 import type { Member } from '../../member/member.ts';
 import { addFigures, DAY_MS, type LoadFiles, type LoadMinute, MINUTE_MS, noFigures } from './load-files.ts';
@@ -68,7 +68,7 @@ export class LoadHistory {
   /** Counts the jobs that end, because the state has no such counts by project. */
   changed(events: readonly ChangeEvent[]): void {
     for (const event of events) {
-      if (event.kind !== 'job' || !('finalAt' in event.job) || event.job.finalAt < this.#countsFrom) continue;
+      if (event.kind !== 'job' || !isFinal(event.job) || event.job.finalAt < this.#countsFrom) continue;
       const { plan, state } = event.job;
       addTo(this.#open ?? this.#current(), plan.project, NO_FAILURES.has(state) ? ENDED : FAILED);
     }

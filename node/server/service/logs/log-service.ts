@@ -3,6 +3,7 @@ import type { LogEvent, LogReadPosition } from '../../../../src/api/views/views.
 import { assert, Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { type EndedAttempt, isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
+import { isLive } from '../../../../src/state/index.ts';
 import type { BlobStore } from '../../../blobs/index.ts';
 import type { OutputStream } from '../../../platform/attempts/output-times.ts';
 import type { LogOffsets, LogPiece, LogReader } from '../../../runner/index.ts';
@@ -180,11 +181,11 @@ function expectNotLost(attempt: Attempt): void {
 }
 
 function lastAttempt(job: Job): Attempt | undefined {
-  return 'current' in job ? job.current : job.past.at(-1);
+  return isLive(job) ? job.current : job.past.at(-1);
 }
 
 function findAttempt(job: Job, number: number): Attempt | null {
-  if ('current' in job && job.current.attempt === number) return job.current;
+  if (isLive(job) && job.current.attempt === number) return job.current;
   return job.past.find((attempt) => attempt.attempt === number) ?? null;
 }
 

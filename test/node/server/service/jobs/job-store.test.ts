@@ -119,8 +119,8 @@ describe('JobStore', () => {
     const here = { runner: 'here' };
     const there = { runner: 'there' };
     const store = storeOf([
-      on(4, { past: [there], current: here }),
-      on(3, { past: [here], current: there }),
+      on(4, { state: 'running', past: [there], current: here }),
+      on(3, { state: 'running', past: [here], current: there }),
       on(2, { past: [there, here] }),
       on(1, {}),
     ]);
