@@ -21,11 +21,12 @@ const POM = `<project>
     <systemPropertyVariables><database>db\${surefire.forkNumber}</database></systemPropertyVariables>
   </configuration></plugin></plugins></build>
 </project>`;
-/** A Gradle build that uses the libraries that Maven has downloaded. */
 const BUILD_GRADLE = `plugins { id 'java' }
-dependencies { testImplementation fileTree(${JSON.stringify(REPOSITORY)}) {
-  include 'org/junit/**/*11.4.jar', 'org/opentest4j/**/1.3.0/*.jar', 'org/apiguardian/**/*.jar'
-} }
+repositories { mavenCentral() }
+dependencies {
+  testImplementation 'org.junit.jupiter:junit-jupiter:5.11.4'
+  testRuntimeOnly 'org.junit.platform:junit-platform-launcher:1.11.4'
+}
 test { useJUnitPlatform() }`;
 
 function classOf(folder: string, name: string, body: string): Readonly<Record<string, string>> {
