@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
 import { stripVTControlCharacters } from 'node:util';
-import type { Command } from 'commander';
+import type { Argument, Command } from 'commander';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kindOfFlag, kindOfOperand } from '../../../node/cli/commands/program/id-words.ts';
@@ -35,6 +35,10 @@ const PLACES: Readonly<Record<ObjectKind, readonly [Role, list: string, area: st
 };
 const SLOT = '{}';
 
+function sampleFor(operand: Argument): string {
+  return operand.name().includes('PORT') ? '8080' : 'x';
+}
+
 /** Each operand and flag that takes an id, in a command line that is otherwise complete. */
 function* usesOf(command: Command, path: readonly string[]): Generator<[ObjectKind | undefined, string[]]> {
   for (const child of command.commands) yield* usesOf(child, [...path, child.name()]);
@@ -45,11 +49,11 @@ function* usesOf(command: Command, path: readonly string[]): Generator<[ObjectKi
   if (id)
     yield [
       kindOfOperand(id),
-      [...words, ...operands.flatMap((one) => (one === id ? SLOT : needed.includes(one) ? 'x' : []))],
+      [...words, ...operands.flatMap((one) => (one === id ? SLOT : needed.includes(one) ? sampleFor(one) : []))],
     ];
   for (const flag of command.options) {
     const kind = kindOfFlag(flag);
-    if (kind) yield [kind, [...words, flag.long ?? '', SLOT, ...needed.map(() => 'x')]];
+    if (kind) yield [kind, [...words, flag.long ?? '', SLOT, ...needed.map(sampleFor)]];
   }
 }
 
