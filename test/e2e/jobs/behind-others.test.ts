@@ -1,5 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
+import { LONG_LEASE } from '../../support/nodes/cluster.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -10,7 +11,7 @@ const LONG_EVERY = 40;
 const KILLS_AT = [30, 100, 170];
 
 describe('short jobs that are placed before there is room for them', () => {
-  const cluster = useCluster({ size: 1, flags: ['--cpu', String(PROCESSORS)] });
+  const cluster = useCluster({ size: 1, flags: ['--cpu', String(PROCESSORS), ...LONG_LEASE] });
 
   it('run once each and never exceed the capacity, although the node is killed repeatedly', async () => {
     const node = cluster().node(0);
@@ -33,7 +34,7 @@ describe('short jobs that are placed before there is room for them', () => {
     for (const id of ids) {
       const job = await node.api.waitFinal(id);
       expect(job.state).toBe('succeeded');
-      expect(job.attempts).toHaveLength(1);
+      expect(job.attempts, JSON.stringify(job.attempts)).toHaveLength(1);
     }
     expect((await linesOf(`${folder}/begun`)).toSorted()).toEqual(ids.toSorted());
     expect(await linesOf(`${folder}/tooMany`)).toEqual([]);
