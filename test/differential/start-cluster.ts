@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { describeNeed, isMet } from '../support/needs/requirements.ts';
-import { TOOLS, TOOLS_PATH } from '../support/needs/tools-folder.ts';
+import { PYTHON, TOOLS, TOOLS_PATH } from '../support/needs/tools-folder.ts';
 import { LONG_LEASE, TestCluster } from '../support/nodes/cluster.ts';
 
 /** These have Node.js and the frameworks, and a sandbox would hide them. */
@@ -21,7 +21,8 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   const rust = rustupPrograms();
   // Jobs inherit the PATH of their node.
   process.env['PATH'] = [...TOOLS_PATH, ...rust, process.env['PATH']].join(delimiter);
-  const shown = [...FRAMEWORK_FOLDERS, ...rust.map(dirname)].flatMap((folder) => ['--sandbox-path', folder]);
+  const folders = [...FRAMEWORK_FOLDERS, ...rust.map(dirname), ...hiddenPython()];
+  const shown = folders.flatMap((folder) => ['--sandbox-path', folder]);
   const cluster = await TestCluster.start({ size: 1, flags: [...LONG_LEASE, '--cpu', String(PROCESSORS), ...shown] });
   await cluster.settled();
   await cluster.untilOffered('sandbox');
@@ -33,4 +34,10 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
 function rustupPrograms(): readonly string[] {
   const { status, stdout } = spawnSync('rustup', ['which', 'cargo'], { encoding: 'utf8' });
   return status === 0 ? [dirname(stdout.trim())] : [];
+}
+
+/** The installation of Python that tox and nox run on, unless it is the system's, which every sandbox sees. */
+function hiddenPython(): readonly string[] {
+  const { status, stdout } = spawnSync(PYTHON, ['-c', 'import sys; print(sys.base_prefix)'], { encoding: 'utf8' });
+  return status === 0 && !stdout.startsWith('/usr') ? [stdout.trim()] : [];
 }
