@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFile, rename, rm } from 'node:fs/promises';
+import { glob, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
+import { THIS_BOOT } from '../../../node/platform/this-boot.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import { LAST_RELEASE } from '../../releases/releases.ts';
 import { expectStatus, type NodeApi } from '../../support/nodes/node-api.ts';
@@ -69,8 +70,17 @@ async function startOnRecordedData(stoppedAt: number): Promise<NodeProcess> {
   await rename(join(folder.path, 'one'), node.dataDir);
   // The file names the ports and processes of the recording.
   await rm(join(node.dataDir, 'node.json'), { force: true });
+  await moveOutcomesToThisBoot(node.dataDir);
   await node.start('dev', ANY_PORTS);
   return node;
+}
+
+/** An unreported success from another boot counts as lost, and the recording was made during another boot. */
+async function moveOutcomesToThisBoot(dataDir: string): Promise<void> {
+  for await (const path of glob(join(dataDir, 'runner/attempts/*/outcome'))) {
+    const outcome = JSON.parse(await readFile(path, 'utf8')) as object;
+    await writeFile(path, JSON.stringify({ ...outcome, boot: THIS_BOOT, checksum: undefined }));
+  }
 }
 
 /** Downloads are recorded by their hash. Responses may have additional fields. */

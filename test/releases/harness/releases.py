@@ -15,6 +15,7 @@ from .report import Json
 RELEASES = Path(__file__).resolve().parents[1]
 ROOT = RELEASES.parents[1]
 NODE = str(ROOT / "node_modules/.bin/node")
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 # The tests name a bundle of the program, which starts several times as fast as the sources.
 PROGRAM = os.environ.get("PROGRAM_UNDER_TEST") or str(ROOT / "scripts/quorate")
 
@@ -48,6 +49,19 @@ class Release:
         with tarfile.open(self.folder / archive) as files:
             files.extraction_filter = getattr(tarfile, "tar_filter", None)
             files.extractall(destination)
+
+    def unpack_data(self, destination: Path) -> None:
+        """Unpacks the data folders as if they were written since this machine booted.
+
+        An unreported success from another boot would count as lost.
+        """
+        self.unpack("data.tar.gz", destination)
+        for path in destination.glob("*/runner/attempts/*/outcome"):
+            outcome = json.loads(path.read_text())
+            if "boot" in outcome:
+                outcome["boot"] = BOOT_ID.read_text().strip()
+                outcome.pop("checksum", None)
+                path.write_text(json.dumps(outcome))
 
     def unpack_program(self, destination: Path) -> str:
         """Returns the command that starts the program of the release."""
