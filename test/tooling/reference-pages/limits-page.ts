@@ -4,14 +4,16 @@ import { limitAtLevel } from '../../../src/state/tables/limit-of.ts';
 import { SHARING } from '../shared-limits/sharing.ts';
 import { codeList, markdownTable } from './markdown-table.ts';
 
+const DOCUMENTED_FIELD = /^ {2}\/\*\*((?:(?!\*\/)[^])+)\*\/\n {2}(\w+):/gm;
+
 /** @param source the text of src/base/limits.ts, whose comments are the descriptions */
 export function limitsPage(source: string): string {
   const comments = new Map(
-    [...source.matchAll(/^ {2}\/\*\* (.+) \*\/\n {2}(\w+):/gm)].map(([, text, name]) => [name, text]),
+    [...source.matchAll(DOCUMENTED_FIELD)].map(([, text = '', name]) => [name, text.replaceAll('\n   *', '').trim()]),
   );
   const rows = Object.entries(LIMITS).map(([name, value]) => {
     const description = comments.get(name);
-    if (description === undefined) throw new Error(`src/base/limits.ts has no comment of one line above ${name}`);
+    if (description === undefined) throw new Error(`src/base/limits.ts has no comment above ${name}`);
     return [`\`${name}\``, describeValue(name, value), description];
   });
   return `# Limits
