@@ -95,8 +95,12 @@ class SearchedProcesses implements JobProcesses {
     const childrenOf = openProcessTree();
     // Once the first process has ended, its pid may be reused, but only after its whole session has ended too.
     const isReused = this.#hasFirstEnded && readLiveProcess(first) !== null;
-    const isOwn = (pid: number, { session }: ProcessStat): boolean =>
-      pid === first ? !isReused : (session === first && !isReused) || belongsToFolder(pid, this.#folder);
+    const isOwn = (pid: number, { session, parent }: ProcessStat): boolean => {
+      if (pid === first) return !isReused;
+      if (session === first && !isReused) return true;
+      // Our ancestors have other children too, such as the shell of an operator who looks into the job's folder.
+      return parent === process.pid ? belongsToFolder(pid, this.#folder) : hasJobEnvironment(pid, this.#folder);
+    };
     // Another thread may have started the first process, which the children of the main thread do not list then.
     const started = readProcessStat(first)?.parent === process.pid ? [first] : [];
     const adopters = this.#orphans.adoptsOrphans ? [process.pid] : ownLineage();
@@ -189,14 +193,19 @@ function childrenFile(pid: number, thread: number | string): string {
  * @param folder the folder of one attempt, or the folder of all attempts
  */
 export function belongsToFolder(pid: number, folder: string): boolean {
-  const mark = `QUORATE_OUTPUTS=${folder}/`;
   try {
     if (readlinkSync(`/proc/${pid}/cwd`).startsWith(`${folder}/`)) return true;
     // The environment may be unreadable, because the users of a container are other users to the machine.
-    const environment = readTextOrEmpty(`/proc/${pid}/environ`, 'latin1');
-    return environment.startsWith(mark) || environment.includes(`\0${mark}`) || isInContainer(pid, folder);
+    return hasJobEnvironment(pid, folder) || isInContainer(pid, folder);
   } catch {
     // A process that has ended, or that this user may not examine, cannot be attributed to a job.
     return false;
   }
+}
+
+/** Returns whether a process has inherited the environment of a job in this folder. */
+function hasJobEnvironment(pid: number, folder: string): boolean {
+  const mark = `QUORATE_OUTPUTS=${folder}/`;
+  const environment = readTextOrEmpty(`/proc/${pid}/environ`, 'latin1');
+  return environment.startsWith(mark) || environment.includes(`\0${mark}`);
 }
