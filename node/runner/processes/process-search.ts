@@ -9,13 +9,15 @@ import { allPidsIfReadable, type ProcessStat, readProcessStat } from './process-
 
 /** Processes may fork while they are killed, so the search is repeated. */
 const ROUNDS_MAX = 10;
+const INIT_PID = 1;
 
 type Orphans = Pick<ProcessLauncher, 'adoptsOrphans' | 'leftBehind'>;
 
 /**
  * Keeps track of processes on machines without control groups. It finds the processes of an attempt by their process
  * group. On Linux it also finds those that have left the group, as daemons do: they descend from the first process, or
- * are orphans that this process or one of its ancestors has adopted.
+ * are orphans that this process has adopted. If the launcher cannot adopt orphans, a daemon is found only while it has
+ * the job's environment.
  */
 export function searchProcesses({ launcher }: { readonly launcher: Orphans }): JobProcessesFactory {
   const firsts = new Set<unknown>();
@@ -98,12 +100,13 @@ class SearchedProcesses implements JobProcesses {
     const isOwn = (pid: number, { session, parent }: ProcessStat): boolean => {
       if (pid === first) return !isReused;
       if (session === first && !isReused) return true;
-      // Our ancestors have other children too, such as the shell of an operator who looks into the job's folder.
+      // The working directory counts only for children of this process. Those of other adopters may be unrelated, such
+      // as the shell of an operator who looks into the job's folder.
       return parent === process.pid ? belongsToFolder(pid, this.#folder) : hasJobEnvironment(pid, this.#folder);
     };
     // Another thread may have started the first process, which the children of the main thread do not list then.
     const started = readProcessStat(first)?.parent === process.pid ? [first] : [];
-    const adopters = this.#orphans.adoptsOrphans ? [process.pid] : ownLineage();
+    const adopters = this.#orphans.adoptsOrphans ? [process.pid] : possibleAdopters();
     const found = new Map<number, ProcessStat>();
     const seen = new Set<number>();
     // The search repeats, because further orphans may be adopted while the children are read.
@@ -121,11 +124,14 @@ class SearchedProcesses implements JobProcesses {
   }
 }
 
-/** Returns the pids of this process and of all its ancestors. Linux hands an orphan to one of them. */
-function ownLineage(): readonly number[] {
-  const pids: number[] = [];
-  for (let pid = process.pid; pid > 0 && !pids.includes(pid); pid = readProcessStat(pid)?.parent ?? 0) pids.push(pid);
-  return pids;
+/**
+ * Returns the pids to which Linux may hand an orphan: those of this process, its ancestors, and the init process.
+ * The init process is not an ancestor if the pid namespace was entered from outside, as with `docker exec`.
+ */
+function possibleAdopters(): readonly number[] {
+  const pids = new Set([INIT_PID]);
+  for (let pid = process.pid; pid > 0 && !pids.has(pid); pid = readProcessStat(pid)?.parent ?? 0) pids.add(pid);
+  return [...pids];
 }
 
 function addWithDescendants(
@@ -169,7 +175,7 @@ function listedChildren(pid: number): readonly number[] {
       readFileSync(childrenFile(pid, thread), 'latin1').split(' ').filter(Boolean).map(Number),
     );
   } catch {
-    // The process has ended, and this process has adopted its children.
+    // The process or one of its threads has ended, and its children have a new parent.
     return [];
   }
 }
@@ -195,7 +201,7 @@ function childrenFile(pid: number, thread: number | string): string {
 export function belongsToFolder(pid: number, folder: string): boolean {
   try {
     if (readlinkSync(`/proc/${pid}/cwd`).startsWith(`${folder}/`)) return true;
-    // The environment may be unreadable, because the users of a container are other users to the machine.
+    // A container's processes run as other users, whose environment may be unreadable, so they are checked separately.
     return hasJobEnvironment(pid, folder) || isInContainer(pid, folder);
   } catch {
     // A process that has ended, or that this user may not examine, cannot be attributed to a job.

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
@@ -22,7 +22,8 @@ test.runIf(process.platform === 'linux')(
   async () => {
     const folder = await makeTempFolder('attempt');
     onTestFinished(() => folder.remove());
-    const work = join(folder.path, 'work');
+    const root = realpathSync(folder.path);
+    const work = join(root, 'work');
     mkdirSync(work);
     function startOrphan(env: Record<string, string>): number {
       const options = { cwd: work, env: { PATH: process.env['PATH'], ...env }, encoding: 'utf8' } as const;
@@ -30,10 +31,10 @@ test.runIf(process.platform === 'linux')(
       onTestFinished(() => void process.kill(pid, 'SIGKILL'));
       return pid;
     }
-    const daemon = startOrphan({ QUORATE_OUTPUTS: join(folder.path, 'outputs') });
+    const daemon = startOrphan({ QUORATE_OUTPUTS: join(root, 'outputs') });
     startOrphan({});
     const processes = searchProcesses({ launcher: { adoptsOrphans: false, leftBehind: () => 'maybe' } });
-    const job = processes.create({}, { root: folder.path });
+    const job = processes.create({}, { root });
     // While the daemon is in `exec`, its environment reads as empty.
     await expect.poll(() => job.list?.(2 ** 30)).toEqual([daemon]);
   },
