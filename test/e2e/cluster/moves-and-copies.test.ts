@@ -162,7 +162,7 @@ describe('the data folder of a member', () => {
     await runJob(node.name);
   });
 
-  it('is refused when it was restored from an old image, also by members that were restarted since', async () => {
+  it('is refused when it was restored from an old image, also by a member that was restarted since', async () => {
     const node = cluster().node(2);
     const { nodeId } = await node.requireFile();
     const image = join(cluster().folder, 'image');
@@ -174,11 +174,15 @@ describe('the data folder of a member', () => {
     await rename(image, node.dataDir);
     const others = cluster().nodes.slice(0, 2);
     await Promise.all(others.map((other) => other.stop()));
-    await Promise.all(others.map((other) => cluster().restart(other)));
+    // Only the former leader is sure to know a later state than the image's. The other member might accept the node and
+    // bring it up to date, so it starts afterwards.
+    await cluster().node(0).launch('up', []);
 
     await node.launch('up', []);
     expect((await node.ended()).code, node.logTail()).toBe(4);
     expect(node.logTail()).toMatch(/old copy.*quorate rejoin/);
+    await cluster().restart(cluster().node(1));
+    await cluster().node(0).ready();
     expect(await warnings('memberCopied')).toContain(nodeId);
 
     await rejoin(node);
