@@ -121,14 +121,8 @@ describe('the overlap of a schedule', () => {
     await waitUntil('a third job', async () => ((await jobsOf('long')).length >= 4 ? true : null));
     expectStatus(await anyNode().http.send('DELETE', '/v1/schedules/long', {}), 204);
     const jobs = (await jobsOf('long')).toSorted((a, b) => dueOf(a) - dueOf(b));
-    const ends = await Promise.all(
-      jobs.map(({ id }) =>
-        anyNode()
-          .cancel(id)
-          .catch(() => anyNode().job(id)),
-      ),
-    );
-    const finals = await Promise.all(ends.map(({ id }) => anyNode().waitFinal(id)));
+    await Promise.all(jobs.map(({ id }) => anyNode().cancelUnlessEnded(id)));
+    const finals = await Promise.all(jobs.map(({ id }) => anyNode().waitFinal(id)));
     expect(new Set(finals.map(({ state }) => state))).toEqual(new Set(['cancelled']));
     for (const [i, next] of finals.slice(1).entries()) {
       expect(Date.parse(next.submittedAt)).toBeGreaterThanOrEqual(Date.parse(finals[i]?.finalAt ?? ''));

@@ -6,6 +6,7 @@ import type {
   CreatedToken,
   JobView,
   Page,
+  Problem,
   Readiness,
   RunnerView,
 } from '../../../src/api/views/views.ts';
@@ -49,6 +50,13 @@ export class NodeApi {
 
   async cancel(id: string): Promise<JobView> {
     return expectStatus(await this.http.post(`/v1/jobs/${id}/cancel`, {}), 200, 202).json<JobView>();
+  }
+
+  /** Cancels a job that may end at any moment, such as one from a list, or one that is already being cancelled. */
+  async cancelUnlessEnded(id: string): Promise<void> {
+    const answer = await this.http.post(`/v1/jobs/${id}/cancel`, {});
+    const hasEnded = answer.status === 409 && answer.json<Problem>().code === 'alreadyFinal';
+    if (!hasEnded) expectStatus(answer, 200, 202);
   }
 
   async logs(id: string, query = ''): Promise<string> {

@@ -68,6 +68,7 @@ export function useSharedCluster({ size }: { readonly size: 1 | 3 }): () => Test
 /** Cancels the jobs that are left, which would otherwise take processors from the jobs of the next test file. */
 async function cancelUnfinishedJobs(cluster: TestCluster): Promise<void> {
   const client = await cluster.client(...cluster.nodes);
+  const { api } = cluster.node(0);
   for (const state of ['waiting', 'queued', 'assigned', 'running'] as const)
-    for await (const { id } of client.jobs.all({ state })) await client.jobs.cancel(id);
+    for await (const { id } of client.jobs.all({ state })) await api.cancelUnlessEnded(id);
 }
