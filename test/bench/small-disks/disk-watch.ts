@@ -1,6 +1,7 @@
-import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
+import { listFilesInUse } from '../../support/files-in-use.ts';
 import type { TestCluster } from '../../support/nodes/cluster.ts';
 import { sum } from '../support/statistics.ts';
 
@@ -45,7 +46,6 @@ function sizeOf(folder: string): number {
 
 /** Files may disappear while they are counted. */
 function countBytes(folder: string): number {
-  const names = existsSync(folder) ? readdirSync(folder, { recursive: true, encoding: 'utf8' }) : [];
-  const files = names.map((name) => lstatSync(join(folder, name), { throwIfNoEntry: false }));
-  return sum(files.map((stats) => (stats?.isFile() === true ? stats.size : 0)));
+  const files = existsSync(folder) ? listFilesInUse(folder) : [];
+  return sum(files.map((path) => lstatSync(path, { throwIfNoEntry: false })?.size ?? 0));
 }

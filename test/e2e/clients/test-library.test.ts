@@ -17,7 +17,7 @@ const cluster = useSharedCluster({ size: 1 });
 let folder: string;
 
 beforeAll(async () => {
-  folder = join(cluster().folder, 'program');
+  folder = join(cluster().folder, 'test-library-program');
   const { unpacked } = packClient();
   const installed = join(folder, 'node_modules/quorate');
   for (const file of CLIENT_FILES) await cp(join(unpacked, file), join(installed, 'dist', file));

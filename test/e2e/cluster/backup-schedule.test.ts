@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FolderTarget } from '../../../node/backups/targets/folder-target.ts';
@@ -10,6 +10,7 @@ import { BUCKET, type S3Server, startS3Server } from '../../support/backups/s3-s
 import { itIsATarget, keysIn, SMALLEST_PART } from '../../support/backups/target-contract.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { digestOf } from '../../support/digest-of.ts';
+import { listFilesInUse } from '../../support/files-in-use.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { STEADY_LEADER } from '../../support/nodes/cluster.ts';
 import { expectStatus } from '../../support/nodes/node-api.ts';
@@ -97,8 +98,7 @@ describe('backups in S3', needs('s3'), () => {
     expect((await leader.api.cluster()).backups?.lastSuccess).toMatchObject({ scope: 'full', target, id: second.id });
     expect((await quorate(['cluster', 'status'])).stdout).toMatch(/last backup .* to s3:.*\nfailed backup .*403/);
 
-    const entries = await readdir(leader.dataDir, { recursive: true, withFileTypes: true });
-    const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
+    const files = listFilesInUse(leader.dataDir);
     const stored = Buffer.concat(await Promise.all(files.map((file) => readFile(file).catch(() => Buffer.alloc(0)))));
     const texts = [target, PASSPHRASE, (await s3).env.AWS_SECRET_ACCESS_KEY];
     expect(texts.filter((text) => stored.includes(text))).toEqual([target]);

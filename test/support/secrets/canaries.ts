@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect } from 'vitest';
+import { listFilesInUse } from '../files-in-use.ts';
 
 /** Longer values are searched for by their beginning and their end, so that a part of one is found too. */
 const PART_LENGTH = 20;
@@ -47,9 +47,8 @@ export class Canaries {
   }
 
   async seeFiles(folder: string): Promise<void> {
-    for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-      const path = join(entry.parentPath, entry.name);
-      if (!entry.isFile() || HOLDS_SECRETS.test(path) || LARGE_AND_CONSTANT.test(path)) continue;
+    for (const path of listFilesInUse(folder)) {
+      if (HOLDS_SECRETS.test(path) || LARGE_AND_CONSTANT.test(path)) continue;
       // A running node replaces and removes files.
       this.see(path, await readFile(path).catch(() => ''));
     }
