@@ -70,7 +70,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: quorate:0.5.0
+          image: quorate:0.6.0
           command: [tini, --, sh, -c]
           # Only quorate-0 creates a cluster, and only while there is no join token. If there is a token, a pod that has
           # lost its volume joins as a new member. It also contacts the first three pods, because the node that made the

@@ -17,6 +17,7 @@ const LEVELS: readonly ClusterLevel[] = [
   { level: 3, version: '0.3.0' },
   { level: 4, version: '0.4.0' },
   { level: 5, version: '0.5.0' },
+  { level: 6, version: '0.6.0' },
 ];
 
 interface ClusterLevel {

@@ -21,6 +21,7 @@ describe('the level of a version', () => {
     ['0.3.0', 3],
     ['0.4.0', 4],
     ['0.5.0', 5],
+    ['0.6.0', 6],
     ['0.10.0', LATEST_LEVEL],
     ['12.0', LATEST_LEVEL],
     ['unknown', 1],
