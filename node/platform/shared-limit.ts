@@ -11,6 +11,7 @@ const COUNTED = {
   logFollowers: 'requests that follow logs',
   eventFollowers: 'requests that follow events',
   auditFollowers: 'requests that follow the audit log',
+  groupKeepAlives: 'requests that keep leases alive',
   blobUploads: 'unfinished uploads',
   archiveEntries: 'entries of archives in progress',
   mirrorFetches: 'fetches from other registries in progress',

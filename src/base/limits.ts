@@ -168,6 +168,8 @@ export const LIMITS = {
   groupLeaseMaxMs: 24 * 60 * 60 * 1000,
   /** The time that a new leader adds to the lease of each group, so that its owner can reconnect. */
   groupLeaseGraceMs: 15_000,
+  /** The longest pause between the renewals of a `keep-alive` request, so that proxies do not close it as idle. */
+  groupKeepAliveMs: 15_000,
   /** Schedules of the cluster. */
   schedules: 10_000,
   /** A cron expression. */
@@ -571,6 +573,8 @@ export const LIMITS = {
   eventFollowers: 1024,
   /** Requests that follow the audit log at one node. */
   auditFollowers: 64,
+  /** Requests that keep the lease of a group alive at one node. */
+  groupKeepAlives: 1024,
   /** The stdout or stderr of one attempt. Output above it is discarded, and the attempt reports the truncation. */
   logBytes: 1024 * 1024 * 1024,
   /** Attempts of one machine that run, or whose end the cluster has not recorded yet. */

@@ -39,6 +39,8 @@ export interface GroupCancellation {
   readonly through?: number;
 }
 
+const RENEWALS_PER_LEASE = 4;
+
 /**
  * The lease that a group's owner must renew. The time of the last renewal is not in the state: only the leader knows
  * it.
@@ -123,6 +125,11 @@ export function expiryOfGroup(group: Group): Timestamp | null {
 export function cancelGroup(group: Group, by: string, through: number, now: Moment): Group {
   const { at, by: first } = group.cancelled ?? { at: now.at, by };
   return closeGroup({ ...endLease(group, 'released'), cancelled: { at, by: first, through }, index: now.index }, now);
+}
+
+/** Returns the pause between two renewals. If one hangs at a node, there is time for two more before the expiry. */
+export function renewalIntervalMs({ durationMs }: GroupLease): number {
+  return Math.ceil(durationMs / RENEWALS_PER_LEASE);
 }
 
 /** Returns the duration of the group's lease, or null unless the group has a lease that must be renewed. */

@@ -16,6 +16,7 @@ import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
 import { historyListRoutes } from './routes/history-lists.ts';
 import { groupRoutes, jobRoutes } from './routes/jobs.ts';
+import { keepAliveRoutes } from './routes/keep-alive.ts';
 import { logRoutes } from './routes/logs.ts';
 import { nameRoutes } from './routes/names.ts';
 import { outputRoutes } from './routes/outputs.ts';
@@ -60,6 +61,7 @@ function handledRoutes(dependencies: TableDependencies): readonly HttpRoute[] {
     ...jobRoutes(core),
     ...batchRoutes(dependencies),
     ...groupRoutes(core),
+    ...keepAliveRoutes(core),
     ...historyListRoutes(core),
     ...logRoutes(core, followers.logs),
     ...execRoutes(core),

@@ -20,7 +20,7 @@ import {
   searchField,
   waitQuery,
 } from '../fields/fields.ts';
-import { groupView, toGroupView } from '../views/group-view.ts';
+import { groupLeaseView, groupView, toGroupView } from '../views/group-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 import { submission } from './jobs.ts';
 
@@ -156,6 +156,22 @@ export const renewGroup = endpoint({
   params: groupParams,
   responses: {
     200: { description: 'The group. Its lease starts again, unless it was already released.', schema: groupView },
+  },
+});
+
+export const keepGroupAlive = endpoint({
+  method: 'POST',
+  path: '/v1/groups/:id/keep-alive',
+  scope: 'jobs:write',
+  own: 'group',
+  summary: 'Keep renewing the lease of a group for as long as this connection stays open',
+  params: groupParams,
+  responses: {
+    200: {
+      description: 'One line after each renewal. The response ends when the lease is no longer held.',
+      mediaType: 'application/x-ndjson',
+      schema: groupLeaseView,
+    },
   },
 });
 

@@ -29,7 +29,7 @@ import { FakeBlobs } from '../../node/server/http/fake-blobs.ts';
 import { FakeCore } from '../../node/server/http/fake-core.ts';
 import { linesOf, readReply, responseTo, serve, type Served } from '../../node/server/http/serving.ts';
 import { tempFolder } from '../../node/server/storage/temp-folder.ts';
-import { bearer, jobId, submit } from '../../src/builders.ts';
+import { bearer, groupId, jobId, submit } from '../../src/builders.ts';
 import { testMember } from '../../support/test-member.ts';
 import { type Contest, LIMIT, refusalOf } from './contest.ts';
 import { Teams } from './state-contests.ts';
@@ -94,6 +94,14 @@ function endless(enter: () => Promise<void>): () => AsyncGenerator<never, void> 
     await enter();
     yield* [];
   };
+}
+
+async function groupKeepAlives(): Promise<Contest> {
+  const served = await serve();
+  const trap = new Trap();
+  served.core.groups.renew = () => trap.enter() as Promise<never>;
+  const path = `/v1/groups/${groupId(1)}/keep-alive`;
+  return { take: (project) => trap.race(() => refusalIn(open(served, project, 'POST', path).end())) };
 }
 
 /** Every job can send them with its own token. */
@@ -276,6 +284,7 @@ export const NODE_CONTESTS = {
     heldRequests(`/v1/jobs/${jobId(1)}/logs?follow=true`, (core, enter) => {
       core.logs.read = async () => endless(enter)();
     }),
+  groupKeepAlives,
   hostedRequests,
   workerTransfers,
   batchesInFlight,

@@ -174,6 +174,7 @@ describe('the description of the API', () => {
       'POST /v1/groups/{id}/cancel',
       'POST /v1/groups/{id}/close',
       'POST /v1/groups/{id}/jobs',
+      'POST /v1/groups/{id}/keep-alive',
       'POST /v1/groups/{id}/renew',
       'POST /v1/identity-tokens',
       'POST /v1/jobs',
