@@ -41,6 +41,9 @@ export interface GroupCancellation {
 
 const RENEWALS_PER_LEASE = 4;
 
+/** What cancels a group whose lease has expired. Clients recognise it in the `reason` of a job, so it must not change. */
+export const LEASE_EXPIRY = "the expiry of the group's lease";
+
 /**
  * The lease that a group's owner must renew. The time of the last renewal is not in the state: only the leader knows
  * it.

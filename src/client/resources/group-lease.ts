@@ -1,18 +1,19 @@
 import type { GroupView } from '../../api/views/views.ts';
 import { sleepOrAbort } from '../../async/sleep.ts';
+import { renewalIntervalMs } from '../../jobs/group.ts';
 import type { BodyOf, Calls } from '../http/calls.ts';
 import { ApiError } from '../http/client-error.ts';
 
 type GroupRequest = BodyOf<'POST /v1/groups'>;
 
 /**
- * The lease of a group if the program does not choose one. The lease is long, because a program cannot renew it while
- * the program is suspended or blocks its thread.
+ * The lease of a group if the program does not choose one. The lease is long, because nothing renews it while the
+ * program's machine is suspended.
  */
 const DEFAULT_LEASE = '5m';
-/** If one renewal hangs at a node, this frequency leaves time for two more tries before the lease expires. */
-const RENEWALS_PER_LEASE = 4;
 const RETRY_MS = 1000;
+/** The pause before a `keep-alive` request is opened again. The ordinary renewals keep the lease meanwhile. */
+const RECONNECT_MS = 2000;
 
 /** Creates a group with the default lease, or without a lease in a cluster that is too old for one. */
 export async function createWithDefaultLease(
@@ -30,7 +31,7 @@ export async function createWithDefaultLease(
 /** Implements `GroupsClient.keepLease`. */
 export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: AbortSignal): Promise<void> {
   if (lease === undefined) return;
-  const intervalMs = Math.ceil(lease.durationMs / RENEWALS_PER_LEASE);
+  const intervalMs = renewalIntervalMs(lease);
   // The first renewal is immediate, because the group may be from an earlier start of the program.
   while (!stop.aborted) {
     const { url } = calls.transport.address;
@@ -47,6 +48,34 @@ export async function keepLease(calls: Calls, { id, lease }: GroupView, stop: Ab
       if (timeout.aborted) calls.transport.leave(url);
       await sleepOrAbort(RETRY_MS, { signal: stop });
     }
+  }
+}
+
+/** Implements `GroupsClient.keepAlive`. */
+export async function keepAlive(calls: Calls, group: GroupView, stop: AbortSignal): Promise<void> {
+  const done = new AbortController();
+  // A browser opens only six connections to a host, so one more for each group could keep other requests waiting.
+  const isBrowser = 'navigator' in globalThis && !('process' in globalThis);
+  if (group.lease !== undefined && !isBrowser) void holdConnection(calls, group.id, done.signal);
+  try {
+    await keepLease(calls, group, stop);
+  } finally {
+    done.abort();
+  }
+}
+
+/** Keeps a `keep-alive` request open until the signal aborts or a node refuses it. It never rejects. */
+async function holdConnection(calls: Calls, id: string, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      const request = { params: { id }, repeat: 'always', signal } as const;
+      // The lines are read only to notice the end of the connection.
+      for await (const _ of await calls.bytes('POST /v1/groups/:id/keep-alive', request));
+    } catch (error) {
+      // Either the node is too old to know the route, or the ordinary renewals report the same refusal.
+      if (isRefusal(error)) return;
+    }
+    await sleepOrAbort(RECONNECT_MS, { signal });
   }
 }
 

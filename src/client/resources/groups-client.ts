@@ -4,7 +4,7 @@ import type { BodyOf, CallOptions, Calls, QueryOf, WaitOptions } from '../http/c
 import { randomKey } from '../http/portable.ts';
 import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
-import { keepLease } from './group-lease.ts';
+import { keepAlive, keepLease } from './group-lease.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
 import { mapJobs, type MapOptions, ownMapOptions } from './map-jobs.ts';
 import type { MappedJob } from './mapping.ts';
@@ -81,6 +81,15 @@ export class GroupsClient {
   keepLease(group: GroupView, { signal = new AbortController().signal, ...others }: CallOptions = {}): Promise<void> {
     refuseUnknownOptions(others);
     return keepLease(this.#calls, group, signal);
+  }
+
+  /**
+   * Works like `keepLease`, and also keeps the lease while this program is stopped or blocks its thread. That needs a
+   * node of 0.6 or newer, and does not work in browsers.
+   */
+  keepAlive(group: GroupView, { signal = new AbortController().signal, ...others }: CallOptions = {}): Promise<void> {
+    refuseUnknownOptions(others);
+    return keepAlive(this.#calls, group, signal);
   }
 
   /**

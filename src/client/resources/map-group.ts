@@ -7,7 +7,7 @@ import type { EndedJob } from './mapping.ts';
 export interface MapGroupDependencies {
   readonly groups: {
     create(request: BodyOf<'POST /v1/groups'>, options: SubmitOptions): Promise<GroupView>;
-    wait(id: string, options: CallOptions): Promise<unknown>;
+    wait(id: string, options: CallOptions): Promise<GroupView>;
   };
   readonly jobs: JobsClient;
 }
@@ -26,6 +26,8 @@ export interface InterruptedGroup extends KeyedGroup {
 
 export interface MapGroup extends KeyedGroup {
   readonly interrupted: readonly InterruptedGroup[];
+  /** If the default lease expires, the map continues in a new group. The expiry of a chosen lease ends the map. */
+  readonly leaseKind: 'default' | 'chosen';
 }
 
 /**
@@ -41,7 +43,7 @@ export async function openMapGroup(
   const interrupted: InterruptedGroup[] = [];
   for (let key = firstKey; ;) {
     const group = await groups.create(request, { idempotencyKey: key, ...call });
-    if (!wasInterrupted(group)) return { group, key, interrupted };
+    if (!wasInterrupted(group)) return { group, key, interrupted, leaseKind: 'chosen' };
     // An item must not run again while its earlier job is still stopping.
     await groups.wait(group.id, call);
     const results = new Map<string, EndedJob>();
@@ -63,7 +65,7 @@ export async function openLeasedMapGroup(
   call: CallOptions,
 ): Promise<MapGroup> {
   const group = await createWithDefaultLease((body) => groups.create(body, { idempotencyKey: key, ...call }), request);
-  return { group, key, interrupted: [] };
+  return { group, key, interrupted: [], leaseKind: 'default' };
 }
 
 export async function* endedJobsOf(jobs: JobsClient, group: string, call: CallOptions): AsyncGenerator<EndedJob, void> {
@@ -78,7 +80,11 @@ export async function* endedJobsOf(jobs: JobsClient, group: string, call: CallOp
 /**
  * Returns whether a group was cancelled before its map was complete. A cancellation by `failFast` completes the map.
  */
-function wasInterrupted({ cancelledBy, failFast, counts }: GroupView): boolean {
-  const hasFailed = counts.failed + counts.timedOut + counts.lost + counts.expired > 0;
-  return cancelledBy !== null && !(failFast && hasFailed);
+function wasInterrupted(group: GroupView): boolean {
+  return group.cancelledBy !== null && !hasFailedFast(group);
+}
+
+/** Returns whether the group has `failFast` and a job that failed. */
+export function hasFailedFast({ failFast, counts }: GroupView): boolean {
+  return failFast && counts.failed + counts.timedOut + counts.lost + counts.expired > 0;
 }

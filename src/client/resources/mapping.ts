@@ -29,11 +29,13 @@ export interface MappingOptions {
   readonly order: 'finished' | 'items';
 }
 
-/** An item with its position, and the spec of its job as a line of a batch. */
+/** An item with its position, and the spec of its job as a line of a batch, still without the group. */
 export interface MapLine<Item> {
   readonly item: Item;
   readonly index: number;
   readonly line: string;
+  /** The item's job in an earlier group, which the expiry of the lease has cancelled. */
+  readonly cancelled?: EndedJob;
 }
 
 /**
@@ -52,6 +54,7 @@ export class Mapping<Item> {
   #yielded = 0;
   #state: 'reading' | 'submitting' | 'submitted' | 'stopped' = 'reading';
   #failure: { readonly error: unknown } | null = null;
+  #finalFailure: { readonly error: unknown } | null = null;
   readonly #changed = new ConditionVariable();
 
   constructor(options: MappingOptions) {
@@ -60,6 +63,16 @@ export class Mapping<Item> {
 
   get isClosed(): boolean {
     return this.#state !== 'reading';
+  }
+
+  /** Whether no line will be submitted any more. */
+  get isSubmitted(): boolean {
+    return this.#state === 'submitted' || this.#state === 'stopped';
+  }
+
+  /** The lines whose jobs are not known to have ended, by the ids of these jobs. */
+  get running(): ReadonlyMap<string, MapLine<Item>> {
+    return this.#running;
   }
 
   /** Queues a line for submission, and resolves once another item may be read. */
@@ -76,13 +89,29 @@ export class Mapping<Item> {
   }
 
   /**
-   * Waits for lines that are ready to be submitted, and removes them. Returns none if there will be no more.
-   * @param most returns the maximum number of lines, given the index of the first
+   * Waits for lines that are ready to be submitted, and removes up to `most` of them. Returns none if there will be no
+   * more, or as soon as the signal aborts.
    */
-  async takeLines(most: (first: number) => number): Promise<readonly MapLine<Item>[]> {
-    while (this.#unsent.length === 0 && this.#state === 'reading') await this.#changed.next();
-    const [first] = this.#unsent;
-    return first === undefined || this.#state === 'stopped' ? [] : this.#unsent.splice(0, most(first.index));
+  async takeLines(most: number, signal: AbortSignal): Promise<readonly MapLine<Item>[]> {
+    const wake = (): void => this.#changed.notify();
+    signal.addEventListener('abort', wake);
+    while (this.#unsent.length === 0 && this.#state === 'reading' && !signal.aborted) await this.#changed.next();
+    signal.removeEventListener('abort', wake);
+    return signal.aborted || this.#state === 'stopped' ? [] : this.#unsent.splice(0, most);
+  }
+
+  /** Queues lines for submission to the next group, in the order of their items. Their cancelled jobs are forgotten. */
+  requeue(lines: readonly MapLine<Item>[]): void {
+    for (const { cancelled } of lines) if (cancelled !== undefined) this.#running.delete(cancelled.id);
+    this.#endedEarly.clear();
+    this.#unsent = [...lines, ...this.#unsent].toSorted((a, b) => a.index - b.index);
+    if (this.#state === 'submitted' && lines.length > 0) this.#state = 'submitting';
+  }
+
+  /** Records that a line will not be submitted. If its item had a job in an earlier group, that job is its result. */
+  skip({ item, index, cancelled }: MapLine<Item>): void {
+    if (cancelled !== undefined) this.#results.set(index, { item, index, job: cancelled });
+    this.#changed.notify();
   }
 
   submitted(id: string, line: MapLine<Item>): void {
@@ -92,7 +121,9 @@ export class Mapping<Item> {
     if (job !== undefined) this.ended(job);
   }
 
+  /** Ends the submissions, and skips the lines that are still queued. */
   endSubmissions(): void {
+    for (const line of this.#unsent.splice(0)) this.skip(line);
     if (this.#state !== 'stopped') this.#state = 'submitted';
     this.#changed.notify();
   }
@@ -116,6 +147,11 @@ export class Mapping<Item> {
     this.#changed.notify();
   }
 
+  /** Ends the map with an error once all its results have been consumed. */
+  failAfterResults(error: unknown): void {
+    this.#finalFailure ??= { error };
+  }
+
   stop(): void {
     this.#state = 'stopped';
     this.#changed.notify();
@@ -123,7 +159,7 @@ export class Mapping<Item> {
 
   /**
    * Yields the results until all jobs have ended.
-   * @throws the first error that was passed to `fail`
+   * @throws the first error that was passed to `fail`, or else to `failAfterResults`
    */
   async *results(): AsyncGenerator<MappedJob<Item>, void> {
     for (;;) {
@@ -133,9 +169,10 @@ export class Mapping<Item> {
         yield result;
         continue;
       }
-      if (this.#state === 'submitted' && this.#running.size === 0) return;
+      if (this.#state === 'submitted' && this.#running.size === 0) break;
       await this.#changed.next();
     }
+    if (this.#finalFailure !== null) throw this.#finalFailure.error;
   }
 
   #takeResult(): MappedJob<Item> | undefined {

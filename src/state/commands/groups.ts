@@ -12,7 +12,14 @@ import {
 import type { GroupId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
-import { createGroup as newGroup, endLease, heldLeaseMs, type Group, type GroupSpec } from '../../jobs/group.ts';
+import {
+  createGroup as newGroup,
+  endLease,
+  heldLeaseMs,
+  LEASE_EXPIRY,
+  type Group,
+  type GroupSpec,
+} from '../../jobs/group.ts';
 import { type JobCaller, ONLY_OWN_CHILDREN_REFUSAL } from '../access/permissions.ts';
 import { projectsOfGroup } from '../access/projects.ts';
 import { isLabels } from '../admission/field-checks.ts';
@@ -119,7 +126,7 @@ export const expireGroupLease = defineLogCommand({
     const group = changes.state.groups.get(id);
     // The group may have finished since the leader decided.
     if (group === undefined || heldLeaseMs(group) === null) return DONE;
-    changes.cancelGroup(endLease(group, 'expired'), "the expiry of the group's lease");
+    changes.cancelGroup(endLease(group, 'expired'), LEASE_EXPIRY);
     return DONE;
   },
 });

@@ -160,7 +160,7 @@ async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest
   const group = await createWithDefaultLease((body) => groups.create(body), { name: `test ${suite}`, project });
   const stop = new AbortController();
   cleanup.defer(() => stop.abort());
-  groups.keepLease(group, { signal: stop.signal }).catch((error: unknown) => {
+  groups.keepAlive(group, { signal: stop.signal }).catch((error: unknown) => {
     if (!isClientError(error)) throw error;
     onEvent({ kind: 'notice', text: error.message });
   });

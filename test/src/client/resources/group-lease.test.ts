@@ -35,6 +35,37 @@ describe('keeping a lease', () => {
   });
 });
 
+describe('keeping a lease alive', () => {
+  it('opens the connection again after it has broken, and closes it with the signal', async () => {
+    const stop = new AbortController();
+    const closed = Promise.withResolvers<void>();
+    let connections = 0;
+    const client = await clientOf(({ path }, response) => {
+      if (path.endsWith('/renew')) return answerJson(response, withLease('held'));
+      connections += 1;
+      if (connections === 1) return response.write('{}\n', () => response.destroy());
+      response.on('close', () => closed.resolve());
+      return response.write('{}\n', () => stop.abort());
+    });
+    await client.groups.keepAlive(withLease('held'), { signal: stop.signal });
+    await closed.promise;
+    expect(connections).toBe(2);
+  });
+
+  it('closes the connection when the lease is released', async () => {
+    const opened = Promise.withResolvers<void>();
+    const closed = Promise.withResolvers<void>();
+    const client = await clientOf(async ({ path }, response) => {
+      if (path.endsWith('/keep-alive'))
+        return response.on('close', closed.resolve).write('{}\n', () => opened.resolve());
+      await opened.promise;
+      return answerJson(response, withLease('released'));
+    });
+    await client.groups.keepAlive(withLease('held'));
+    await expect(closed.promise).resolves.toBeUndefined();
+  });
+});
+
 describe('the lease of a map', () => {
   /** @returns the `lease` of each request to create the group */
   async function leasesAskedFor(options: MapOptions, refusal?: string): Promise<readonly unknown[]> {
@@ -63,12 +94,12 @@ describe('the lease of a map', () => {
     await expect(leasesAskedFor({ lease: '1m' }, code)).rejects.toMatchObject({ code });
   });
 
-  it('ends the map with an error when it has expired', async () => {
+  it('ends the map with an error when it was chosen and has expired', async () => {
     const client = await clientOf(({ path }, response) => {
       if (path.endsWith('/renew')) answerProblem(response, 409, 'leaseExpired');
       else if (path.startsWith('/v1/groups')) answerJson(response, withLease('held'));
     });
-    const results = client.groups.map(['item'], () => ({ command: ['true'] }));
+    const results = client.groups.map(['item'], () => ({ command: ['true'] }), { lease: '1h' });
     await expect(results.next()).rejects.toMatchObject({ code: 'leaseExpired' });
   });
 
@@ -89,7 +120,7 @@ describe('the lease of a map', () => {
       renewed.resolve();
       return hasExpired ? answerProblem(response, 409, 'leaseExpired') : answerJson(response, group);
     });
-    const results = client.groups.map(['item'], () => ({ command: ['true'] }));
+    const results = client.groups.map(['item'], () => ({ command: ['true'] }), { lease: '1h' });
     expect((await results.next()).value?.job.state).toBe('cancelled');
     await expect(results.next()).rejects.toMatchObject({ code: 'leaseExpired' });
   });
