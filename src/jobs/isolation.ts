@@ -81,6 +81,9 @@ const helperSchema = z.strictObject({
 /** Where a job in a sandbox or an image sees its folders. Tools write these paths into their results. */
 export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/outputs' } as const;
 
+/** Where the containers of a job with a helper see the helper's image, and its programs that work in any image. */
+export const HELPER_FOLDERS = { image: '/quorate/helper', programs: '/quorate/helper/portable/bin' } as const;
+
 /** The name of the folder of `buildsFolder`, both in the work folder and in the root of a sandbox or a container. */
 export const BUILDS_FOLDER = 'builds';
 

@@ -5,6 +5,7 @@ import { errorCode } from '../../../src/base/errors.ts';
 import { OPEN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
 import { readTool, runTool } from '../../platform/run-tool.ts';
 import { findCommand } from '../../runner/index.ts';
+import { addPortablePrograms, type CopiedProgram } from './portable-programs.ts';
 
 /**
  * The PATH of a helper. The packaged programs come first, because those in /usr/local are often wrappers that need more
@@ -26,11 +27,15 @@ const GIT_COMMANDS = words(`git git-credential-store git-remote-http git-remote-
   git-sh-setup git-submodule`);
 /** The libraries that glibc before version 2.34 loads from its own folder to look up names. */
 const NAME_LIBRARIES = words('libnss_dns.so.2 libnss_files.so.2 libresolv.so.2');
+/** Matches the path of the dynamic loader of glibc or musl. */
+const LOADER = /\/ld(?:64|-[^/]+)\.so[.\d]*$/;
 
 /** The certificate authorities and the settings of TLS, where the distributions have them. */
 const TLS_SETTINGS =
   words(`/etc/ssl/certs /etc/ssl/cert.pem /etc/ssl/openssl.cnf /usr/lib/ssl/certs /usr/lib/ssl/cert.pem
   /etc/pki/tls/cert.pem /etc/pki/tls/certs/ca-bundle.crt /etc/pki/tls/openssl.cnf /etc/crypto-policies/back-ends`);
+/** The file with all certificate authorities, where the distributions have it. */
+const AUTHORITIES = words('/etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem');
 const LIBRARY_INDEX = '/etc/ld.so.cache';
 
 /** The paths whose mtimes reveal that a package manager has installed a program, a library or a certificate. */
@@ -55,8 +60,22 @@ export async function copyMachinePrograms(folder: string): Promise<void> {
   const named = [...REQUIRED_PROGRAMS, ...OPTIONAL_PROGRAMS].flatMap((name) => findProgram(name) ?? []);
   const programs = await withInterpreters([...named, '/bin/sh', ...git.programs]);
   // The command `quorate` of a job brings its own Node.js, but not the libraries for it.
-  const libraries = await findLibraries([...programs, process.execPath]);
+  const needed = await findLibraries([...programs, process.execPath]);
+  const libraries = withNameLibraries([...new Set([...needed.values()].flat())]);
   for (const path of [...programs, ...libraries, ...git.data, ...TLS_SETTINGS, LIBRARY_INDEX]) await copy.add(path);
+
+  const isCopied = (path: string): boolean => copy.has(path);
+  const withLoader = (path: string): CopiedProgram => ({
+    path,
+    loader: needed.get(path)?.find((library) => LOADER.test(library)),
+  });
+  await addPortablePrograms(folder, {
+    commands: named.filter(isCopied).map(withLoader),
+    gitCommands: git.programs.filter(isCopied).map(withLoader),
+    libraries: libraries.filter(isCopied),
+    gitTemplates: git.data.find(isCopied),
+    authorities: AUTHORITIES.find(isCopied),
+  });
 
   await mkdir(join(folder, 'etc'), { recursive: true });
   await writeFile(join(folder, 'etc/nsswitch.conf'), 'passwd: files\ngroup: files\nhosts: files dns\n');
@@ -96,11 +115,11 @@ async function withInterpreters(programs: readonly string[]): Promise<readonly s
 }
 
 /**
- * Returns the shared libraries that the programs need.
+ * Returns the shared libraries that each program needs.
  * @throws the error of `ldd` if it cannot be run
  */
-async function findLibraries(programs: readonly string[]): Promise<readonly string[]> {
-  const libraries = new Set<string>();
+async function findLibraries(programs: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>> {
+  const libraries = new Map<string, readonly string[]>();
   // `ldd` is run once for each program, because musl's version accepts only one.
   for (const program of programs) {
     const { end, error, stdout } = await runTool(['ldd', program], {
@@ -109,9 +128,13 @@ async function findLibraries(programs: readonly string[]): Promise<readonly stri
     });
     // `ldd` fails for a script or a static program, which needs no libraries.
     if (end.kind !== 'exited' && error !== null) throw error;
-    for (const [, path = ''] of stdout.toString().matchAll(/(\/\S+) \(0x/g)) libraries.add(path);
+    libraries.set(program, stdout.toString().match(/\/\S+(?= \(0x)/g) ?? []);
   }
-  const folders = [...libraries].filter((path) => path.endsWith('/libc.so.6')).map((path) => dirname(path));
+  return libraries;
+}
+
+function withNameLibraries(libraries: readonly string[]): readonly string[] {
+  const folders = libraries.filter((path) => path.endsWith('/libc.so.6')).map((path) => dirname(path));
   return [...libraries, ...folders.flatMap((folder) => NAME_LIBRARIES.map((name) => join(folder, name)))];
 }
 
@@ -138,6 +161,11 @@ class PublicFiles {
     if (found === null || !this.#examined.get(found)?.isDirectory() || this.#listed.has(found)) return;
     this.#listed.add(found);
     for (const name of await readdir(found)) await this.#follow(join(found, name));
+  }
+
+  /** Returns whether a path of the machine leads to something that was copied. */
+  has(path: string): boolean {
+    return existsSync(path) && Boolean(this.#examined.get(realpathSync(path)));
   }
 
   /**

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { BUILDS_FOLDER, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
+import { BUILDS_FOLDER, HELPER_FOLDERS, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import type { WantedProcess } from '../../launch/enclosure.ts';
 import { ownVariables } from '../../launch/job-environment.ts';
@@ -65,9 +65,15 @@ export function sharedBuildsFolder({ assignment, layout }: JobInImage): readonly
   return [{ source: buildsMountPoint(layout), destination: `/${BUILDS_FOLDER}` }];
 }
 
+/** Returns the mount of the helper's image, which has one layer. It is read-only, because all jobs share it. */
+function sharedHelperImage({ helper }: ContainerImages): readonly SharedPath[] {
+  const [source] = helper?.layers ?? [];
+  return source === undefined ? [] : [{ source, destination: HELPER_FOLDERS.image, access: 'readOnly' }];
+}
+
 type CommonSettings = Pick<WantedContainer, 'hostname' | 'env' | 'cwd' | 'shared' | 'commandLine'>;
 
-function commonSettings({ assignment, layout, wanted }: JobInImage): CommonSettings {
+function commonSettings({ assignment, layout, wanted, images }: JobInImage): CommonSettings {
   const { spec, job, commandLine } = assignment;
   const own = ownVariables(assignment);
   const settings = {
@@ -77,6 +83,7 @@ function commonSettings({ assignment, layout, wanted }: JobInImage): CommonSetti
     shared: [
       { source: layout.work, destination: WORK },
       { source: layout.outputs, destination: OUTPUTS },
+      ...(spec.helper === undefined ? [] : sharedHelperImage(images)),
     ],
   };
   // The command line is left out if its folder is gone, because the runtime would refuse to start the container.

@@ -6,6 +6,8 @@ import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HelperImage } from '../../../../node/worker/images/helper-image.ts';
 import { copyMachinePrograms } from '../../../../node/worker/images/machine-programs.ts';
+import { HELPER_FOLDERS } from '../../../../src/jobs/isolation.ts';
+import { copyPrograms as copySmallSystem } from '../../../support/host-system.ts';
 import { needs } from '../../../support/needs/needs.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
@@ -108,5 +110,20 @@ describe('the copy of the programs of this machine', needs('containers'), () => 
     const closed = originals.filter((path) => ((statSync(path, { throwIfNoEntry: false })?.mode ?? 4) & 4) === 0);
     expect(closed).toEqual([]);
     expect(existsSync(join(root, 'etc/ssl/private'))).toBe(false);
+  });
+
+  it('has commands that work in an image with nothing but a shell', async () => {
+    const root = await newFolder();
+    copySmallSystem(['/bin/sh'], root);
+    for (const folder of ['dev', 'quorate']) mkdirSync(join(root, folder));
+    writeFileSync(join(root, 'dev/null'), '');
+    await copyMachinePrograms(join(root, HELPER_FOLDERS.image));
+    const script = `PATH=${HELPER_FOLDERS.programs}; exec 2>&1
+      git init -q -b main work; cd work; git submodule status; bash -c 'git ls-remote https://127.0.0.1:1/a'; echo $?`;
+    const output = execFileSync('chroot', [root, '/bin/sh', '-c', script], {
+      encoding: 'utf8',
+      env: { PATH: process.env['PATH'] },
+    });
+    expect(output).toMatch(/^fatal: unable to access 'https:.*\n128\n$/);
   });
 });

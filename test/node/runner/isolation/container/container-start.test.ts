@@ -62,6 +62,13 @@ describe.each(['with', 'without'])('the containers of a job, of a node %s root',
     expect(lines).toEqual(ran);
   });
 
+  test("see the helper's image, and cannot change it", async () => {
+    const command = sh('cat /quorate/helper/etc/group && touch /quorate/helper/etc/group');
+    const { lines, stderr } = await run({ helper: { before: sh(':') }, command });
+    expect(lines).toContain('root:x:0:');
+    expect(stderr).toContain('Read-only file system');
+  });
+
   test('fail if the helper cannot start', async () => {
     const { end, lines, stderr } = await run({ helper: { before: ['missing'] }, command: sh('echo job') });
     expect(end.outcome).toBe('failed');
