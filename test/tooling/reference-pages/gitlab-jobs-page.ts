@@ -10,13 +10,13 @@ Jobs of [GitLab servers](../guides/gitlab-server.md) and of [\`quorate pipeline\
 
 ## What a job finds
 
-The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#helpers) outside the job's image runs the hooks and handles sources, caches and artifacts, so the image needs only \`sh\`. The entrypoint gets all variables, and starts in the image's \`WorkingDir\`. Services get the public variables and their own, and can see \`/builds\`.
+The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#helpers) outside the job's image handles sources, caches and artifacts, so the image needs only \`sh\`. The entrypoint gets all variables, and starts in the image's \`WorkingDir\`. Services get the public variables and their own, and can see \`/builds\`.
 
 | subject | difference |
 | - | - |
 | plain processes | \`/builds\` is a folder of the job's work folder, so \`CI_PROJECT_DIR\` differs between jobs |
 | files | They belong to the image's user, and are not writable for others. An entrypoint or a service that changes to another user can only read them |
-| helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. If the machine lacks git or git-lfs, the missing program is taken from the image |
+| helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. If the machine lacks git or git-lfs, or fails to fetch the sources, the programs of the image are used |
 | stages | \`script\` and \`after_script\` share one start of the container, so the entrypoint runs once, and background processes last until the end |
 | services | A job without an \`image\` ignores them. They start after the checkout, and share the job's address and ports. So the job has no name \`build\`, and a server that trusts \`localhost\`, as PostgreSQL does, accepts any password |
 | container | It has no volume \`/cache\`, and lacks the capabilities \`NET_RAW\`, \`MKNOD\` and \`AUDIT_WRITE\`. Only a [Docker daemon](../guides/docker.md) can be privileged |
@@ -24,6 +24,24 @@ The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#h
 | shell | PowerShell is not supported |
 
 No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#machines-with-gitlab-runner) or below [level 5](../operations/upgrading.md#levels). The image then needs git and the usual file commands, the entrypoint gets no variables, and services get no variables whose value is private or a path.
+
+### Hooks
+
+Hooks such as \`pre_get_sources_script\` run in the job's image, so the script finds what they set up there. The helper's programs, including bash and git, stand in for those that the image lacks.
+
+The entrypoint and the services start before the hooks, and for the job of a server also before the checkout. If one of them needs the sources at its start, name \`$CI_PROJECT_DIR\` in its \`entrypoint\` or \`command\`, or in the service's \`variables\`. The hooks then run in the helper, as they do with gitlab-runner and on workers of version 0.5.
+
+### Earlier paths
+
+Until version 0.4, the project was in a folder named \`build\`. Links keep its paths valid, also in the \`paths\` of artifacts and caches:
+
+| path | leads to the project |
+| - | - |
+| \`/quorate/work/build\` | in every image and sandbox |
+| \`$CI_BUILDS_DIR/build\` | unless the project's top-level group is named \`build\` |
+| \`../build\` | if the job's commands, variables or \`paths\` contain this path |
+
+The last two links are absent if the job sets \`GIT_CLONE_PATH\`, or if its commands create such a folder, as with \`mkdir ../build\`. Scripts in the repository are not examined for this.
 
 ## Variables that a runner reads
 

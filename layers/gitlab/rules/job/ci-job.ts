@@ -117,5 +117,9 @@ export function selectsFiles({ paths = [], untracked = false }: Partial<KeptFile
   return paths.length > 0 || untracked;
 }
 
+export function hasHooks({ preGetSourcesScript, postGetSourcesScript }: CiJob): boolean {
+  return preGetSourcesScript.length + postGetSourcesScript.length > 0;
+}
+
 /** The label with the id that a job has at its GitLab server. */
 export const GITLAB_JOB_LABEL = 'gitlab.job';

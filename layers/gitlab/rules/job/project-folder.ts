@@ -1,7 +1,7 @@
 import { levelHas } from '../../../../src/base/features.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { BUILDS_FOLDER } from '../../../../src/jobs/isolation.ts';
-import type { CiJob } from './ci-job.ts';
+import { type CiJob, hasHooks } from './ci-job.ts';
 import type { CiJobSettings } from './settings.ts';
 
 /** Where a job has its project. */
@@ -25,10 +25,9 @@ export function projectFolderOf(job: CiJob, settings: CiJobSettings, level: numb
   // Do not mount `/builds` if it is the project's folder itself: the script may replace that folder, and a mount point
   // cannot be replaced.
   const isMounted = levelHas(level, 'spec.buildsFolder') && path !== BUILDS_FOLDER;
-  // A job with hooks does not get the checkout in advance, because a hook expects to find no sources yet.
-  const hasHooks = job.preGetSourcesScript.length + job.postGetSourcesScript.length > 0;
   const isUploaded = job.sources.kind === 'uploaded' && settings.needsSources;
-  return { path, isMounted, getsCheckout: isUploaded && !hasHooks && levelHas(level, 'spec.inputs.subtree') };
+  // A job with hooks does not get the checkout in advance, because a hook expects to find no sources yet.
+  return { path, isMounted, getsCheckout: isUploaded && !hasHooks(job) && levelHas(level, 'spec.inputs.subtree') };
 }
 
 /**

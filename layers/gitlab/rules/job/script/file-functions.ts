@@ -1,5 +1,6 @@
 // These shell functions handle the files of a job. Many images have neither find nor tar, so the functions need only a
 // POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables, so recursion passes arguments.
+import { OTHER_PROJECT_PATHS } from './earlier-paths.ts';
 
 /** A number of paths that fits into the arguments of a program on every system. */
 const FILES_PER_COPY = 100;
@@ -58,7 +59,13 @@ _relative() {
     _name=\${_rest%%/*} _rest=\${_rest#*/}
     case $_name in '' | .) ;; ..) _path=\${_path%/*/}/ ;; *) _path=$_path$_name/ ;; esac
   done
-  case $_path in "$_seen"/*) _path=\${_path#"$_seen"/} ;; *) return 1 ;; esac
+  for _base in "$_seen" ${OTHER_PROJECT_PATHS}; do
+    case $_path in "$_base"/*) ;; *) continue ;; esac
+    [ "$_base" -ef "$_project" ] || continue
+    _path=\${_path#"$_base"/}
+    return 0
+  done
+  return 1
 }`;
 
 /**

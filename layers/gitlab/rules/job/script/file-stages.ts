@@ -5,7 +5,7 @@ import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles } from '../ci-job.ts';
 import { MOVES_PER_CACHE } from './cache-functions.ts';
-import { checkoutFolder, getSources } from './get-sources.ts';
+import { checkoutFolder } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
 
 /** For each value of `when`, a command that succeeds if the files are not to be kept. */
@@ -21,22 +21,24 @@ export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean
   return caches.length + dependencies.length + artifacts.size > 0;
 }
 
-/**
- * Returns the commands that fill the project's folder. Artifacts replace the files of caches, and these replace those
- * of the repository.
- */
-export function restoreAll(job: CiJob, contents: ScriptContents): readonly string[] {
-  const touchCheckout = `_make_recent ${quote(checkoutFolder(contents.project))} || _fail 1`;
+/** Returns the commands that give the inputs the time of the job's start, as a clone does. */
+export function touchInputs(job: CiJob, { project }: ScriptContents): readonly string[] {
+  const touchCheckout = `_make_recent ${quote(checkoutFolder(project))} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' && sharesFiles(job) ? [touchCheckout] : []),
     // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
     ...job.dependencies.map(
       (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
     ),
-    ...getSources(job, contents),
-    ...contents.caches.flatMap(restoreCache),
-    ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`),
   ];
+}
+
+/**
+ * Returns the commands that add caches and artifacts to the sources. Artifacts replace the files of caches, and these
+ * replace those of the repository.
+ */
+export function restoreAll(job: CiJob, { caches }: ScriptContents): readonly string[] {
+  return [...caches.flatMap(restoreCache), ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`)];
 }
 
 /**

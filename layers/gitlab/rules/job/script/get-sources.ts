@@ -1,9 +1,9 @@
 import { quote } from '../../../../../src/base/text.ts';
-import { ISOLATED_PATHS } from '../../../../../src/jobs/isolation.ts';
 import { SERVER_CA_VARIABLE, type CiJob, FOLDERS, GIT_PASSWORD_VARIABLE, type FetchedRepository } from '../ci-job.ts';
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
+import { KEEP_HELPER_PROGRAMS, orWithHelperGit } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
@@ -18,6 +18,8 @@ const CONFIG = '"$_temp/.gitconfig"';
 /** A git credential helper that reads the password from a file, so that it is in no argument and in no URL. */
 const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${GIT_PASSWORD_VARIABLE}"; printf 'password=%s\\n' "$p"; }; }; f`;
 
+const SET_ASIDE = '"$_files/.project"';
+
 /** A file that exists if the repository has files in Git LFS that could not be fetched with it. */
 const LACKS_LFS = '"$_files/.lacks-lfs"';
 const HAS_LFS = 'git lfs version >/dev/null 2>&1';
@@ -27,12 +29,6 @@ const HAS_LFS = 'git lfs version >/dev/null 2>&1';
  * the job's image may have no git-lfs.
  */
 const LFS_FILTER = ['-c', 'filter.lfs.clean=git-lfs clean -- %f', '-c', 'filter.lfs.process=git-lfs filter-process'];
-
-/**
- * The command that links the path at which isolated jobs had their project before version 0.5. Caches from that time
- * contain the path, for example in the scripts of a Python environment.
- */
-const LINK_EARLIER_PATH = `[ "$_root" != ${ISOLATED_PATHS.work} ] || ln -s "$_seen" ${FOLDERS.checkout} 2>/dev/null`;
 
 /** Returns where the inputs of a job have the uploaded checkout, relative to its work folder. */
 export function checkoutFolder({ path, getsCheckout }: ProjectFolder): string {
@@ -48,32 +44,48 @@ export function joinIndex(checkout: string): string {
   return `[ ! -d ${folder}/index ] || (cd ${folder} && cat index/* >index.new && rm -rf index && mv index.new index)`;
 }
 
-/** Returns the commands of the stage that fills the project's folder. */
-export function getSources(job: CiJob, contents: ScriptContents): readonly string[] {
-  const { settings, project } = contents;
-  if (!settings.needsSources) return [LINK_EARLIER_PATH];
-  const joining = job.sources.kind === 'uploaded' ? [`${joinIndex(checkoutFolder(project))} || _fail 1`] : [];
-  const isComplete = project.getsCheckout && settings.checksOut;
-  return [...joining, ...(isComplete ? [] : tryToGetSources(job, contents)), LINK_EARLIER_PATH];
-}
-
-/** Returns the loop that attempts to get the sources. The hooks run in the same shell as the rest of an attempt. */
-function tryToGetSources(job: CiJob, { settings, names, project }: ScriptContents): readonly string[] {
+/** Returns the commands of the stage that fills the project's folder. The hooks run in the same shell as the rest. */
+export function getSources(job: CiJob, { settings, names, project }: ScriptContents): readonly string[] {
   const { sources } = job;
+  if (!settings.needsSources) return ['_link_earlier_paths'];
+  const joining = sources.kind === 'uploaded' ? [`${joinIndex(checkoutFolder(project))} || _fail 1`] : [];
+  if (project.getsCheckout && settings.checksOut) return [...joining, '_link_earlier_paths'];
   const commands = [
-    ...(settings.traces ? ['set -x'] : []),
-    'export GIT_TERMINAL_PROMPT=0 GCM_INTERACTIVE=Never',
     ...shownCommands(job.preGetSourcesScript, settings),
     ...(sources.kind === 'repository' ? fetchRepository(sources, settings, names) : placeUploaded(project, settings)),
     ...shownCommands(job.postGetSourcesScript, settings),
   ];
   // A checkout that is already in place gets one attempt only, because a retry would begin by removing it.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
+  return [...joining, '_link_earlier_paths', ...runAttempts(commands, settings, count), '_link_earlier_paths'];
+}
+
+/**
+ * Returns the commands that run the hooks of a job whose uploaded checkout is in place already. The project is set aside
+ * meanwhile, because a hook expects to find no sources yet.
+ */
+export function runHooksAlone(job: CiJob, { settings }: ScriptContents): readonly string[] {
+  const hooks = shownCommands([...job.preGetSourcesScript, ...job.postGetSourcesScript], settings);
+  return [
+    `mv "$_project" ${SET_ASIDE} && mkdir "$_project" || { _fail 1; return; }`,
+    ...runAttempts(hooks, settings, settings.sourcesAttempts),
+    `! _continues || { rm -rf "$_project" && mv ${SET_ASIDE} "$_project"; } || _fail 1`,
+  ];
+}
+
+/** Returns the loop that runs commands until they succeed, each time with an empty folder for the project. */
+function runAttempts(commands: readonly string[], { traces }: CiJobSettings, count: number): readonly string[] {
+  const lines = [
+    KEEP_HELPER_PROGRAMS,
+    ...(traces ? ['set -x'] : []),
+    'export GIT_TERMINAL_PROMPT=0 GCM_INTERACTIVE=Never',
+    ...commands,
+  ];
   const attempts = Array.from({ length: count }, (_, index) => index + 1);
   return [
     `for _attempt in ${attempts.join(' ')}; do
   [ "$_attempt" = 1 ] || { rm -rf "$_project" && mkdir -p "$_project"; } || break
-  _run "$CI_BUILDS_DIR" ${quote(commands.join('\n'))}
+  _run "$CI_BUILDS_DIR" ${quote(lines.join('\n'))}
   [ "$_code" != 0 ] && _continues || break
 done`,
     '_fail "$_code"',
@@ -122,7 +134,9 @@ function fetchRepository(repository: FetchedRepository, settings: CiJobSettings,
     ),
     `git config include.path ${CONFIG}`,
     git('remote', 'add', 'origin', url),
-    git('fetch', 'origin', '--no-recurse-submodules', ...refspecs, ...depthFlags(depth), ...settings.fetchFlags),
+    orWithHelperGit(
+      git('fetch', 'origin', '--no-recurse-submodules', ...refspecs, ...depthFlags(depth), ...settings.fetchFlags),
+    ),
     ...(settings.checksOut ? checkOut(sha, settings) : []),
     ...(submodules === null ? [] : updateSubmodules(submodules, depth)),
     ...pullLfsIfPossible(settings),
@@ -187,7 +201,7 @@ function updateSubmodules(
     ? `${withSettings} foreach --recursive git fetch origin '+refs/heads/*:refs/remotes/origin/*'; `
     : '';
   return [
-    `if ! ${update}; then echo 'Retrying'; ${fetchBranches}${update}; fi`,
+    `if ! ${update}; then echo 'Retrying'; ${fetchBranches}${orWithHelperGit(update)}; fi`,
     `git submodule -q foreach --recursive git config include.path ${CONFIG}`,
   ];
 }

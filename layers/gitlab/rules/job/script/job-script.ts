@@ -7,9 +7,10 @@ import type { Variables } from '../variables.ts';
 import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
 import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
+import { linkEarlierPaths } from './earlier-paths.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
-import { archiveAll, restoreAll, sharesFiles } from './file-stages.ts';
-import { completeSources } from './get-sources.ts';
+import { archiveAll, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
+import { completeSources, getSources } from './get-sources.ts';
 import { stagesWithHelper } from './helper-stages.ts';
 import { runAfterScript, runSteps, TIMER_FUNCTIONS } from './run-steps.ts';
 import type { ScriptContents } from './script-contents.ts';
@@ -20,6 +21,7 @@ import { printWarning, RUN_STEP, shellFunction, wholeScript } from './shell.ts';
  * or `none`.
  */
 const ALL_STAGES = `_start || return
+_get_sources
 _restore
 _steps
 [ "$_archiver" = none ] || _archive`;
@@ -28,7 +30,7 @@ _steps
  * The commands that track the result of the job. The cluster cancels a job with TERM, but a user may send any of the
  * trapped signals.
  */
-const TRACK_RESULT = `_tools=$PATH _exit=0 _archiver=job
+const TRACK_RESULT = `_tools=$PATH _exit=0 _archiver=job _borrowed=
 export CI_JOB_STATUS=running
 _fail() { [ "$_exit" != 0 ] || _exit=$1; }
 _continues() { [ "$_exit" = 0 ]; }
@@ -59,7 +61,9 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     TIMER_FUNCTIONS,
     defineVariables(variables, Object.keys(job.identities)),
     ...listMasked(job, variables),
+    linkEarlierPaths(job, contents),
     shellFunction('_start', start(job, contents)),
+    shellFunction('_get_sources', [...touchInputs(job, contents), ...getSources(job, contents)]),
     shellFunction('_restore', restoreAll(job, contents)),
     shellFunction('_steps', [
       ...completeSources(job, settings),

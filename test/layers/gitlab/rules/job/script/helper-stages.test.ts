@@ -1,11 +1,11 @@
-import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { CiJob } from '../../../../../../layers/gitlab/rules/job/ci-job.ts';
+import type { CiJob, FetchedRepository } from '../../../../../../layers/gitlab/rules/job/ci-job.ts';
 import { translateJob } from '../../../../../../layers/gitlab/rules/translate-job.ts';
 import { FEATURES } from '../../../../../../src/base/features.ts';
-import { ISOLATED_PATHS } from '../../../../../../src/jobs/isolation.ts';
+import { HELPER_FOLDERS, ISOLATED_PATHS } from '../../../../../../src/jobs/isolation.ts';
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 import { JOB } from '../../ci-job.ts';
 
@@ -16,6 +16,23 @@ const GIT_LFS = `#!/bin/sh
 [ "$1" = pull ] && git config filter.lfs.clean >/dev/null || exit 0
 echo contents >large.bin`;
 
+function linkPrograms(folder: string, names: readonly string[]): void {
+  mkdirSync(folder, { recursive: true });
+  for (const name of names) {
+    const program = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
+    symlinkSync(program, join(folder, name));
+  }
+}
+
+/** Returns the variables of an image that has the given scripts and basic commands, but neither bash nor git. */
+async function smallImage(scripts: Readonly<Record<string, string>> = {}): Promise<Record<string, string>> {
+  const { path } = await projectFolder({ 'home/.keep': '' });
+  linkPrograms(join(path, 'bin'), ['sh', 'cat', 'ln', 'ls', 'mkdir', 'mv', 'rm']);
+  for (const [name, text] of Object.entries(scripts))
+    writeFileSync(join(path, 'bin', name), `#!/bin/sh\n${text}`, { mode: 0o755 });
+  return { PATH: join(path, 'bin'), HOME: join(path, 'home') };
+}
+
 /** Runs the containers of a job as plain processes, in the order and with the variables that a machine gives them. */
 async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string>> = {}, entrypoint: string[] = []) {
   const { path } = await projectFolder({ 'programs/git-lfs': GIT_LFS, 'variables/job': '' });
@@ -24,7 +41,12 @@ async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string
   mkdirSync(cwd);
   const { spec } = translateJob({ ...JOB, image: IMAGE, ...some }, {}, FEATURES['spec.helper']);
   // These tests may themselves run in a job that has this folder.
-  const input = spec.stdin!.replaceAll(ISOLATED_PATHS.work, cwd);
+  const input = spec.stdin!.replaceAll(ISOLATED_PATHS.work, cwd).replaceAll(HELPER_FOLDERS.programs, `${path}/helper`);
+  linkPrograms(join(path, 'helper'), ['bash', 'git']);
+  if (some.sources?.kind === 'uploaded') {
+    mkdirSync(join(cwd, 'build'));
+    writeFileSync(join(cwd, 'build/file'), '');
+  }
   const common = { PATH: `${path}/programs:${process.env['PATH']}`, GIT_CONFIG_NOSYSTEM: '1' };
   let log = '';
   const start = ([program = 'true', ...words]: readonly string[] = [], env: Record<string, string>): number => {
@@ -37,12 +59,12 @@ async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string
   const lines = readFileSync(`${path}/variables/job`, 'utf8').split('\0').slice(0, -1);
   const given = Object.fromEntries(lines.map((line) => line.split(/=(.*)/s))) as Record<string, string>;
   const exitCode = start([...entrypoint, ...spec.command], { ...ofImage, ...given });
-  start(spec.helper!.after, { QUORATE_EXIT_CODE: String(exitCode) });
-  return { cwd, exitCode, log, given };
+  const after = start(spec.helper!.after, { QUORATE_EXIT_CODE: String(exitCode) });
+  return { cwd, exitCode: exitCode || after, log, given };
 }
 
-async function repository(): Promise<CiJob['sources']> {
-  const { path, commit } = await projectFolder({ '.gitattributes': '*.bin filter=lfs\n' });
+async function repository(): Promise<FetchedRepository> {
+  const { path, commit } = await projectFolder({ '.gitattributes': '*.bin filter=lfs\n', file: '' });
   const sha = commit();
   const refspecs = ['+refs/heads/*:refs/remotes/origin/*'];
   return { kind: 'repository', url: path, user: null, ref: 'main', sha, refspecs, depth: 0, objectFormat: 'sha1' };
@@ -52,6 +74,21 @@ describe('a job with a helper', () => {
   it('gets its files in Git LFS, although the helper lacks the git settings of the machine', async () => {
     const { exitCode, log } = await run({ sources: await repository(), steps: [['grep contents large.bin']] });
     expect(exitCode, log).toBe(0);
+  });
+
+  it('is fetched by the git of its image if that of the machine fails', async () => {
+    const sources = await repository();
+    const settings = {
+      GIT_CONFIG_COUNT: '1',
+      GIT_CONFIG_KEY_0: `url.${sources.url}.insteadOf`,
+      GIT_CONFIG_VALUE_0: '/missing',
+    };
+    const job = { sources: { ...sources, url: '/missing' }, steps: [['ls file']] };
+    const { exitCode, log } = await run(job, settings);
+    expect(exitCode, log).toBe(0);
+    expect(await run(job)).toMatchObject({ exitCode: 128 });
+    expect(await run(job, await smallImage())).toMatchObject({ exitCode: 128 });
+    expect(await run(job, settings, ['true'])).toMatchObject({ exitCode: 1 });
   });
 
   it('says so if its entrypoint does not start its script', async () => {
@@ -77,5 +114,71 @@ describe('a job with a helper', () => {
     const { cwd, exitCode } = await run({ steps, artifacts: new Map([['artifacts', files]]) }, { PRIVATE: 'key' });
     expect(exitCode).toBe(137);
     expect(readdirSync(join(cwd, 'artifacts/out'))).toEqual(['log']);
+  });
+});
+
+describe.each(['uploaded', 'repository'] as const)('a hook of a job with %s sources', (kind) => {
+  const sources = async (): Promise<CiJob['sources']> => (kind === 'uploaded' ? { kind } : await repository());
+
+  it('runs once in the image, before the project has files, and the script finds what it has set up', async () => {
+    const preGetSourcesScript = ['log-in', 'test ! -e "$CI_PROJECT_DIR/file"'];
+    const steps = [['test "$(cat ~/logins)" = once', 'ls file']];
+    const image = await smallImage({ 'log-in': 'echo once >>~/logins' });
+    const { exitCode, log } = await run({ sources: await sources(), preGetSourcesScript, steps }, image);
+    expect(exitCode, log).toBe(0);
+  });
+
+  it('has the bash and the git of the helper, which the script has not', async () => {
+    const preGetSourcesScript = ['names=(a b)', 'git config --global user.name "${names[1]}"'];
+    const steps = [['case $(cat ~/.gitconfig) in *"name = b") ;; *) exit 1 ;; esac', 'test -z "$(command -v git)"']];
+    const { exitCode, log } = await run({ sources: await sources(), preGetSourcesScript, steps }, await smallImage());
+    expect(exitCode, log).toBe(0);
+  });
+
+  it('has a home folder if the user of the image has none', async () => {
+    const job = { sources: await sources(), preGetSourcesScript: ['git config --global a.b c'] };
+    const { exitCode, log } = await run(job, { ...(await smallImage()), HOME: '/missing' });
+    expect(exitCode, log).toBe(0);
+  });
+
+  it('ends the job with its exit code', async () => {
+    const job = { sources: await sources(), preGetSourcesScript: ['exit 8'], steps: [['echo reached']] };
+    expect(await run(job, await smallImage())).toMatchObject({
+      exitCode: 8,
+      log: expect.not.stringContaining('reached'),
+    });
+  });
+
+  it('precedes an entrypoint that names the project', async () => {
+    const entrypoint = ['sh', '-c', 'test -e "$CI_PROJECT_DIR/file" && test "$HOOK" = ran && exec "$@"', 'sh'];
+    const preGetSourcesScript = ['echo HOOK=ran >>"$GITLAB_ENV"'];
+    const variables = [{ key: 'HOOK', value: '' }];
+    const job = { sources: await sources(), image: { ...IMAGE, entrypoint }, variables, preGetSourcesScript };
+    const { exitCode, log } = await run(job, {}, entrypoint);
+    expect(exitCode, log).toBe(0);
+  });
+});
+
+describe('a job with a hook', () => {
+  const preGetSourcesScript = ['true'];
+
+  it('shows its uploaded checkout to the entrypoint of its image', async () => {
+    const entrypoint = ['sh', '-c', 'test -e "$CI_PROJECT_DIR/file"'];
+    const { exitCode, log } = await run({ sources: { kind: 'uploaded' }, preGetSourcesScript }, {}, entrypoint);
+    expect(exitCode, log).toBe(0);
+  });
+
+  it('fails if the entrypoint of its image has run without the sources and without the script', async () => {
+    expect(await run({ sources: await repository(), preGetSourcesScript }, {}, ['true'])).toMatchObject({
+      exitCode: 1,
+      log: expect.stringContaining('ERROR: the sources were not fetched'),
+    });
+  });
+
+  it('is fetched by the git of the helper if that of its image fails', async () => {
+    const git = `[ "$1" != fetch ] || exit 128; PATH='${process.env['PATH']}' exec git "$@"`;
+    const job = { sources: await repository(), preGetSourcesScript, steps: [['ls file']] };
+    const { exitCode, log } = await run(job, await smallImage({ git }));
+    expect(exitCode, log).toBe(0);
   });
 });
