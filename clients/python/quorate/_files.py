@@ -12,7 +12,9 @@ from pathlib import Path, PurePath
 from urllib.parse import quote
 
 from ._calls import call, pages, read_json
+from ._env_files import warn_about_env_files
 from ._errors import ProtocolError, QuorateError
+from ._ignore import IgnoreRules
 from ._transport import Request, Transport, segment
 from ._trees import CHUNK_BYTES, Blob, blob_of, chunks_of, scan
 from .types import Attempt, Job, OutputEntry
@@ -34,10 +36,12 @@ class Files:
     def upload(self, folder: str | os.PathLike[str], *, ignore: Sequence[str] = ()) -> str:
         """Uploads a folder, and returns its `rootDigest`.
 
-        Only the blobs that the cluster lacks are sent. Names that match a pattern in `ignore` are left out.
+        Only the blobs that the cluster lacks are sent. `ignore` has patterns of what to leave out, as the lines of a
+        `.gitignore` in that folder would.
         """
         blobs: list[Blob] = []
-        root = scan(Path(folder), [ignore] if isinstance(ignore, str) else ignore, blobs)
+        root = scan(Path(folder), IgnoreRules([ignore] if isinstance(ignore, str) else ignore), blobs)
+        warn_about_env_files(blob.source for blob in blobs if isinstance(blob.source, Path))
         store(self._transport, blobs)
         return root.name
 

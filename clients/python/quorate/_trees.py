@@ -5,12 +5,12 @@ from __future__ import annotations
 import hashlib
 import os
 import stat
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from fnmatch import fnmatchcase
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
 from ._errors import ProtocolError, QuorateError
+from ._ignore import IgnoreRules
 
 FILE, DIRECTORY, SYMLINK = 1, 2, 3
 CHUNK_BYTES = 1024 * 1024
@@ -56,11 +56,14 @@ def blob_of(source: bytes | Path) -> Blob:
     return Blob(digest.hexdigest(), size, source)
 
 
-def scan(folder: Path, ignore: Sequence[str], blobs: list[Blob]) -> Blob:
-    """Appends the blobs of a tree to `blobs`, each folder after its contents, and returns its root."""
+def scan(folder: Path, ignore: IgnoreRules, blobs: list[Blob], prefix: str = "") -> Blob:
+    """Appends the blobs of a tree to `blobs`, each folder after its contents, and returns its root.
+
+    `prefix` is the path from the uploaded folder to this one, with a slash at its end.
+    """
     entries = []
     for path in folder.iterdir():
-        if any(fnmatchcase(path.name, pattern) for pattern in ignore):
+        if ignore.excludes(prefix + path.name, path):
             continue
         try:
             name = path.name.encode()
@@ -70,7 +73,7 @@ def scan(folder: Path, ignore: Sequence[str], blobs: list[Blob]) -> Blob:
         if stat.S_ISLNK(mode):
             entries.append(Entry(SYMLINK, name, _field(2, os.readlink(path).encode())))
         elif stat.S_ISDIR(mode):
-            entries.append(Entry(DIRECTORY, name, _digest(scan(path, ignore, blobs))))
+            entries.append(Entry(DIRECTORY, name, _digest(scan(path, ignore, blobs, f"{prefix}{path.name}/"))))
         elif stat.S_ISREG(mode):
             blobs.append(blob_of(path))
             entries.append(_file(name, blobs[-1], mode & 0o777))
