@@ -12,7 +12,7 @@ describe('the Python code', needs('pytest', 'pythonTools'), () => {
     ['ruff format --check', '.'],
     ['ruff check', '.'],
     ['mypy', 'clients/python'],
-    ['pytest --quiet --ignore tests/test_cluster.py', 'clients/python'],
+    ['pytest --quiet --ignore-glob */test_cluster*', 'clients/python'],
   ])('passes `%s` in %s', (command, folder) => {
     const env = {
       ...process.env,

@@ -9,7 +9,7 @@ from contextlib import suppress
 from http import HTTPStatus
 
 from ._errors import ProtocolError
-from ._task import LENGTH, PIPE_FOLDER
+from ._pipes import LENGTH, PIPE_FOLDER
 from ._transport import Request, Transport, json_bytes, parse_object, segment
 
 RELAY = f"""pipes=$TMPDIR/{PIPE_FOLDER}-$QUORATE_JOB_ID-$QUORATE_ATTEMPT
@@ -55,7 +55,7 @@ class Channel:
             self._send_frame(BINARY, STDIN + data[start : start + INPUT_BYTES])
 
     def receive(self) -> bytes:
-        """Returns the next pickled value."""
+        """Returns the next encoded result."""
         (length,) = LENGTH.unpack(self._read_output(LENGTH.size))
         return self._read_output(length)
 

@@ -2,12 +2,14 @@
 
 A warm job has a further thread, which sends it calls and receives their values. That connection only saves time: a job
 that ends for any reason stores its last result as every job does, and the call is concluded from that.
+
+If the lease of the group expires, nothing is submitted until all jobs of that group are concluded. The calls that are
+still open then continue in a new group, in their original order.
 """
 
 from __future__ import annotations
 
 import logging
-import pickle
 import queue
 import threading
 import time
@@ -16,29 +18,40 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import BrokenExecutor, CancelledError, InvalidStateError
 from contextlib import closing, suppress
 from functools import partial
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 from ._channel import Channel
 from ._client import Client
 from ._errors import ApiError, QuorateError
 from ._future import Call, WarmJob
 from ._jobs import BATCH_JOBS, FINAL_STATES
-from ._lease import renew_until
-from ._packing import Packer, load_result, read_result
+from ._lease import EXPIRY_CODES, EXPIRY_REASON, KeepAlive, renew_until
+from ._packing import Packer, job_error, load_result, read_result
+from ._pickling import PickledCall
 from ._reuse import Reuse
+from ._runtime import Runtime
+from ._succession import Succession
+from ._task import Result
 from ._transport import NETWORK_ERRORS
 from ._waits import why_blocked
-from .types import Group, JobSpec
+from .types import Group, Job, JobSpec
 
 FETCHERS = 4
 EXPLAIN_SECONDS = 5.0
 # The thread that follows events ends with the group, which a job that is being stopped can delay.
 THREAD_END_SECONDS = 1.0
-# How long a warm job keeps its processors for a further call. The job itself waits for `_task.SILENT_SECONDS`.
+# How long a warm job keeps its processors for a further call. The job itself waits for `_pipes.SILENT_SECONDS`.
 IDLE_SECONDS = 0.5
 STARTED_STATES = ("assigned", "running")
 # Each pickled call has a copy of its function and arguments, and a program can make them faster than they are sent.
 UNSENT_BYTES = 64 * 1024 * 1024
+REPLACED_MODULES_WARNING = (
+    "job %s has run other code than your program has for %s, because a module that is installed on the runner or "
+    "among the job's inputs takes precedence over one that was sent"
+)
+
+# Whether the program has asked for its lease. Otherwise it does not expect to lose calls, so they run again.
+LeaseKind = Literal["chosen", "default"]
 
 log = logging.getLogger("quorate")
 
@@ -48,13 +61,14 @@ class Cancellation(CancelledError):
 
 
 class Dispatcher:
-    """Runs calls as the jobs of one group, and settles their futures."""
+    """Runs calls as the jobs of a group, and settles their futures."""
 
-    def __init__(self, client: Client, packer: Packer, group: Group, reuse: Reuse) -> None:
+    def __init__(self, client: Client, packer: Packer, groups: Succession, reuse: Reuse, lease: LeaseKind) -> None:
         self._client = client
         self._packer = packer
-        self._group = group
+        self._groups = groups
         self._reuse = reuse
+        self._lease = lease
         self._changed = threading.Condition()
         self._open: dict[Call, None] = {}
         """All calls that are not done, in their order."""
@@ -70,12 +84,8 @@ class Dispatcher:
         self._to_cancel: deque[Call] = deque()
         self._ended: queue.SimpleQueue[tuple[Call, str, str] | None] = queue.SimpleQueue()
         self._closing = False
-        self._is_shut_down = False
-        """Whether the executor was shut down. Unlike `_closing`, this is not set by a failure."""
         self._is_terminated = False
-        self._has_expired = False
-        self._lease_checked_at = time.time()
-        """A time of the wall clock, because the monotonic clock stops while the machine is suspended."""
+        self._replaced_modules: set[str] = set()
         self._broken: BaseException | None = None
         self._finished = threading.Event()
         works = (self._send, self._follow, self._explain, self._renew, *[self._fetch] * FETCHERS)
@@ -84,41 +94,14 @@ class Dispatcher:
         for thread in self._threads:
             thread.start()
 
-    @property
-    def group(self) -> str:
-        return self._group["id"]
-
-    @property
-    def is_finished(self) -> bool:
-        return self._finished.is_set()
-
-    @property
-    def needs_successor(self) -> bool:
-        """Whether further calls are allowed, but the group can no longer accept them."""
-        return self._has_expired and not self._is_shut_down
-
-    def check_lease(self) -> None:
-        """Renews the lease if renewals were missed, because a call after a suspension may precede the next one."""
-        if "lease" not in self._group or self._has_expired or self._is_shut_down:
-            return
-        if abs(time.time() - self._lease_checked_at) < self._group["lease"]["durationMs"] / 1000 / 2:
-            return
-        try:
-            self._client.groups.renew(self.group)
-        except QuorateError as error:
-            # An expired group is removed after a while. The threads report all other failures.
-            if isinstance(error, ApiError) and error.code in ("leaseExpired", "unknownGroup"):
-                self._has_expired = True
-        self._lease_checked_at = time.time()
-
     def wait_for_room(self) -> None:
         # A callback may run in the thread that makes room.
         if threading.current_thread() not in self._threads:
             with self._changed:
                 self._changed.wait_for(lambda: self._unsent_bytes < UNSENT_BYTES or not self._unsent)
 
-    def add(self, name: str, data: bytes) -> Call:
-        call = Call(name, data, self._withdraw)
+    def add(self, name: str, pickled: PickledCall, runtime: Runtime) -> Call:
+        call = Call(name, pickled, runtime, self._withdraw)
         call.add_done_callback(lambda done: self._on_done(cast(Call, done)))
         with self._changed:
             if self._broken is not None:
@@ -138,7 +121,7 @@ class Dispatcher:
     def close(self) -> None:
         """Refuses further calls. The threads end when all calls are done."""
         with self._changed:
-            self._closing = self._is_shut_down = True
+            self._closing = True
             self._changed.notify_all()
 
     def cancel(self, calls: Iterable[Call] | None = None) -> None:
@@ -149,7 +132,7 @@ class Dispatcher:
 
     def terminate(self) -> None:
         with self._changed:
-            self._closing = self._is_shut_down = self._is_terminated = True
+            self._closing = self._is_terminated = True
             self._reuse.pause()
             self._unsent.clear()
             calls = list(self._open)
@@ -266,19 +249,27 @@ class Dispatcher:
             self._break(error)
         for _ in range(FETCHERS):
             self._ended.put(None)
+        group = self._groups.current["id"]
         end = self._client.groups.cancel if self._is_terminated or self._broken else self._client.groups.close
         try:
-            end(self.group)
+            if not self._groups.has_expired:
+                end(group)
         except Exception as error:
-            log.warning("could not end the group %s: %s", self.group, error)
+            log.warning("could not end the group %s: %s", group, error)
         finally:
             self._finished.set()
+            self._groups.end()
 
     def _next_work(self) -> Callable[[], None] | None:
         with self._changed:
             while self._open or self._settling or not self._closing:
                 if self._to_cancel:
                     return partial(self._cancel, self._to_cancel.popleft())
+                if self._groups.has_expired:
+                    if self._open and self._groups.may_advance and not any(call.job for call in self._open):
+                        return self._advance
+                    self._changed.wait()
+                    continue
                 if not self._unsent:
                     if self._reuse.needs_capacity():
                         return self._measure
@@ -293,6 +284,11 @@ class Dispatcher:
                 self._changed.wait()
         return None
 
+    def _advance(self) -> None:
+        self._groups.advance()
+        with self._changed:
+            self._unsent = OrderedDict.fromkeys(call for call in self._open if call in self._unsent)
+
     def _measure(self) -> None:
         capacity = self._packer.capacity(self._client)
         with self._changed:
@@ -306,32 +302,51 @@ class Dispatcher:
             self._settle(call, None, Cancellation())
 
     def _submit(self, calls: list[Call]) -> None:
+        group = self._groups.current
         sent: list[Call] = []
         specs: list[JobSpec] = []
         refused: list[tuple[Call, QuorateError]] = []
+        late: list[Call] = []
         for call, spec in zip(calls, self._packer.pack(self._client, calls)):
-            # A call of a warm job may have to be submitted again.
-            if call.warm is None:
+            if call.uploaded is not None:
                 call.data = b""
             if isinstance(spec, QuorateError):
                 refused.append((call, spec))
             else:
                 sent.append(call)
-                specs.append({**spec, "group": self.group})
+                specs.append({**spec, "group": group["id"]})
         for call, line in zip(sent, self._client.jobs.submit_all(specs)):
-            if "error" in line:
-                refused.append((call, ApiError(line["error"])))
-                if line["error"]["code"] == "leaseExpired":
-                    self._has_expired = True
-            else:
+            if "error" not in line:
                 self._on_submitted(call, line["id"])
+            elif line["error"]["code"] in EXPIRY_CODES and self._has_expired(group):
+                late.append(call)
+            else:
+                refused.append((call, ApiError(line["error"])))
         with self._changed:
+            for call in late:
+                self._requeue(call)
             self._early.clear()
             self._sending.clear()
             self._changed.notify_all()
         # The refused calls come last: a callback may cancel another call, which waits until `_sending` is cleared.
         for call, error in refused:
             self._settle(call, None, error)
+
+    def _has_expired(self, group: Group) -> bool:
+        """Asks the cluster, because a job is also refused with `unknownGroup` if its token cannot see the group."""
+        try:
+            if "lease" in group and not self._groups.has_expired:
+                self._client.groups.renew(group["id"])
+        except ApiError as error:
+            if error.code not in EXPIRY_CODES:
+                raise
+            self._on_expired(group)
+        return self._groups.has_expired
+
+    def _on_expired(self, group: Group) -> None:
+        with self._changed:
+            self._groups.on_expired(group)
+            self._changed.notify_all()
 
     def _on_submitted(self, call: Call, job: str) -> None:
         with self._changed:
@@ -394,12 +409,7 @@ class Dispatcher:
             if call is None:
                 return False
             job.is_idle = True
-        try:
-            value = pickle.loads(data)
-        except BaseException as error:
-            self._settle(call, None, error)
-        else:
-            self._settle(call, value, None)
+        self._deliver(call, id, Result.decode(data))
         return True
 
     def _next_call(self, id: str, job: WarmJob) -> bytes | None:
@@ -411,31 +421,46 @@ class Dispatcher:
                     self._live[id] = call
                     call.leave_queue()
                     return call.data
-                if not self._changed.wait(ends - time.monotonic()):
+                if not self._reuse.is_open(job) or not self._changed.wait(ends - time.monotonic()):
                     break
             self._reuse.close(job)
             self._changed.notify_all()
         return None
 
     def _follow(self) -> None:
-        group = self.group
-        with closing(self._client.events(group=group, kinds=["job", "group"], after=self._group["index"])) as events:
+        for group in self._groups.each():
+            try:
+                self._follow_group(group)
+            except ApiError as error:
+                if error.code != "unknownGroup" or "lease" not in group:
+                    raise
+                # The program was suspended for so long that the cluster has removed the expired group.
+                self._on_expired(group)
+                self._catch_up([])
+            with self._changed:
+                self._groups.on_followed(group)
+                self._changed.notify_all()
+
+    def _follow_group(self, group: Group) -> None:
+        """Handles the events of a group until it has finished."""
+        id = group["id"]
+        with closing(self._client.events(group=id, kinds=["job", "group"], after=group["index"])) as events:
             for event in events:
                 state = (event.data or {}).get("state")
                 if event.kind == "job" and state in (*STARTED_STATES, *FINAL_STATES):
                     self._on_state(event.subject, state)
                 elif event.kind == "gap" or (event.kind == "group" and state in ("finished", None)):
-                    is_finished = event.kind == "group" or self._client.groups.get(group)["state"] == "finished"
+                    is_finished = event.kind == "group" or self._client.groups.get(id)["state"] == "finished"
                     if self._open:
-                        self._read_jobs()
+                        self._catch_up(self._client.jobs.all(group=id))
                     if is_finished:
                         return
 
-    def _read_jobs(self) -> None:
-        """Catches up on events that were lost, or that follow the last one of the group."""
+    def _catch_up(self, jobs: Iterable[Job]) -> None:
+        """Makes up for events that were lost, or that follow the last one of the group. `jobs` is read lazily."""
         with self._changed:
             unseen = self._reuse.open_ids().union(self._live)
-        for job in self._client.jobs.all(group=self.group):
+        for job in jobs:
             unseen.discard(job["id"])
             if job["state"] in (*STARTED_STATES, *FINAL_STATES):
                 self._on_state(job["id"], job["state"])
@@ -443,16 +468,17 @@ class Dispatcher:
             self._on_state(id, "purged")
 
     def _renew(self) -> None:
-        def on_renewed(sent_at: float) -> None:
-            self._lease_checked_at = sent_at
-
-        try:
-            renew_until(self._client._transport, self._group, self._finished, on_renewed)
-        except ApiError as error:
-            if error.code != "leaseExpired":
-                raise
-            # The events still conclude every call, so jobs that ended before the expiry keep their results.
-            self._has_expired = True
+        for group in self._groups.each():
+            try:
+                with closing(KeepAlive()) as keep_alive:
+                    # A lease that the program has chosen also expires while the program is blocked.
+                    wanted = keep_alive if self._lease == "default" else None
+                    renew_until(self._client._transport, group, self._finished, wanted)
+            except ApiError as error:
+                if error.code not in EXPIRY_CODES:
+                    raise
+                # The events still conclude every call, so jobs that ended before the expiry keep their results.
+                self._on_expired(group)
 
     def _explain(self) -> None:
         reported: set[str] = set()
@@ -490,16 +516,48 @@ class Dispatcher:
                 with self._changed:
                     self._enqueue(self._reuse.pause())
             if result is not None and call.warm is not None and result.number != call.warm.number:
+                # The warm job has ended before the call arrived, or has lost its machine.
+                self._submit_again(call)
+            elif result is not None and (state == "succeeded" or result.failure is not None):
+                self._deliver(call, job, result)
+            else:
+                self._conclude_without_result(call, self._client.jobs.get(job))
+        except BaseException as error:
+            self._settle(call, None, error)
+
+    def _conclude_without_result(self, call: Call, job: Job) -> None:
+        if job["state"] == "cancelled" and job["reason"] == EXPIRY_REASON:
+            self._on_expired(self._groups.current)
+            if self._lease == "default" and not (job["attempts"] and self._packer.starts_once):
                 self._submit_again(call)
                 return
-            value, failure = load_result(self._client, job, state, result)
+        self._settle(call, None, job_error(self._client, job))
+
+    def _deliver(self, call: Call, job: str, result: Result) -> None:
+        """Settles a call with the value or exception in its result."""
+        with self._changed:
+            replaced = sorted(set(result.replaced_modules) - self._replaced_modules)
+            self._replaced_modules.update(replaced)
+        if replaced:
+            log.warning(REPLACED_MODULES_WARNING, job, ", ".join(replaced))
+        try:
+            value, failure = load_result(job, result, call.classes)
         except BaseException as error:
             value, failure = None, error
         self._settle(call, value, failure)
 
     def _submit_again(self, call: Call) -> None:
-        """Queues a call again whose warm job has ended before the call arrived, or has lost its machine."""
         with self._changed:
-            if call in self._open and not self._is_terminated and self._broken is None:
-                call.job = call.warm = None
-                self._enqueue([call])
+            is_withdrawn = call.is_unwanted and not call.running()
+            if not is_withdrawn:
+                self._requeue(call)
+        if is_withdrawn:
+            self._settle(call, None, Cancellation())
+
+    def _requeue(self, call: Call) -> None:
+        """Queues a call for a job of its own. The caller must hold the lock."""
+        if call in self._open and not self._is_terminated and self._broken is None:
+            if call.warm is not None:
+                self._reuse.close(call.warm)
+            call.job = call.warm = None
+            self._enqueue([call])

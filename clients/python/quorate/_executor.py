@@ -20,10 +20,13 @@ from ._client import Client
 from ._dispatcher import Dispatcher
 from ._future import Call
 from ._lease import Default, create_with_lease
-from ._packing import Packer, pickle_call
+from ._packing import Packer
+from ._pickling import pickle_call
 from ._reuse import Reuse, allows_reuse
+from ._runtime import Runtimes
 from ._succession import Succession
-from .types import GroupSpec, JobSpec
+from ._task import Sharing
+from .types import Group, GroupSpec, JobSpec
 
 T = TypeVar("T")
 
@@ -43,7 +46,10 @@ class Executor(concurrent.futures.Executor):
 
     `max_workers` limits how many calls run at a time. `spec` has further fields of the jobs, such as `resources`,
     `image` or `timeout`. `python` is the interpreter on the runners, which must have the same minor version as this
-    one. With `reuse=False`, each call has its own job and interpreter, however many calls there are.
+    one.
+
+    By default, no call sees what another has done, although short calls may share a job. With `reuse=True`, they also
+    share its interpreter. With `reuse=False`, each call has its own job.
     """
 
     def __init__(
@@ -54,7 +60,7 @@ class Executor(concurrent.futures.Executor):
         python: str | None = None,
         lease: str | Default | None = Default.LEASE,
         client: Client | None = None,
-        reuse: bool = True,
+        reuse: bool | None = None,
     ) -> None:
         if max_workers is not None and max_workers <= 0:
             raise ValueError("max_workers must be greater than 0")
@@ -63,7 +69,9 @@ class Executor(concurrent.futures.Executor):
             if name in spec:
                 raise ValueError(f"the spec of an executor must not have the field {name}")
         client = client or Client()
-        packer = Packer(client, spec, python)
+        self._runtimes = Runtimes()
+        sharing: Sharing = "job" if reuse is None else "interpreter"
+        packer = Packer(client, spec, python, self._runtimes.current(), sharing)
         request: GroupSpec = {"name": spec.get("name", "python")}
         if "project" in spec:
             request["project"] = spec["project"]
@@ -72,18 +80,29 @@ class Executor(concurrent.futures.Executor):
         self._pid = os.getpid()
         self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
         # Without a lease, the calls are meant to outlive this program, so none may wait here.
-        may_reuse = reuse and lease is not None and allows_reuse(spec)
-
-        def start_dispatcher() -> Dispatcher:
-            group = create_with_lease(client.groups.create, request, lease)
-            dispatcher = Dispatcher(_patient(client), packer, group, Reuse(max_workers) if may_reuse else Reuse.never())
-            _dispatchers.add(dispatcher)
-            return dispatcher
-
-        self._succession = Succession(start_dispatcher)
-        self.group = self._succession.current.group
+        may_reuse = (reuse is None or reuse) and lease is not None and allows_reuse(spec)
+        self.group: str
         """The id of the group that has the executor's latest jobs."""
-        weakref.finalize(self, self._succession.close)
+        # The threads of the dispatcher must not keep the executor alive, because it shuts down when it is collected.
+        this = weakref.ref(self)
+
+        def create_group(creator: Client) -> Group:
+            group = create_with_lease(creator.groups.create, request, lease)
+            if (executor := this()) is not None:
+                executor.group = group["id"]
+            return group
+
+        first_group = create_group(client)
+        patient = _patient(client)
+        self._dispatcher = Dispatcher(
+            patient,
+            packer,
+            Succession(first_group, lambda: create_group(patient)),
+            Reuse(max_workers) if may_reuse else Reuse.never(),
+            "default" if lease is Default.LEASE else "chosen",
+        )
+        _dispatchers.add(self._dispatcher)
+        weakref.finalize(self, self._dispatcher.close)
 
     @property
     def _max_workers(self) -> int:
@@ -101,16 +120,12 @@ class Executor(concurrent.futures.Executor):
         if self._pid != os.getpid():
             raise RuntimeError("an executor does not work in a forked process; create another one there")
         name = _name_of(fn)
-        dispatcher = self._succession.current
-        dispatcher.wait_for_room()
+        self._dispatcher.wait_for_room()
         try:
-            data = pickle_call(fn, args, kwargs)
+            pickled = pickle_call(fn, args, kwargs)
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
-        call = self._succession.add(name, data)
-        if self._succession.current is not dispatcher:
-            self.group = self._succession.current.group
-        return call
+        return self._dispatcher.add(name, pickled, self._runtimes.current())
 
     def map(
         self,
@@ -139,7 +154,7 @@ class Executor(concurrent.futures.Executor):
         ahead: deque[Call] = deque()
 
         def results() -> Iterator[T]:
-            with _cancelling(self._succession, ahead):
+            with _cancelling(self._dispatcher, ahead):
                 while ahead:
                     values = deque(ahead[0].result(None if ends is None else ends - time.monotonic()))
                     ahead.popleft()
@@ -148,21 +163,21 @@ class Executor(concurrent.futures.Executor):
                     while values:
                         yield values.popleft()
 
-        with _cancelling(self._succession, ahead):
+        with _cancelling(self._dispatcher, ahead):
             ahead.extend(itertools.islice(calls, buffersize))
         return results()
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Refuses further calls. `cancel_futures` cancels those that have not started, and `wait` awaits the rest."""
-        self._succession.close()
+        self._dispatcher.close()
         if cancel_futures:
-            self._succession.cancel()
+            self._dispatcher.cancel()
         if wait:
-            _join(self._succession.dispatchers)
+            _join([self._dispatcher])
 
     def terminate(self) -> None:
         """Shuts down without waiting, and also stops running jobs. Their futures raise CancelledError."""
-        self._succession.terminate()
+        self._dispatcher.terminate()
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         if isinstance(error, KeyboardInterrupt):
@@ -175,12 +190,12 @@ def _name_of(fn: object) -> str:
 
 
 @contextmanager
-def _cancelling(succession: Succession, calls: Collection[Call]) -> Iterator[None]:
+def _cancelling(dispatcher: Dispatcher, calls: Collection[Call]) -> Iterator[None]:
     """Cancels the calls if the block fails."""
     try:
         yield
     except BaseException:
-        succession.cancel(calls)
+        dispatcher.cancel(calls)
         raise
 
 

@@ -6,11 +6,15 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any
 
+from ._pickling import PickledCall
+from ._runtime import Runtime
+
 
 @dataclass(eq=False)
 class WarmJob:
     """A job that waits for further calls after the one in its spec."""
 
+    runtime: Runtime
     id: str | None = None
     number: int = 0
     """The position of the job's latest call, from 0."""
@@ -21,10 +25,15 @@ class WarmJob:
 class Call(Future[Any]):
     """The future of one call. `withdraw` returns whether it has kept that call from starting."""
 
-    def __init__(self, name: str, data: bytes, withdraw: Callable[[Call], bool]) -> None:
+    def __init__(self, name: str, pickled: PickledCall, runtime: Runtime, withdraw: Callable[[Call], bool]) -> None:
         super().__init__()
         self.name = name
-        self.data = data
+        self.data = pickled.data
+        self.classes = pickled.classes
+        self.runtime = runtime
+        """The program's code at the time of the submission."""
+        self.uploaded: str | None = None
+        """The `rootDigest` of inputs that contain the call, which then need not keep its `data`."""
         self.job: str | None = None
         self.warm: WarmJob | None = None
         self.is_unwanted = False

@@ -1,4 +1,4 @@
-"""Finds the modules beside the main script that a program uses."""
+"""Finds the modules beside the main script that a program uses, and follows their changes."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ import logging
 import os
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 MODULE_BYTES = 16 * 1024 * 1024
 # How many files and folders are examined in one package.
@@ -29,31 +30,115 @@ class TooLargeError(Exception):
     pass
 
 
-def local_modules() -> dict[str, bytes]:
-    """Returns the sources of the local modules by their relative paths.
+class Version(NamedTuple):
+    """Changes whenever the program would run other code of a module.
 
-    A module counts if it is imported already, or if the script or another such module has a statement that imports it.
+    An imported module keeps its code until it is reloaded, which gives it a new spec. Any other module would be
+    imported from its file as that is now.
     """
-    sources: dict[str, bytes] = {}
-    script = _main_script()
-    wanted = set(sys.modules.copy())
-    try:
-        folder = script.parent if script else Path.cwd()
-        unseen = {name.removesuffix(".py") for name in os.listdir(folder)}.difference(SHIPPED, ["__main__"])
-        wanted |= _imported_by(script.read_bytes()) if script else set()
-    except OSError:
-        return sources
-    while names := sorted(unseen & wanted):
-        unseen.difference_update(names)
-        for name in (name for name in names if name.isidentifier() and _may_send(name)):
-            try:
-                found = _read_module(folder, name, MODULE_BYTES - sum(map(len, sources.values())))
-            except (OSError, TooLargeError) as error:
+
+    spec: object
+    """The spec of the imported module. Keeping it ensures that no later spec gets the same id."""
+    key: object
+
+
+class Source(NamedTuple):
+    """A file of a module, as it was read."""
+
+    path: Path
+    module: str
+    version: Version
+    content: bytes
+    imports: set[str]
+
+
+class LocalModules:
+    """The modules beside the main script that the program has imported, or that it has a statement to import.
+
+    Such a statement counts in the script and in each of these modules. An instance is not thread-safe.
+    """
+
+    def __init__(self) -> None:
+        script = _main_script()
+        self._folder: Path | None = None
+        self._script_imports: set[str] = set()
+        # A program whose folder was removed or cannot be read has no modules to send.
+        with suppress(OSError):
+            self._script_imports = _imported_by(script.read_bytes()) if script else set()
+            self._folder = script.parent if script else Path.cwd()
+        self._imported: list[str] = []
+        self._files: dict[Path, Source] = {}
+        self._sources: Mapping[str, bytes] = {}
+        self._reported: set[str] = set()
+
+    def sources(self) -> Mapping[str, bytes]:
+        """Returns the sources by their relative paths. The result is the same object if nothing has changed."""
+        imported = list(sys.modules.copy())
+        if self._folder is not None and (imported != self._imported or not all(map(_is_current, self._files.values()))):
+            self._files = {source.path: source for source in self._search(self._folder, imported)}
+            self._sources = {
+                path.relative_to(self._folder).as_posix(): one.content for path, one in self._files.items()
+            }
+            self._imported = imported
+        return self._sources
+
+    def _search(self, folder: Path, imported: list[str]) -> Iterator[Source]:
+        try:
+            unseen = {name.removesuffix(".py") for name in os.listdir(folder)}.difference(SHIPPED, ["__main__"])
+        except OSError:
+            unseen = set()
+        unseen.update(source.module.partition(".")[0] for source in self._files.values())
+        wanted = self._script_imports.union(imported)
+        room = MODULE_BYTES
+        while names := sorted(unseen & wanted):
+            unseen.difference_update(names)
+            for name in (name for name in names if name.isidentifier() and _may_send(name)):
+                for source in self._read_module(folder, name, room):
+                    room -= len(source.content)
+                    wanted |= source.imports
+                    yield source
+
+    def _read_module(self, folder: Path, name: str, room: int) -> list[Source]:
+        # A file that the program has imported is kept, even if it has been edited or removed since.
+        kept = {path: one for path, one in self._files.items() if one.module.partition(".")[0] == name}
+        sources = {path: one for path, one in kept.items() if _is_current(one)}
+        room -= sum(len(source.content) for source in sources.values())
+        try:
+            for path in _files_of(folder, name):
+                if path not in sources:
+                    room -= path.stat().st_size
+                    if room < 0:
+                        raise TooLargeError(f"the modules have more than {MODULE_BYTES} bytes")
+                    sources[path] = _read_source(folder, path)
+        except (OSError, TooLargeError) as error:
+            if name not in self._reported:
+                self._reported.add(name)
                 log.warning("the module %s is not sent with the calls: %s", name, error)
-            else:
-                sources.update(found)
-                wanted.update(*map(_imported_by, found.values()))
-    return sources
+            return []
+        return list(sources.values())
+
+
+def _read_source(folder: Path, path: Path) -> Source:
+    module = ".".join(path.relative_to(folder).with_suffix("").parts).removesuffix(".__init__")
+    # The version comes first, so that a change during the read is noticed later.
+    version = _version_of(module, path)
+    content = path.read_bytes()
+    return Source(path, module, version, content, _imported_by(content))
+
+
+def _is_current(source: Source) -> bool:
+    return _version_of(source.module, source.path).key == source.version.key
+
+
+def _version_of(module: str, path: Path) -> Version:
+    spec = getattr(sys.modules.get(module), "__spec__", None)
+    if spec is not None:
+        return Version(spec, id(spec))
+    try:
+        status = os.stat(path)
+    except OSError:
+        return Version(None, None)
+    return Version(None, (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
 
 
 def _main_script() -> Path | None:
@@ -72,16 +157,6 @@ def _imported_by(source: bytes) -> set[str]:
 
 def _may_send(name: str) -> bool:
     return not name.startswith(".") and name != "__pycache__" and not LIKELY_SECRET.search(name.removesuffix(".py"))
-
-
-def _read_module(folder: Path, name: str, room: int) -> dict[str, bytes]:
-    sources = {}
-    for path in _files_of(folder, name):
-        room -= path.stat().st_size
-        if room < 0:
-            raise TooLargeError(f"the modules have more than {MODULE_BYTES} bytes")
-        sources[path.relative_to(folder).as_posix()] = path.read_bytes()
-    return sources
 
 
 def _files_of(folder: Path, name: str) -> Iterator[Path]:

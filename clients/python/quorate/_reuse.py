@@ -97,7 +97,7 @@ class Reuse:
         idle = sum(job.is_idle for job in self._jobs)
         calls = [self._pop() for _ in range(min(len(self._held), self._capacity - busy) - idle)]
         for call in calls[: WARM_JOBS - len(self._jobs)]:
-            call.warm = WarmJob()
+            call.warm = WarmJob(call.runtime)
             self._jobs.add(call.warm)
         return calls
 
@@ -108,8 +108,11 @@ class Reuse:
         return {job.id for job in self._jobs if job.id is not None}
 
     def take(self, job: WarmJob) -> Call | None:
-        """Gives the oldest call to an idle job."""
+        """Gives the oldest call to an idle job. If that call needs newer code than the job has, the job is closed."""
         if not self._held or job not in self._jobs:
+            return None
+        if next(iter(self._held)).runtime is not job.runtime:
+            self.close(job)
             return None
         call = self._pop()
         call.warm = job

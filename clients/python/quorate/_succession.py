@@ -3,44 +3,61 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Iterator
 
-from ._dispatcher import Dispatcher
-from ._future import Call
+from .types import Group
 
 
 class Succession:
-    """The dispatchers of one executor. The last one gets the new calls, while earlier ones conclude their own."""
+    """The groups of one executor, of which one is in use at a time."""
 
-    def __init__(self, start: Callable[[], Dispatcher]) -> None:
-        """`start` creates a group and its dispatcher."""
-        self._start = start
-        # A signal handler may shut the executor down during a submission.
-        self._lock = threading.RLock()
-        self.dispatchers = [start()]
+    def __init__(self, first: Group, create: Callable[[], Group]) -> None:
+        self._create = create
+        self._changed = threading.Condition()
+        self.current = first
+        self._expired: str | None = None
+        self._followed: str | None = None
+        self._has_ended = False
 
     @property
-    def current(self) -> Dispatcher:
-        return self.dispatchers[-1]
+    def has_expired(self) -> bool:
+        """Whether the current group is known to accept no more jobs."""
+        return self._expired == self.current["id"]
 
-    def add(self, name: str, data: bytes) -> Call:
-        self.current.check_lease()
-        with self._lock:
-            expired = self.current
-            if expired.needs_successor:
-                self.dispatchers = [*(one for one in self.dispatchers if not one.is_finished), self._start()]
-                expired.close()
-            return self.current.add(name, data)
+    @property
+    def may_advance(self) -> bool:
+        """Whether all jobs of the expired group have ended, so that no call would run beside its earlier job."""
+        return self.has_expired and self._followed == self.current["id"]
 
-    def cancel(self, calls: Collection[Call] | None = None) -> None:
-        for dispatcher in self.dispatchers:
-            dispatcher.cancel(calls)
+    def on_expired(self, group: Group) -> None:
+        with self._changed:
+            if group is self.current:
+                self._expired = group["id"]
 
-    def close(self) -> None:
-        with self._lock:
-            self.current.close()
+    def on_followed(self, group: Group) -> None:
+        """Notes that the group has finished, and that all its events have been handled."""
+        self._followed = group["id"]
 
-    def terminate(self) -> None:
-        self.close()
-        for dispatcher in self.dispatchers:
-            dispatcher.terminate()
+    def advance(self) -> None:
+        """Continues in a new group."""
+        group = self._create()
+        with self._changed:
+            self.current = group
+            self._changed.notify_all()
+
+    def end(self) -> None:
+        with self._changed:
+            self._has_ended = True
+            self._changed.notify_all()
+
+    def each(self) -> Iterator[Group]:
+        """Yields the current group, and then waits for each further one until `end` is called."""
+        group: Group | None = self.current
+        while group is not None:
+            yield group
+            group = self._next_after(group)
+
+    def _next_after(self, group: Group) -> Group | None:
+        with self._changed:
+            self._changed.wait_for(lambda: self.current is not group or self._has_ended)
+            return None if self.current is group else self.current

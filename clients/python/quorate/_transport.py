@@ -106,7 +106,8 @@ class Transport:
 
     def _repeat(self, request: Request, use: Callable[[str, HTTPConnection, HTTPResponse], T]) -> T:
         """Tries the addresses in turn, until one succeeds, an error forbids another try, or the time is up."""
-        ends = time.monotonic() + (self.timeouts.reconnect if request.patient else self.timeouts.unreachable)
+        patience = self.timeouts.reconnect if request.patient else self.timeouts.unreachable
+        ends = time.monotonic() + patience
         failed: dict[str, str] = {}
         busy: ApiError | None = None
         outage: ApiError | None = None
@@ -134,6 +135,9 @@ class Transport:
                     busy = error
             except NETWORK_ERRORS as error:
                 failed[url] = reason_of(error)
+                if number == 1 and isinstance(error, (ConnectionResetError, BrokenPipeError)):
+                    # The node may have closed the connection because this program was blocked for all that time.
+                    ends = time.monotonic() + patience
             else:
                 self._current = position
                 self.follows_until = math.inf

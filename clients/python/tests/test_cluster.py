@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import TimeoutError as FutureTimeoutError
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import cloudpickle
 import pytest
@@ -237,7 +237,7 @@ def test_works_with_a_token_that_cannot_upload(client: Client) -> None:
     with Executor(spec=SMALL, client=team) as executor:
         assert executor.submit(lambda: Executor(spec=SMALL).submit(abs, -3).result()).result() == 3
         # The documented size of a call must fit beside the runtime.
-        assert executor.submit(len, bytes(125 * 1024)).result() == 125 * 1024
+        assert executor.submit(len, bytes(133 * 1024)).result() == 133 * 1024
 
 
 def test_the_jobs_of_a_killed_program_are_cancelled(client: Client) -> None:
@@ -282,27 +282,26 @@ def test_a_call_knows_its_share_of_the_processors(executor: Executor) -> None:
         assert [one.submit(os.getenv, "OMP_NUM_THREADS").result() for one in (executor, other)] == ["1", "3"]
 
 
-@pytest.fixture
-def serial(monkeypatch: pytest.MonkeyPatch) -> Iterator[Executor]:
+@pytest.fixture(params=[None, True], ids=["default", "reuse"])
+def serial(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> Iterator[Executor]:
     monkeypatch.setattr(_reuse, "FEW_CALLS", 0)
     monkeypatch.setattr(_reuse, "PAUSE_SECONDS", 0)
-    with Executor(1, spec=SMALL) as executor:
+    with Executor(1, spec=SMALL, reuse=request.param) as executor:
         yield executor
 
 
 def test_calls_share_a_job_and_its_log(client: Client, serial: Executor) -> None:
-    def work(number: int, data: bytes) -> tuple[str, bytes]:
+    def work(number: int, data: bytes) -> bytes:
         print(f"call {number}")
-        return os.environ["QUORATE_JOB_ID"], data * 5
+        return data * 5
 
     # These sizes need each of the three encodings of the length of a frame.
     values = [os.urandom(size) for size in [0, 1000, 200_000] * 4]
     # On a stalled machine, a job may end before its client has connected.
     for _ in range(5):
         futures = [serial.submit(work, number, data) for number, data in enumerate(values)]
-        jobs, results = zip(*(future.result() for future in futures))
-        assert list(results) == [data * 5 for data in values]
-        assert list(jobs) == [getattr(future, "job", None) for future in futures]
+        assert [future.result() for future in futures] == [data * 5 for data in values]
+        jobs = [cast(Any, future).job for future in futures]
         if len(set(jobs)) < len(jobs):
             break
     assert len(set(jobs)) < len(jobs)
@@ -327,3 +326,17 @@ def test_a_call_that_fails_or_leaves_files_affects_no_other(client: Client, seri
     assert isinstance(raised.exception(), ValueError)
     with pytest.raises(JobError, match="SIGKILL"):
         crashed.result()
+
+
+def test_warns_if_a_call_has_run_another_version_of_a_module(client: Client, tmp_path: Path) -> None:
+    for folder, text in [("inputs", "old"), ("program", "new")]:
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "changed.py").write_text(f"VERSION = {text!r}")
+        (tmp_path / folder / "equal.py").write_text("VERSION = 'equal'")
+    code = f"""
+import changed, equal, quorate
+with quorate.Executor(spec={{"inputs": {{"rootDigest": {client.files.upload(tmp_path / "inputs")!r}}}}}) as executor:
+    print(*executor.map(lambda _: changed.VERSION + equal.VERSION, range(2)))"""
+    done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path / "program", capture_output=True, text=True)
+    assert done.stdout == "oldequal oldequal\n"
+    assert re.findall("other code than your program has for (.*), because", done.stderr) == ["changed"]

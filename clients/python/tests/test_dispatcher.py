@@ -14,17 +14,22 @@ from typing import Any, cast
 import pytest
 
 from quorate import ApiError, Event, UnreachableError, _dispatcher
-from quorate._dispatcher import Dispatcher
+from quorate._dispatcher import Dispatcher, LeaseKind
 from quorate._executor import _join
 from quorate._future import Call
+from quorate._pickling import PickledCall
 from quorate._reuse import Reuse
+from quorate._runtime import Runtime
+from quorate._succession import Succession
 from quorate._task import Result
+
+RUNTIME = Runtime(b"")
 
 
 class FakeCluster:
     """Stands for the client and the packer. The job of a call has its name as id and as result."""
 
-    def __init__(self, reuse: Reuse | None = None, **group: object) -> None:
+    def __init__(self, reuse: Reuse | None = None, lease: LeaseKind = "default") -> None:
         self.jobs = self.groups = self.files = self._transport = self
         self.feed: queue.Queue[Event | Exception] = queue.Queue()
         self.batches: queue.Queue[list[str]] = queue.Queue()
@@ -37,12 +42,18 @@ class FakeCluster:
         self.read_jobs: list[str] = []
         self.explanations: queue.Queue[dict[str, object]] = queue.Queue()
         fake = cast(Any, self)
-        view = cast(Any, {"id": "group", "index": 1, **group})
-        self.dispatcher = Dispatcher(fake, fake, view, reuse or Reuse.never())
+        groups = Succession(self.create_group(), self.create_group)
+        self.dispatcher = Dispatcher(fake, fake, groups, reuse or Reuse.never(), lease)
+
+    def create_group(self) -> Any:
+        return {"id": "group", "index": 1}
+
+    def add(self, name: str, data: bytes = b"", runtime: Runtime = RUNTIME) -> Call:
+        return self.dispatcher.add(name, PickledCall(data), runtime)
 
     def start(self, name: str) -> Call:
         """Adds a call, and returns it while its batch still waits for `answers`."""
-        call = self.dispatcher.add(name, b"")
+        call = self.add(name)
         assert self.batches.get(timeout=60) == [name]
         return call
 
@@ -201,7 +212,7 @@ def test_cancelling_all_calls_lets_the_running_ones_finish(cluster: FakeCluster)
     running = cluster.start("running")
     cluster.answers.release()
     queued = cluster.start("queued")
-    unsent = cluster.dispatcher.add("unsent", b"")
+    unsent = cluster.add("unsent")
     cluster.report("job", "running", "running")
     cluster.dispatcher.close()
     cluster.dispatcher.cancel()
@@ -227,7 +238,7 @@ def test_terminating_stops_all_jobs_with_one_request(cluster: FakeCluster) -> No
 def test_refuses_calls_when_the_program_ends(cluster: FakeCluster) -> None:
     cluster.dispatcher.close()
     with pytest.raises(RuntimeError, match="after shutdown"):
-        cluster.dispatcher.add("late", b"")
+        cluster.add("late")
 
 
 def test_keeps_no_future_that_is_done(cluster: FakeCluster) -> None:
@@ -241,7 +252,7 @@ def test_keeps_no_future_that_is_done(cluster: FakeCluster) -> None:
 
 def test_submits_the_calls_that_arrived_meanwhile_as_one_batch(cluster: FakeCluster) -> None:
     cluster.start("first")
-    calls = [cluster.dispatcher.add(name, b"") for name in "abc"]
+    calls = [cluster.add(name) for name in "abc"]
     calls[1].cancel()
     cluster.answers.release()
     assert cluster.batches.get(timeout=60) == ["a", "c"]
@@ -254,7 +265,7 @@ def test_fails_all_calls_and_cancels_the_group_when_the_events_are_lost(cluster:
     assert isinstance(call.exception(60), UnreachableError)
     assert "group" in iter(lambda: cluster.cancelled.get(timeout=60), None)
     with pytest.raises(BrokenExecutor):
-        cluster.dispatcher.add("b", b"")
+        cluster.add("b")
 
 
 def test_ends_after_the_callbacks(cluster: FakeCluster) -> None:
@@ -295,9 +306,9 @@ def test_a_callback_can_neither_break_nor_block_the_executor(
 def test_has_no_room_while_many_bytes_are_unsent(cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_dispatcher, "UNSENT_BYTES", 4)
     cluster.start("first")
-    cluster.dispatcher.add("small", b"123")
+    cluster.add("small", b"123")
     cluster.dispatcher.wait_for_room()
-    cluster.dispatcher.add("last", b"4")
+    cluster.add("last", b"4")
     submitter = threading.Thread(target=cluster.dispatcher.wait_for_room, daemon=True)
     submitter.start()
     submitter.join(0.1)

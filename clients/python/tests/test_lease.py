@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import json
 import threading
+from contextlib import closing
 from typing import Any, cast
 
 import pytest
@@ -32,6 +33,15 @@ def test_renewals_continue_after_failures_until_the_lease_is_released(node: Fake
     node.responses = [b"", problem("noLeader", 503), response(group("held")), response(group("released"))]
     renew(node)
     assert [request.path for request in node.received] == ["/v1/groups/group/renew"] * 4
+
+
+@pytest.mark.parametrize("answer", [response(b""), problem("notFound", 404)], ids=["current node", "node of 0.5.0"])
+def test_each_renewal_replaces_the_connection_that_keeps_the_lease(node: FakeNode, answer: bytes) -> None:
+    node.responses = [response(group("held")), answer, response(group("held")), answer, response(group("released"))]
+    with closing(_lease.KeepAlive()) as keep_alive:
+        _lease.renew_until(Client(node.url)._transport, group("held"), cast(threading.Event, NoPause()), keep_alive)
+    paths = [request.path.removeprefix("/v1/groups/group/") for request in node.received]
+    assert paths == ["renew", "keep-alive", "renew", "keep-alive", "renew"]
 
 
 def test_a_late_renewal_raises(node: FakeNode) -> None:

@@ -35,7 +35,7 @@ sys.path.append({str(Path(quorate.__file__).parents[1])!r})
 import imported, credentials, large, namespace.part  # but not unused
 from quorate import _modules
 _modules.MODULE_BYTES = 1000
-print(*sorted(_modules.local_modules()))
+print(*sorted(_modules.LocalModules().sources()))
 import package
 def never(): from torch.utils import data
 def nor(): from django.conf import settings
@@ -57,6 +57,56 @@ def test_sends_only_the_sources_that_a_program_imports(
     done = subprocess.run([sys.executable, *arguments], cwd=tmp_path, capture_output=True, text=True, check=True)
     assert done.stdout.split() == expected
     assert "the module large is not sent" in done.stderr
+
+
+CHANGES = f"""
+import importlib, os, pathlib, sys
+sys.path.append({str(Path(quorate.__file__).parents[1])!r})
+from quorate._runtime import Runtimes
+
+def write(name, text):
+    pathlib.Path(name).write_text(text)
+    importlib.invalidate_caches()
+
+def step(name):
+    global last
+    print(name, "same" if runtimes.current() is last else "new")
+    last = runtimes.current()
+
+write("first.py", "def later():\\n    import lazy")
+write("lazy.py", "")
+import first
+runtimes = Runtimes()
+last = runtimes.current()
+import decimal
+step("other import")
+write("first.py", "def later():\\n    import lazy  # edited")
+step("edit")
+importlib.reload(first)
+step("reload")
+importlib.reload(first)
+step("reload without edit")
+write("lazy.py", "# edited")
+step("edit before import")
+write("second.py", "")
+import second
+step("late import")
+os.remove("second.py")
+import fractions
+step("removal")
+"""
+
+
+def test_follows_the_code_that_the_program_would_run(tmp_path: Path) -> None:
+    assert subprocess.check_output([sys.executable, "-Bc", CHANGES], cwd=tmp_path, text=True).splitlines() == [
+        "other import same",
+        "edit same",
+        "reload new",
+        "reload without edit same",
+        "edit before import new",
+        "late import new",
+        "removal same",
+    ]
 
 
 def test_finds_the_modules_in_each_form_of_import() -> None:

@@ -1,10 +1,14 @@
 from __future__ import annotations
 
+import ast
+import io
 import json
 import pickle
 import random
 import sys
 import types
+import zipfile
+from importlib import resources
 from typing import Any
 
 import pytest
@@ -12,7 +16,9 @@ from conftest import FakeNode, response
 
 from quorate import ApiError, Client, RemoteError
 from quorate._future import Call
-from quorate._packing import Packer, load_result, pickle_call, runtime
+from quorate._packing import Packer, load_result
+from quorate._pickling import PickledCall, pickle_call
+from quorate._runtime import Runtime, bare_runtime
 from quorate._task import Result, run_call
 
 NONE_MISSING = response({"missing": []})
@@ -27,11 +33,11 @@ class Errors(Exception):
 @pytest.fixture
 def packer(node: FakeNode) -> Packer:
     node.responses = [NONE_MISSING]
-    return Packer(Client(node.url), {}, None)
+    return Packer(Client(node.url), {}, None, bare_runtime(), "job")
 
 
-def call_of(data: bytes) -> Call:
-    return Call("call", data, lambda _: False)
+def call_of(data: bytes, runtime: Runtime | None = None) -> Call:
+    return Call("call", PickledCall(data), runtime or bare_runtime(), lambda _: False)
 
 
 def blobs_of(node: FakeNode, packer: Packer, call: bytes) -> set[str]:
@@ -41,7 +47,7 @@ def blobs_of(node: FakeNode, packer: Packer, call: bytes) -> set[str]:
 
 
 def test_calls_share_the_data_that_they_begin_with(node: FakeNode, packer: Packer) -> None:
-    first, second = (blobs_of(node, packer, pickle_call(max, (LARGE, number), {})) for number in (1, 2))
+    first, second = (blobs_of(node, packer, pickle_call(max, (LARGE, number), {}).data) for number in (1, 2))
     # The runtime with its folder and three pieces are shared. The last piece and two folders are not.
     assert (len(first & second), len(second - first)) == (5, 3)
 
@@ -49,6 +55,32 @@ def test_calls_share_the_data_that_they_begin_with(node: FakeNode, packer: Packe
 def test_checks_that_the_cluster_still_has_the_runtime(node: FakeNode, packer: Packer) -> None:
     assert blobs_of(node, packer, b"small") == set(json.loads(node.received[0].body)["names"])
     assert len(node.received) == 2
+
+
+def test_each_call_gets_the_code_of_its_submission(node: FakeNode, packer: Packer) -> None:
+    node.responses = [NONE_MISSING]
+    specs: Any = packer.pack(Client(node.url), [call_of(b"early"), call_of(b"late", Runtime(b"newer"))])
+    early, late = (spec["inputs"]["rootDigest"] for spec in specs)
+    assert early != late
+    assert {early, late} < set(json.loads(node.received[-1].body)["names"])
+
+
+def test_a_call_that_was_uploaded_is_packed_again_without_its_data(node: FakeNode, packer: Packer) -> None:
+    node.responses = [NONE_MISSING, NONE_MISSING]
+    call = call_of(LARGE)
+    first = packer.pack(Client(node.url), [call])
+    call.data = b""
+    assert packer.pack(Client(node.url), [call]) == first
+
+
+def test_the_runtime_has_the_same_code_as_the_packages() -> None:
+    source = bare_runtime().blob.source
+    assert isinstance(source, bytes)
+    with zipfile.ZipFile(io.BytesIO(source)) as archive:
+        for name in set(archive.namelist()) - {"__main__.py", "quorate/types.py"}:
+            package, file = name.split("/")
+            original = (resources.files(package) / file).read_bytes()
+            assert ast.dump(ast.parse(archive.read(name))) == ast.dump(ast.parse(original)), name
 
 
 def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Packer) -> None:
@@ -61,7 +93,7 @@ def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Pac
 def test_a_call_gets_a_thread_for_each_whole_processor(node: FakeNode, cpu: float, threads: int) -> None:
     node.responses = [NONE_MISSING, NONE_MISSING]
     client = Client(node.url)
-    (spec,) = Packer(client, {"resources": {"cpu": cpu}}, None).pack(client, [call_of(b"")])
+    (spec,) = Packer(client, {"resources": {"cpu": cpu}}, None, bare_runtime(), "job").pack(client, [call_of(b"")])
     assert isinstance(spec, dict)
     assert json.loads(spec["stdin"].splitlines()[2])["threads"] == threads
 
@@ -69,13 +101,13 @@ def test_a_call_gets_a_thread_for_each_whole_processor(node: FakeNode, cpu: floa
 def test_a_traceback_names_the_source_file() -> None:
     names: dict[str, Any] = {}
     exec(compile("def fail():\n    return (lambda: 1 / 0)()", "script.py", "exec"), names)
-    failure, _ = run_call(pickle_call(names["fail"], (), {}))
+    failure, _ = run_call(pickle_call(names["fail"], (), {}).data)
     assert str(failure).count('File "script.py", line 2') == 2
 
 
-def test_an_exception_that_is_false_is_no_success(node: FakeNode) -> None:
+def test_an_exception_that_is_false_is_no_success() -> None:
     result = Result(0, "Errors", pickle.dumps(Errors()))
-    assert isinstance(load_result(Client(node.url), "a", "failed", result)[1], RemoteError)
+    assert isinstance(load_result("a", result, ())[1], RemoteError)
 
 
 SCRIPT = """
@@ -109,7 +141,7 @@ def call_in_script(expression: str) -> tuple[str | None, bytes]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, "__main__", main)
         exec(f"{SCRIPT}\ndef work(): return {expression}", vars(main))
-        call = pickle_call(main.work, (), {})
+        call = pickle_call(main.work, (), {}).data
     return run_call(call)
 
 
@@ -128,11 +160,21 @@ def test_sends_what_the_main_script_has_wrapped(expression: str, expected: objec
 
 
 def test_returns_an_object_with_cached_methods() -> None:
-    assert pickle.loads(call_in_script("Square()")[1]).area == 9
+    def create() -> object:
+        from functools import cached_property
+
+        class Square:
+            @cached_property
+            def area(self) -> int:
+                return 9
+
+        return Square()
+
+    assert pickle.loads(run_call(pickle_call(create, (), {}).data)[1]).area == 9
 
 
 def test_sends_only_the_name_of_a_cached_function_in_a_module() -> None:
-    assert pickle.loads(pickle_call(runtime, (), {}))[0] is runtime
+    assert pickle.loads(pickle_call(bare_runtime, (), {}).data)[0] is bare_runtime
 
 
 def test_names_what_cannot_be_sent() -> None:

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import pickle
 import queue
+import sys
 from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any, cast
 
 import pytest
-from test_dispatcher import FakeCluster
+from test_dispatcher import RUNTIME, FakeCluster
 
 from quorate import _dispatcher, _reuse
 from quorate._future import Call
 from quorate._reuse import Reuse, allows_reuse
-from quorate._task import Result, run_calls
+from quorate._runtime import Runtime
+from quorate._task import Result
+from quorate._warm import run_calls
 
 
 class WarmCluster(FakeCluster):
@@ -28,8 +33,11 @@ class WarmCluster(FakeCluster):
     def capacity(self, _client: object) -> int | None:
         return self.room
 
-    def add(self, name: str) -> Call:
-        return self.dispatcher.add(name, name.encode())
+    def add(self, name: str, data: bytes = b"", runtime: Runtime = RUNTIME) -> Call:
+        return super().add(name, data or name.encode(), runtime)
+
+    def return_value(self, value: object) -> None:
+        self.values.put(b"".join(Result(0, None, pickle.dumps(value)).encode()))
 
     def run(self, names: str) -> list[Call]:
         """Adds a call for each letter, and returns them once the job of the first runs and the others wait for it."""
@@ -40,7 +48,7 @@ class WarmCluster(FakeCluster):
 
     def send_second_call(self) -> Call:
         first, second = self.run("ab")
-        self.values.put(pickle.dumps("first"))
+        self.return_value("first")
         assert self.sent.get(timeout=60) == b"b"
         assert first.result(60) == "first"
         return second
@@ -87,7 +95,7 @@ def test_a_job_runs_further_calls_and_ends_with_the_executor(cluster: WarmCluste
     assert second.job == "a"
     assert not second.cancel()
     cluster.dispatcher.close()
-    cluster.values.put(pickle.dumps("second"))
+    cluster.return_value("second")
     assert second.result(60) == "second"
     assert cluster.sent.get(timeout=60) == b""
     assert cluster.batches.empty()
@@ -97,7 +105,7 @@ def test_a_cancelled_call_is_not_sent(cluster: WarmCluster) -> None:
     _, second, third, _ = cluster.run("abcd")
     assert second.cancel()
     cluster.dispatcher.cancel([third])
-    cluster.values.put(pickle.dumps(None))
+    cluster.return_value(None)
     assert cluster.sent.get(timeout=60) == b"d"
 
 
@@ -121,12 +129,22 @@ def test_submits_a_call_that_its_job_has_not_finished(cluster: WarmCluster, numb
 
 def test_a_further_attempt_does_not_repeat_the_first_call(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("QUORATE_ATTEMPT", "2")
-    assert run_calls(pickle.dumps((int, (), {})), "") == Result(None)
+    with pytest.raises(SystemExit) as ended:
+        run_calls(cast(Any, SimpleNamespace(finish=sys.exit)), b"call", "job")
+    assert ended.value.args == tuple(Result(None))
+
+
+def test_a_job_with_older_code_gets_no_call(cluster: WarmCluster) -> None:
+    cluster.run("a")
+    cluster.add("b", runtime=Runtime(b"newer"))
+    cluster.return_value(None)
+    assert cluster.sent.get(timeout=60) == b""
+    assert cluster.submitted(1) == ["b"]
 
 
 def test_a_job_that_has_ended_gets_no_call(cluster: WarmCluster) -> None:
     (first,) = cluster.run("a")
-    cluster.values.put(pickle.dumps(None))
+    cluster.return_value(None)
     first.result(60)
     cluster.report("job", "a", "cancelled")
     cluster.add("b")
@@ -155,9 +173,9 @@ def test_submits_all_calls_if_none_ends(cluster: WarmCluster, monkeypatch: pytes
 
 def test_a_large_call_neither_overtakes_nor_is_overtaken(cluster: WarmCluster) -> None:
     cluster.run("ab")
-    cluster.dispatcher.add("large", bytes(_reuse.CALL_BYTES + 1))
+    cluster.add("large", bytes(_reuse.CALL_BYTES + 1))
     cluster.add("c")
-    cluster.values.put(pickle.dumps(None))
+    cluster.return_value(None)
     assert cluster.submitted(2) == ["b", "large"]
     assert cluster.sent.get(timeout=60) == b""
 

@@ -3,36 +3,38 @@
 from __future__ import annotations
 
 import queue
-import time
 from collections.abc import Callable, Iterator
-from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 from test_dispatcher import FakeCluster
 
-from quorate import ApiError, Executor, _dispatcher, _executor
-from quorate._dispatcher import Dispatcher
-from quorate._succession import Succession
-
-LEASE_SECONDS = 3600
+from quorate import ApiError, JobError, _dispatcher
+from quorate._dispatcher import LeaseKind
+from quorate._future import Call
+from quorate._lease import EXPIRY_REASON, KeepAlive
 
 
 def refusal(code: str) -> ApiError:
     return ApiError({"type": "", "title": "", "status": 409, "code": code, "detail": ""})
 
 
-class LeasedGroup(FakeCluster):
-    def __init__(self) -> None:
-        self.renewals = 0
+class LeasedCluster(FakeCluster):
+    def __init__(self, lease: LeaseKind) -> None:
+        self.created = 0
+        self.starts_once = False
         self.code: str | None = None
-        """The error code with which the cluster refuses renewals and submissions, or None if it accepts them."""
-        self.late_renewal: queue.Queue[ApiError] = queue.Queue()
-        self.on_renewed: queue.Queue[Callable[[float], None]] = queue.Queue()
-        super().__init__(lease={"durationMs": LEASE_SECONDS * 1000})
+        """The error code with which the current group refuses renewals and submissions."""
+        self.keep_alives: queue.Queue[KeepAlive | None] = queue.Queue()
+        super().__init__(lease=lease)
+        self.answers.release(100)
+
+    def create_group(self) -> Any:
+        self.created += 1
+        self.code = None
+        return {"id": "group" if self.created == 1 else f"group {self.created}", "index": 1, "lease": {}}
 
     def renew(self, _id: str) -> None:
-        self.renewals += 1
         if self.code is not None:
             raise refusal(self.code)
 
@@ -41,103 +43,123 @@ class LeasedGroup(FakeCluster):
             return super().submit_all(specs)
         return [{"error": refusal(self.code).problem} for _ in specs]
 
-    def suspend(self, code: str | None) -> None:
-        self.code = code
-        self.dispatcher._lease_checked_at -= LEASE_SECONDS
+    def logs(self, *_: object, **__: object) -> list[object]:
+        return []
+
+    def cancel(self, id: str, mode: str = "any") -> None:
+        self.close(id)
+
+    def expire(self, *calls: Call, attempts: int = 1, reason: str = EXPIRY_REASON) -> None:
+        """Cancels the jobs of the calls, which finishes the group."""
+        self.code = "leaseExpired"
+        view = {"state": "cancelled", "reason": reason, "signal": None, "exitCode": None}
+        self.job = {"id": "job", **view, "attempts": [{}] * attempts}
+        for call in calls:
+            self.report("job", call.name, "cancelled")
+        self.report("group", "group", "finished")
+
+    def submitted(self, count: int) -> list[str]:
+        names: list[str] = []
+        while len(names) < count:
+            names += self.batches.get(timeout=60)
+        return names
 
 
-class Program:
-    def __init__(self) -> None:
-        self.groups: list[LeasedGroup] = []
-        self.succession = Succession(self.start)
-
-    def start(self) -> Dispatcher:
-        self.groups.append(LeasedGroup())
-        return self.groups[-1].dispatcher
-
-    def run(self, name: str) -> object:
-        call = self.succession.add(name, b"")
-        assert self.groups[-1].batches.get(timeout=60) == [name]
-        self.groups[-1].finish(call)
-        return call.result(60)
+Start = Callable[[LeaseKind], LeasedCluster]
 
 
 @pytest.fixture
-def program(monkeypatch: pytest.MonkeyPatch) -> Iterator[Program]:
-    def renew_until(group: LeasedGroup, _view: object, _stop: object, on_renewed: Callable[[float], None]) -> None:
-        group.on_renewed.put(on_renewed)
-        raise group.late_renewal.get()
+def start(monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
+    clusters: list[LeasedCluster] = []
 
-    monkeypatch.setattr(_dispatcher, "renew_until", renew_until)
-    made = Program()
-    yield made
-    made.succession.terminate()
+    def start(lease: LeaseKind) -> LeasedCluster:
+        clusters.append(LeasedCluster(lease))
+        return clusters[-1]
+
+    monkeypatch.setattr(_dispatcher, "renew_until", lambda cluster, _, __, wanted: cluster.keep_alives.put(wanted))
+    yield start
+    for cluster in clusters:
+        cluster.dispatcher.terminate()
 
 
+def test_only_the_default_lease_is_kept_by_a_connection(start: Start) -> None:
+    assert isinstance(start("default").keep_alives.get(timeout=60), KeepAlive)
+    assert start("chosen").keep_alives.get(timeout=60) is None
+
+
+def test_cancelled_calls_run_again_in_their_order(start: Start) -> None:
+    cluster = start("default")
+    calls = [cluster.start(name) for name in "abc"]
+    cluster.report("job", "a", "running")
+    cluster.dispatcher.close()
+    cluster.expire(*reversed(calls))
+    assert cluster.submitted(3) == ["a", "b", "c"]
+    for call in calls:
+        cluster.finish(call)
+    assert [call.result(60) for call in calls] == ["a", "b", "c"]
+    assert cluster.created == 2
+    cluster.dispatcher.join()
+
+
+def test_no_call_runs_again_before_the_old_group_has_finished(start: Start) -> None:
+    cluster = start("default")
+    early = cluster.start("early")
+    stopping = cluster.start("stopping")
+    cluster.code = "leaseExpired"
+    cluster.add("late")
+    cluster.finish(early)
+    assert early.result(60) == "early"
+    assert cluster.created == 1
+    cluster.expire(stopping)
+    assert cluster.submitted(2) == ["stopping", "late"]
+
+
+@pytest.mark.parametrize("lease", ["default", "chosen"])
 @pytest.mark.parametrize("code", ["leaseExpired", "unknownGroup"])
-def test_the_first_call_after_the_expiry_runs_in_a_new_group(program: Program, code: str) -> None:
-    program.groups[0].suspend(code)
-    assert program.run("a") == "a"
-    assert len(program.groups) == 2
-    assert program.groups[0].dispatcher._finished.wait(60)
+def test_a_call_after_the_expiry_runs_in_a_new_group(start: Start, lease: LeaseKind, code: str) -> None:
+    cluster = start(lease)
+    cluster.expire()
+    cluster.code = code
+    call = cluster.start("a")
+    cluster.finish(call)
+    assert call.result(60) == "a"
+    assert cluster.created == 2
 
 
-def test_a_lease_that_is_still_held_is_checked_once(program: Program) -> None:
-    program.groups[0].suspend(None)
-    assert [program.run(name) for name in "ab"] == ["a", "b"]
-    assert [group.renewals for group in program.groups] == [1]
+@pytest.mark.parametrize(
+    ("lease", "starts_once", "reason"),
+    [("chosen", False, EXPIRY_REASON), ("default", True, EXPIRY_REASON), ("default", False, "cancelled by admin")],
+    ids=["chosen lease", "at most once", "cancelled on purpose"],
+)
+def test_a_call_fails_if_it_may_not_run_again(start: Start, lease: LeaseKind, starts_once: bool, reason: str) -> None:
+    cluster = start(lease)
+    cluster.starts_once = starts_once
+    call = cluster.start("a")
+    cluster.expire(call, reason=reason)
+    with pytest.raises(JobError, match=reason):
+        call.result(60)
+    assert cluster.created == 1
 
 
-def test_a_call_sends_no_renewal_while_the_thread_renews(program: Program) -> None:
-    [group] = program.groups
-    group.suspend(None)
-    group.on_renewed.get(timeout=60)(time.time())
-    assert program.run("a") == "a"
-    assert group.renewals == 0
+def test_a_call_that_starts_at_most_once_is_submitted_again_if_it_had_no_attempt(start: Start) -> None:
+    cluster = start("default")
+    cluster.starts_once = True
+    cluster.expire(cluster.start("a"), attempts=0)
+    assert cluster.submitted(1) == ["a"]
 
 
-def test_a_job_that_ended_before_the_expiry_keeps_its_result(program: Program) -> None:
-    [first] = program.groups
-    call = program.succession.add("early", b"")
-    assert first.batches.get(timeout=60) == ["early"]
-    first.late_renewal.put(refusal("leaseExpired"))
-    while not (first.dispatcher.needs_successor or call.done()):
-        time.sleep(0.001)
-    assert not call.done()
-    assert program.run("late") == "late"
-    first.finish(call)
-    assert call.result(60) == "early"
+def test_a_group_whose_lease_is_held_is_not_replaced(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = start("default")
+    cluster.code = "unknownGroup"
+    monkeypatch.setattr(cluster, "renew", lambda _: None)
+    with pytest.raises(ApiError, match="unknownGroup"):
+        cluster.add("a").result(60)
 
 
-def test_a_refused_call_names_the_lease_and_the_next_one_runs(program: Program) -> None:
-    program.groups[0].code = "leaseExpired"
-    with pytest.raises(ApiError, match="leaseExpired"):
-        program.succession.add("lost", b"").result(60)
-    assert program.run("next") == "next"
-
-
-def test_an_executor_that_was_shut_down_opens_no_group(program: Program) -> None:
-    program.groups[0].suspend("leaseExpired")
-    program.groups[0].dispatcher.check_lease()
-    program.succession.close()
-    with pytest.raises(RuntimeError, match="after shutdown"):
-        program.succession.add("late", b"")
-    assert len(program.groups) == 1
-
-
-def test_an_executor_continues_in_the_new_group(program: Program, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_executor, "Packer", lambda *_: None)
-    monkeypatch.setattr(_executor, "_patient", lambda client: client)
-    monkeypatch.setattr(_executor, "Dispatcher", lambda *_: program.start())
-    client = SimpleNamespace(groups=SimpleNamespace(create=lambda spec: spec))
-    with Executor(client=cast(Any, client)) as executor:
-        assert executor.group == "group"
-        executor.group = "assigned by the program"
-        program.groups[-1].suspend("leaseExpired")
-        results = executor.map(abs, [-1])
-        assert executor.group == "group"
-        assert program.groups[-1].batches.get(timeout=60) == ["abs"]
-        program.groups[-1].answers.release()
-        program.groups[-1].report("job", "abs", "succeeded")
-        assert "".join(cast(Any, results)) == "abs"
-    assert [group.dispatcher.is_finished for group in program.groups[1:]] == [True, True]
+def test_an_executor_without_open_calls_ends_without_a_new_group(start: Start) -> None:
+    cluster = start("chosen")
+    call = cluster.start("a")
+    cluster.dispatcher.close()
+    cluster.expire(call)
+    cluster.dispatcher.join()
+    assert cluster.created == 1

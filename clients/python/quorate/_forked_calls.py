@@ -1,0 +1,106 @@
+"""Runs the calls of a warm job so that none can see what another has done.
+
+The job's own process loads no code or data of a call. It forks a copy for each one, which runs the call and exits as a
+job with a single call does. The job accepts another call only if that copy has left nothing behind. Otherwise the job
+ends, and the runner cleans up as after any job.
+"""
+
+from __future__ import annotations
+
+import atexit
+import gc
+import logging
+import mmap
+import os
+import signal
+import sys
+from importlib.machinery import ExtensionFileLoader
+from typing import NoReturn
+
+from ._leftovers import IdentityWatch, PrivateState, has_started_processes
+from ._pipes import Pipes
+from ._task import Result, Task
+
+# These signals may be sent to all processes of the job. The call handles them, and its parent must not die first.
+JOB_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2)
+
+
+class ForkedCalls:
+    def __init__(self, task: Task, pipes: Pipes) -> None:
+        self.pipes = pipes
+        self._task = task
+        self._state = PrivateState(task)
+        self._identity = IdentityWatch()
+        self._is_clean = mmap.mmap(-1, 1)
+        """A byte that is shared with each copy, which sets it if it has used neither children nor the job's identity."""
+        # The garbage collector of a copy then sees only the objects of its call.
+        gc.freeze()
+
+    def run(self, call: bytes, number: int) -> Result:
+        """Returns the result, or ends the job in the way in which the copy has ended."""
+        self._is_clean[0] = False
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, JOB_SIGNALS)
+        try:
+            pid = os.fork()
+        except OSError:
+            # The job has reached its limit on processes or memory, so it runs this call as its last one.
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+            self._task.finish(self._task.run(call, number)._replace(is_abandoned=True))
+        if pid == 0:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+            self._run_in_copy(call, number)
+        exit_code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        if exit_code != 0 or not self._is_clean[0] or signal.sigpending():
+            _exit_with(exit_code)
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        with open(self._task.result_path, "rb") as file:
+            result = Result.decode(file.read())
+        os.unlink(self._task.result_path)
+        return result
+
+    def allows_another(self) -> bool:
+        return self._state.is_unchanged()
+
+    def _run_in_copy(self, call: bytes, number: int) -> NoReturn:
+        self.pipes.close()
+        pid = os.getpid()
+        has_succeeded = False
+
+        # This handler runs after the threads of the call have ended, and after the handlers that the call registers.
+        @atexit.register
+        def report() -> None:
+            if has_succeeded and os.getpid() == pid and not self._identity.was_read and not has_started_processes():
+                self._is_clean[0] = True
+                _exit_unless_finalization_matters()
+
+        result = self._task.run(call, number)
+        self._task.store(result)
+        has_succeeded = result.failure is None
+        sys.exit(result.failure)
+
+
+def _exit_unless_finalization_matters() -> None:
+    """Skips the teardown of the interpreter, which takes four times as long as all other work for a short call.
+
+    The teardown matters if the call has left an object with a finalizer, such as an open file, or has loaded compiled
+    code, which may have buffers and exit handlers of its own.
+    """
+    created = gc.get_objects()
+    if any(kind is ExtensionFileLoader or hasattr(kind, "__del__") for kind in set(map(type, created))):
+        return
+    # `logging` has registered this handler before the fork, so it has not run yet.
+    logging.shutdown()
+    for stream in (sys.stdout, sys.stderr):
+        if stream is not None and not stream.closed:
+            stream.flush()
+    os._exit(0)
+
+
+def _exit_with(exit_code: int) -> NoReturn:
+    """Exits with the code, or by the signal for which a negative code stands."""
+    if exit_code < 0:
+        if -exit_code != signal.SIGKILL:
+            signal.signal(-exit_code, signal.SIG_DFL)
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, [-exit_code])
+        signal.raise_signal(-exit_code)
+    os._exit(exit_code)

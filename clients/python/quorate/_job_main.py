@@ -1,0 +1,55 @@
+"""The program of an executor's job, which runs as `__main__.py` of an archive with this package and cloudpickle."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import ModuleType
+
+# OpenBLAS, MKL, NumExpr and PyTorch follow the variable of OpenMP, and `joblib.cpu_count` that of loky.
+THREAD_VARIABLES = ("OMP_NUM_THREADS", "VECLIB_MAXIMUM_THREADS", "LOKY_MAX_CPU_COUNT")
+
+
+@contextmanager
+def without_package_init() -> Iterator[None]:
+    """Lets a block import single modules of the package. Its `__init__.py` loads a client that few calls need."""
+    package = ModuleType("quorate")
+    package.__path__ = [os.path.join(os.path.dirname(__file__), "quorate")]
+    sys.modules["quorate"] = package
+    yield
+    del sys.modules["quorate"]
+
+
+def read_pieces(folder: str) -> Iterator[bytes]:
+    for number in range(len(os.listdir(folder))):
+        with open(os.path.join(folder, str(number)), "rb") as piece:
+            yield piece.read()
+
+
+def main() -> None:
+    inline = base64.b85decode(sys.stdin.readline().strip())
+    options = json.loads(sys.stdin.readline())
+    with without_package_init():
+        from quorate._task import CALL_FOLDER, MODULE_FOLDER, Task
+
+        if options["sharing"] != "nothing":
+            from quorate._warm import run_calls
+
+    call = inline or b"".join(read_pieces(CALL_FOLDER))
+    for name in THREAD_VARIABLES:
+        os.environ.setdefault(name, str(options["threads"]))
+    task = Task()
+    sys.path.insert(1, task.work)
+    # An installed package comes first, because it also has its data and its compiled parts.
+    sys.path.append(os.path.join(task.runtime, MODULE_FOLDER))
+    if options["sharing"] == "nothing":
+        task.finish(task.run(call, 0))
+    run_calls(task, call, options["sharing"])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,50 @@
+"""The job's end of the connection in `_channel.py`."""
+
+from __future__ import annotations
+
+import os
+import select
+import struct
+
+PIPE_FOLDER = "quorate-calls"
+LENGTH = struct.Struct(">Q")
+PIPE_BYTES = 64 * 1024
+SILENT_SECONDS = 3.0
+
+
+class Pipes:
+    """The pipes to the client. Both are open for reading and writing, so a lost client shows only as a TimeoutError."""
+
+    def __init__(self) -> None:
+        name = "-".join([PIPE_FOLDER, os.environ["QUORATE_JOB_ID"], os.environ["QUORATE_ATTEMPT"]])
+        folder = os.path.join(os.environ["TMPDIR"], name)
+        os.mkdir(folder, 0o700)
+        # The relay starts when the second pipe exists.
+        self._calls = self._create(os.path.join(folder, "calls"))
+        self._results = self._create(os.path.join(folder, "results"))
+
+    @staticmethod
+    def _create(path: str) -> int:
+        os.mkfifo(path)
+        return os.open(path, os.O_RDWR | os.O_NONBLOCK)
+
+    def exchange(self, result: bytes) -> bytes:
+        """Sends an encoded result, and returns the next call, which is empty if the client has no more."""
+        unsent = memoryview(LENGTH.pack(len(result)) + result)
+        while unsent:
+            if not select.select([], [self._results], [], SILENT_SECONDS)[1]:
+                raise TimeoutError
+            unsent = unsent[os.write(self._results, unsent[:PIPE_BYTES]) :]
+        return self._read(*LENGTH.unpack(self._read(LENGTH.size)))
+
+    def close(self) -> None:
+        os.close(self._calls)
+        os.close(self._results)
+
+    def _read(self, length: int) -> bytes:
+        data = bytearray()
+        while len(data) < length:
+            if not select.select([self._calls], [], [], SILENT_SECONDS)[0]:
+                raise TimeoutError
+            data += os.read(self._calls, length - len(data))
+        return bytes(data)

@@ -1,0 +1,96 @@
+"""The archive that each job of an executor runs: this package, cloudpickle and the modules beside the main script."""
+
+from __future__ import annotations
+
+import base64
+import functools
+import io
+import re
+import threading
+import zipfile
+import zlib
+from collections.abc import Mapping
+from importlib import resources
+from pathlib import Path, PurePosixPath
+
+from ._modules import LocalModules
+from ._task import MODULE_FOLDER, RUNTIME_FILE
+from ._trees import Blob, blob_of
+
+STRING_OR_COMMENT = re.compile(rb"""(?P<string>(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote))|#[^\n]*""", re.DOTALL)
+
+
+class Runtime:
+    """One version of the archive. Equal sources give equal bytes, so it is uploaded once."""
+
+    def __init__(self, archive: bytes) -> None:
+        self._archive = archive
+
+    @functools.cached_property
+    def blob(self) -> Blob:
+        return blob_of(self._archive)
+
+    @functools.cached_property
+    def inline(self) -> str:
+        """The archive as a line of standard input, for a token that may not upload. Its size limits that of a call."""
+        return base64.b85encode(zlib.compress(self._archive, zlib.Z_BEST_COMPRESSION)).decode()
+
+
+class Runtimes:
+    """Follows the code of a program, which may import and reload modules while it has an executor."""
+
+    def __init__(self) -> None:
+        own = Path(__file__).parents[1]
+        # A call that creates an executor passes on the modules that it has received.
+        self._modules = None if own.name == RUNTIME_FILE else LocalModules()
+        self._current = Runtime(own.read_bytes()) if self._modules is None else bare_runtime()
+        # A signal handler may submit a call during a submission.
+        self._lock = threading.RLock()
+        self._sources: Mapping[str, bytes] = {}
+
+    def current(self) -> Runtime:
+        """Returns the same object for as long as the code stays the same."""
+        with self._lock:
+            sources = self._sources if self._modules is None else self._modules.sources()
+            if sources is not self._sources and sources != self._sources:
+                self._current = _with_modules(sources)
+            self._sources = sources
+            return self._current
+
+
+@functools.cache
+def bare_runtime() -> Runtime:
+    """Returns the runtime without any module of the program."""
+    return Runtime(_packages())
+
+
+@functools.cache
+def _packages() -> bytes:
+    files = {"__main__.py": (resources.files("quorate") / "_job_main.py").read_bytes()}
+    for package in ("quorate", "cloudpickle"):
+        sources = (file for file in resources.files(package).iterdir() if file.name.endswith(".py"))
+        files.update((f"{package}/{file.name}", _without_comments(file.read_bytes())) for file in sources)
+    # The descriptions of the API's fields are most of the generated module, and Python discards them anyway.
+    files["quorate/types.py"] = re.sub(rb'(?m)^    """.*"""\r?\n', b"", files["quorate/types.py"])
+    # These files are not compressed one by one, because `Runtime.inline` gains more by compressing them together.
+    return _extended(b"", files, zipfile.ZIP_STORED)
+
+
+def _without_comments(source: bytes) -> bytes:
+    """Removes a sixth of the compressed size, and keeps the numbers of the lines."""
+    return STRING_OR_COMMENT.sub(rb"\g<string>", source)
+
+
+def _with_modules(sources: Mapping[str, bytes]) -> Runtime:
+    files = {f"{MODULE_FOLDER}/{path}": source for path, source in sources.items()}
+    # Python finds a package without `__init__.py` only if its folder has an entry.
+    folders = {f"{folder}/": b"" for path in files for folder in PurePosixPath(path).parents if folder.name}
+    return Runtime(_extended(_packages(), {**files, **folders}, zipfile.ZIP_DEFLATED))
+
+
+def _extended(start: bytes, files: Mapping[str, bytes], compression: int) -> bytes:
+    data = io.BytesIO(start)
+    with zipfile.ZipFile(data, "a") as archive:
+        for name in sorted(files):
+            archive.writestr(zipfile.ZipInfo(name), files[name], compression)
+    return data.getvalue()
