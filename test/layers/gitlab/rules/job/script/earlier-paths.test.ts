@@ -36,7 +36,7 @@ describe('the paths of version 0.4', () => {
   });
 
   it('lead to the files of variables', async () => {
-    const variables = [{ key: 'KEY', value: 'text', file: true }];
+    const variables = [{ key: 'KEY', value: 'text', file: true }] as const;
     await run(['grep text "$WORK/build.files/KEY"'], { variables });
   });
 
