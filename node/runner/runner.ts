@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { unreachable } from '../../src/base/errors.ts';
 import type { Isolation } from '../../src/jobs/isolation.ts';
 import { LATEST_LEVEL } from '../../src/state/tables/cluster-level.ts';
+import { HeldDevices } from './adb/held-devices.ts';
 import { Attempts, type AttemptsOptions } from './attempts/attempts.ts';
 import { isAttemptKey, type AttemptKey } from '../platform/attempts/attempt-layout.ts';
 import { DeviceQueue } from './attempts/device-queue.ts';
@@ -87,7 +88,10 @@ export class Runner {
       this.#isDetecting = false;
       this.#sendWelcome();
     });
-    this.#attempts = new Attempts({ ...dependencies, ...watches, emit, onExit }, options);
+    this.#attempts = new Attempts(
+      { ...dependencies, ...watches, heldDevices: new HeldDevices(), emit, onExit },
+      options,
+    );
     this.#devices = new DeviceQueue({
       attempts: this.#attempts,
       discard: (folder) => dependencies.remover.remove(folder),

@@ -122,8 +122,10 @@ export const LIMITS = {
   androidLabelLength: 28,
   /** Open connections of a job to adb, for each of its devices. */
   adbConnections: 64,
-  /** The ports of `adb forward` in one job, and the sockets of `adb reverse` on each of its devices. */
+  /** The ports of `adb forward` in one isolated job, and the sockets of `adb reverse` on each of its devices. */
   adbForwards: 32,
+  /** The forwards that a device keeps from plain processes, besides those of the latest one. */
+  adbLeftForwards: 64,
   /** Open connections to one port of `adb forward`, and those through all reverses of an isolated job. */
   adbForwardConnections: 256,
   /** Open connections to the adb port of `quorate hold`. */

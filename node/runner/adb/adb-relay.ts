@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { BoundSocket, createServer, type Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Isolation } from '../../../src/jobs/isolation.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { type Device, DEVICE_SET_UP } from '../../../src/resources/devices.ts';
 import { CLEAN_UP_COMMAND, CLEANED_UP } from '../../platform/android-clean-up.ts';
@@ -19,12 +20,13 @@ import {
 } from './adb-variables.ts';
 import { beginUse, type EndUse, recordFileOf } from './device-handover.ts';
 import { findExposure } from './find-exposure.ts';
+import type { HeldDevices } from './held-devices.ts';
 import { type JobMappings, openJobMappings } from './job-mappings.ts';
-import { recordMappings, removeAddedMappings } from './mapping-record.ts';
+import { leaveAddedMappings, recordMappings, removeAddedMappings } from './mapping-record.ts';
 
 const CLEAN_UP_MS = 30_000;
-/** The timeout for removing a job's forwards and reverses. It is short, because it delays the attempt's outcome. */
-const REMOVE_MAPPINGS_MS = 5_000;
+/** The timeout for settling a job's forwards and reverses. It is short, because it delays the attempt's outcome. */
+const SETTLE_MAPPINGS_MS = 5_000;
 
 /** The port through which one attempt reaches its Android devices, and no others. */
 export interface AdbRelay {
@@ -49,7 +51,7 @@ export interface AdbRelay {
  * @throws a system error
  */
 export function openAdbRelay(
-  { logger }: { readonly logger: Logger },
+  { logger, heldDevices }: { readonly logger: Logger; readonly heldDevices: HeldDevices },
   assignment: Assignment,
   recordFolder: string,
 ): AdbRelay | null {
@@ -84,7 +86,7 @@ export function openAdbRelay(
   };
   const access: AdbAccess = {
     devices,
-    forward: (command, findSerial) => requireMappings().forward(command, findSerial),
+    forward: (command, findDevice) => requireMappings().forward(command, findDevice),
     reverse(command, device) {
       if (unrecorded.has(device))
         throw new AdbFailure('the reverses of this device could not be listed, so it gets none');
@@ -111,6 +113,7 @@ export function openAdbRelay(
   const handle = new BoundSocket({ host: LOOPBACK });
   const adbPort = handle.address().port;
   server.listen({ handle }).unref();
+  heldDevices.hold(devices, closed.signal);
   for (const device of isolation === 'process' ? devices : [])
     recordedAtStart.set(device, succeeds(recordMappingsOf(device)));
   const relayPort = isolation === 'process' ? adbPort : DEFAULT_ADB_PORT;
@@ -118,7 +121,8 @@ export function openAdbRelay(
   return {
     assignment: { ...assignment, adbPort, spec: { ...spec, env } },
     useNetwork(network, folder) {
-      mappings = openJobMappings(network, { devices, relayPort, folder, user: assignment.user, signal: closed.signal });
+      const options = { devices, relayPort, folder, recordFolder, user: assignment.user, signal: closed.signal };
+      mappings = openJobMappings(heldDevices, network, options);
     },
     close(done = () => {}) {
       const wasUsed = (device: AndroidDevice): boolean => recordedAtStart.has(device) || cleanUps.has(device);
@@ -127,7 +131,7 @@ export function openAdbRelay(
       server.close();
       for (const client of clients) client.destroy();
       void Promise.allSettled([...recordedAtStart.values(), ...cleanUps.values()])
-        .then(() => Promise.all(used.map((device) => removeOwnMappings(logger, device, recordFolder))))
+        .then(() => Promise.all(used.map((device) => settleMappings(logger, device, isolation, recordFolder))))
         .then(() => Promise.all(uses.splice(0).map((use) => releaseDevice(logger, ...use))))
         .finally(done);
     },
@@ -147,14 +151,20 @@ function succeeds(work: Promise<void>): Promise<boolean> {
 }
 
 /**
- * Removes the forwards and reverses that the job has added. After a failure or a crash, the next job removes them
- * before it uses the device.
+ * Removes the forwards and reverses that an isolated job has added, and notes those of a plain process as left. After
+ * a failure or a crash, the next job removes them before it uses the device.
  */
-async function removeOwnMappings(logger: Logger, device: AndroidDevice, recordFolder: string): Promise<void> {
+async function settleMappings(
+  logger: Logger,
+  device: AndroidDevice,
+  isolation: Isolation,
+  recordFolder: string,
+): Promise<void> {
+  const settle = isolation === 'process' ? leaveAddedMappings : removeAddedMappings;
   try {
-    await removeAddedMappings(device, recordFolder, AbortSignal.timeout(REMOVE_MAPPINGS_MS));
+    await settle(device, recordFolder, AbortSignal.timeout(SETTLE_MAPPINGS_MS));
   } catch (err) {
-    logger.warn({ err, serial: device.serial }, 'the forwards and reverses of a job could not be removed');
+    logger.warn({ err, serial: device.serial }, 'the next job has to remove the forwards and reverses of a job');
   }
 }
 

@@ -41,6 +41,7 @@ const MAPPING = /list-forward|killforward-all|killforward:[!-~]+|forward:[!-~]+/
 const JOB_SOCKET = /^tcp:\d{1,5}$/;
 const LAST_PORT = 65_535;
 const DEVICE_SOCKET = /^(?:tcp|vsock|jdwp|dev|dev-raw|local(?:abstract|reserved|filesystem)?):[^;]{1,255}$/;
+const SERVICE_TARGET_LENGTH = 255;
 const TO_DEVICE = new RegExp(
   `^host(?:-serial:(.{1,255}?)|-transport-id:(\\d{1,20})|-(usb|local))?:(${ABOUT_DEVICE.source}|(${MAPPING.source}))$`,
 );
@@ -73,7 +74,7 @@ export function classifyRequest(text: string): AdbRequest {
     const selector = selectorOf(toDevice);
     const { 4: command = '', 5: forward } = toDevice;
     if (forward === undefined) return { kind: 'aboutDevice', command, selector };
-    const mapping = parseMapping(forward, isJobSocket, isDeviceSocket);
+    const mapping = parseMapping(forward, isJobSocket, isForwardTarget);
     return mapping === null ? { kind: 'refused' } : { kind: 'forward', mapping, selector };
   }
   const [, reverse] = REVERSE.exec(text) ?? [];
@@ -81,8 +82,12 @@ export function classifyRequest(text: string): AdbRequest {
     const mapping = parseMapping(reverse, isDeviceSocket, isJobSocket);
     return mapping === null ? { kind: 'refused' } : { kind: 'reverse', mapping };
   }
-  const [service = ''] = text.split(/[:,]/, 1);
-  return SERVICES.has(service) ? { kind: 'service', command: text } : { kind: 'refused' };
+  return isService(text) ? { kind: 'service', command: text } : { kind: 'refused' };
+}
+
+function isService(request: string): boolean {
+  const [service = ''] = request.split(/[:,]/, 1);
+  return SERVICES.has(service);
 }
 
 type SocketCheck = (socket: string) => boolean;
@@ -99,6 +104,11 @@ function parseMapping(command: string, isSource: SocketCheck, isTarget: SocketCh
 
 function isJobSocket(socket: string): boolean {
   return JOB_SOCKET.test(socket) && portOf(socket) <= LAST_PORT;
+}
+
+/** A forward can lead to any service that the job could request directly. */
+function isForwardTarget(target: string): boolean {
+  return isDeviceSocket(target) || (isService(target) && target.length <= SERVICE_TARGET_LENGTH);
 }
 
 function isDeviceSocket(socket: string): boolean {

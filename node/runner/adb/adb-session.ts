@@ -21,7 +21,7 @@ export interface AdbAccess {
   /** Cleans up after earlier jobs. It must succeed before a service of the device starts. */
   readonly prepare: (device: AndroidDevice) => Promise<void>;
   /** Carries out a command of `adb forward`, and returns the answer. See `JobForwards.answer`. */
-  readonly forward: (command: MappingCommand, findSerial: () => Promise<string>) => Promise<string>;
+  readonly forward: (command: MappingCommand, findDevice: () => Promise<AndroidDevice>) => Promise<string>;
   /** Carries out a command of `adb reverse`, and returns the answer. See `JobReverses.answer`. */
   readonly reverse: (command: MappingCommand, device: AndroidDevice) => Promise<string>;
 }
@@ -160,13 +160,13 @@ export class AdbSession {
     { mapping, selector }: Extract<AdbRequest, { kind: 'forward' }>,
     devices: readonly AndroidDevice[],
   ): Promise<void> {
-    const findSerial = async (): Promise<string> => {
+    const findDevice = async (): Promise<AndroidDevice> => {
       const device = onlyOne(await this.#select(selector, devices), selector);
       // A forward that a crashed job has left on the server may occupy the port, so the clean-up runs first.
       await this.#access.prepare(device);
-      return device.serial;
+      return device;
     };
-    await this.#client.write(await this.#access.forward(mapping, findSerial));
+    await this.#client.write(await this.#access.forward(mapping, findDevice));
   }
 
   async #askAbout(

@@ -8,10 +8,11 @@
  */
 import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
+import type { AddMapping } from './adb-requests.ts';
 import { type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
 
 /** A line of `--list`. */
-interface Mapping {
+export interface Mapping {
   /** The serial number for a forward, and the device's name for its connection for a reverse. */
   readonly owner: string;
   readonly from: string;
@@ -99,26 +100,35 @@ export class DeviceReverses {
 export async function describeMappings(device: AndroidDevice, signal: AbortSignal): Promise<readonly string[]> {
   const forwards = await listServerForwards(device, signal);
   const reverses = await new DeviceReverses(device, signal).list().catch(ignoreRefusal);
-  return [...forwards.map((one) => lineOf('forward', one)), ...(reverses ?? []).map((one) => lineOf('reverse', one))];
+  return [
+    ...forwards.map((one) => lineOfMapping('forward', one)),
+    ...(reverses ?? []).map((one) => lineOfMapping('reverse', one)),
+  ];
 }
 
 /**
- * Removes the reverses of a device, and the forwards that the server has for it.
- * @param kept lines of `describeMappings`
+ * Removes the unwanted reverses of a device, and the unwanted forwards that the server has for it.
+ * @param isUnwanted receives lines of `describeMappings`
  * @throws AdbFailure or a system error
  */
-export async function removeMappingsExcept(
+export async function removeMappings(
   device: AndroidDevice,
-  kept: ReadonlySet<string>,
+  isUnwanted: (line: string) => boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  await removeServerForwards(device, (one) => !kept.has(lineOf('forward', one)), signal);
+  for (const forward of await listServerForwards(device, signal)) {
+    if (isUnwanted(lineOfMapping('forward', forward))) await removeServerForward(device, forward.from, signal);
+  }
   const reverses = new DeviceReverses(device, signal);
-  await reverses.removeWithPins((one) => !kept.has(lineOf('reverse', one))).catch(ignoreRefusal);
+  await reverses.removeWithPins((one) => isUnwanted(lineOfMapping('reverse', one))).catch(ignoreRefusal);
 }
 
-function lineOf(kind: 'forward' | 'reverse', { from, to }: Mapping): string {
+export function lineOfMapping(kind: 'forward' | 'reverse', { from, to }: Mapping): string {
   return `${kind} ${from} ${to}`;
+}
+
+export function isLineOfReverse(line: string): boolean {
+  return line.startsWith('reverse ');
 }
 
 /**
@@ -130,39 +140,30 @@ function ignoreRefusal(error: unknown): undefined {
 }
 
 /**
- * Removes the server's unwanted forwards for one device. `killforward-all` would also remove those of other devices.
+ * Removes a forward from the device's server, whichever device it leads to.
  * @throws AdbFailure or a system error
  */
-export async function removeServerForwards(
-  device: AndroidDevice,
-  isUnwanted: (forward: Mapping) => boolean,
+export async function removeServerForward(
+  { server, serial }: AndroidDevice,
+  from: string,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const { from } of (await listServerForwards(device, signal)).filter(isUnwanted)) {
-    const connection = await requestFromAdbServer(
-      device.server,
-      `host-serial:${device.serial}:killforward:${from}`,
-      signal,
-    );
-    connection.socket.destroy();
-  }
+  const connection = await requestFromAdbServer(server, `host-serial:${serial}:killforward:${from}`, signal);
+  connection.socket.destroy();
 }
 
 /**
- * Lets the server open a port on its own machine, unless another forward has that port.
+ * Lets the server open a port on its own machine.
  * @returns the port
  * @throws AdbFailure or a system error
  */
 export async function addServerForward(
   { server, serial }: AndroidDevice,
-  { port, service }: { readonly port: number; readonly service: string },
+  { port, service, rebind }: { readonly port: number; readonly service: string; readonly rebind: AddMapping['rebind'] },
   signal: AbortSignal,
 ): Promise<number> {
-  const connection = await requestFromAdbServer(
-    server,
-    `host-serial:${serial}:forward:norebind:tcp:${port};${service}`,
-    signal,
-  );
+  const command = `forward:${rebind === 'refuse' ? 'norebind:' : ''}tcp:${port};${service}`;
+  const connection = await requestFromAdbServer(server, `host-serial:${serial}:${command}`, signal);
   try {
     // The first OKAY has accepted the request, and the second reports its success.
     if ((await connection.read('OKAY'.length)) !== 'OKAY') throw new AdbFailure(await connection.readMessage());
@@ -172,13 +173,22 @@ export async function addServerForward(
   }
 }
 
-async function listServerForwards({ server, serial }: AndroidDevice, signal: AbortSignal): Promise<readonly Mapping[]> {
+/** Returns the forwards that lead to a device. */
+export async function listServerForwards(device: AndroidDevice, signal: AbortSignal): Promise<readonly Mapping[]> {
+  return (await listAllServerForwards(device, signal)).filter(({ owner }) => owner === device.serial);
+}
+
+/** Returns the forwards of a device's server, including those of its other devices. */
+export async function listAllServerForwards(
+  { server }: AndroidDevice,
+  signal: AbortSignal,
+): Promise<readonly Mapping[]> {
   const finished = new AbortController();
   const closed = AbortSignal.any([signal, finished.signal]);
   try {
     // A proxy may refuse the request. If the server is unreachable, the next request reports that.
     const list = await requestFromAdbServer(server, 'host:list-forward', closed).catch(() => null);
-    return parseMappings((await list?.readMessage()) ?? '').filter(({ owner }) => owner === serial);
+    return parseMappings((await list?.readMessage()) ?? '');
   } finally {
     finished.abort();
   }

@@ -3,6 +3,7 @@ import { unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { type AddMapping, type MappingCommand, portOf } from './adb-requests.ts';
+import type { AndroidDevice } from './adb-session.ts';
 import type { JobSockets, ForwardListener } from './job-sockets.ts';
 
 interface Forward {
@@ -12,8 +13,8 @@ interface Forward {
 }
 
 /**
- * The forwards of one attempt. They are tracked here and not by the shared adb server, so no other job sees them. Only
- * a remote adb server holds the port of a forward itself; see `listenOnServer`.
+ * The forwards of an attempt with a network of its own. They are tracked here and not by the shared adb server, so no
+ * other job sees them.
  */
 export class JobForwards {
   readonly #sockets: JobSockets;
@@ -29,18 +30,18 @@ export class JobForwards {
 
   /**
    * Carries out a command of `adb forward`, and returns the answer that an adb server would give.
-   * @param findSerial selects the device; as in adb, listing and removing all forwards need none
+   * @param findDevice selects the device; as in adb, listing and removing all forwards need none
    * @throws AdbFailure or a system error
    */
-  answer(command: MappingCommand, findSerial: () => Promise<string>): Promise<string> {
+  answer(command: MappingCommand, findDevice: () => Promise<AndroidDevice>): Promise<string> {
     return this.#oneAtOnce.run(async () => {
       switch (command.action) {
         case 'list':
           return `OKAY${adbMessage(this.#list())}`;
         case 'add':
-          return `OKAYOKAY${await this.#add(command, await findSerial())}`;
+          return `OKAYOKAY${await this.#add(command, await findDevice())}`;
         case 'remove':
-          await findSerial();
+          await findDevice();
           if (!(await this.#remove(portOf(command.from)))) throw new AdbFailure(`listener '${command.from}' not found`);
           return 'OKAYOKAY';
         case 'removeAll':
@@ -59,7 +60,7 @@ export class JobForwards {
   /**
    * Adds or replaces a forward. Returns a message with the port if the forward is new, and otherwise an empty string.
    */
-  async #add({ from, to: service, rebind }: AddMapping, serial: string): Promise<string> {
+  async #add({ from, to: service, rebind }: AddMapping, { serial }: AndroidDevice): Promise<string> {
     const port = portOf(from);
     if (rebind === 'refuse' && this.#byPort.has(port)) throw new AdbFailure('cannot rebind existing socket');
     const isReplaced = await this.#remove(port);

@@ -1,36 +1,36 @@
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { NetworkOfJob } from '../launch/enclosure.ts';
 import type { AdbAccess, AndroidDevice } from './adb-session.ts';
+import type { HeldDevices } from './held-devices.ts';
 import { IsolatedSockets } from './isolated-sockets.ts';
 import { JobForwards } from './job-forwards.ts';
-import { JobReverses } from './job-reverses.ts';
-import { createMachineSockets } from './job-sockets.ts';
+import { JobReverses, type ReverseTargets } from './job-reverses.ts';
+import { MachineForwards, type MachineForwardsOptions } from './machine-forwards.ts';
 
 /** A mapping is a forward, which leads from the job to a device, or a reverse, which leads from a device to the job. */
 export type JobMappings = Pick<AdbAccess, 'forward' | 'reverse'>;
 
-interface JobMappingsOptions {
-  readonly devices: readonly AndroidDevice[];
+interface JobMappingsOptions extends MachineForwardsOptions {
   /** The port of the relay, in the job's network. */
   readonly relayPort: number;
   /** The folder of the attempt. */
   readonly folder: string;
-  /** The account of the job, unless it is the account of this process. */
-  readonly user: string | undefined;
-  /** Closes all sockets when the attempt ends. */
-  readonly signal: AbortSignal;
 }
 
-export function openJobMappings(network: NetworkOfJob, options: JobMappingsOptions): JobMappings {
-  const { signal } = options;
-  const sockets = network === 'ofMachine' ? createMachineSockets(options) : new IsolatedSockets(network, options);
-  const forwards = new JobForwards(sockets, options);
+/** The adb server connects to the ports of a plain process directly. */
+const MACHINE_TARGETS: ReverseTargets = { openTarget: async (port) => ({ address: `tcp:${port}`, close() {} }) };
+
+export function openJobMappings(held: HeldDevices, network: NetworkOfJob, options: JobMappingsOptions): JobMappings {
+  const sockets = network === 'ofMachine' ? null : new IsolatedSockets(network, options);
+  const forwards = sockets === null ? new MachineForwards(held, options) : new JobForwards(sockets, options);
+  // Only the reverses of an isolated job cost this process a socket each.
+  const reverseOptions = { signal: options.signal, reversesMax: sockets === null ? Infinity : LIMITS.adbForwards };
   const reversesOf = new Map<AndroidDevice, JobReverses>();
   return {
-    forward: (command, findSerial) => forwards.answer(command, findSerial),
+    forward: (command, findDevice) => forwards.answer(command, findDevice),
     reverse(command, device) {
-      const reverses = reversesOf.get(device) ?? new JobReverses(sockets, { device, signal });
-      reversesOf.set(device, reverses);
-      return reverses.answer(command);
+      const open = (): JobReverses => new JobReverses(sockets ?? MACHINE_TARGETS, { device, ...reverseOptions });
+      return reversesOf.getOrInsertComputed(device, open).answer(command);
     },
   };
 }

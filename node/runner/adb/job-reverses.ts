@@ -1,29 +1,35 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { unreachable } from '../../../src/base/errors.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { type AddMapping, type MappingCommand, portOf } from './adb-requests.ts';
 import type { AndroidDevice } from './adb-session.ts';
 import { DeviceReverses } from './device-mappings.ts';
 import type { JobSockets, ReverseTarget } from './job-sockets.ts';
 
+export type ReverseTargets = Pick<JobSockets, 'openTarget'>;
+
+interface JobReversesOptions {
+  readonly device: AndroidDevice;
+  readonly reversesMax: number;
+  /** The signal that is aborted when the attempt ends. */
+  readonly signal: AbortSignal;
+}
+
 /**
  * The reverses of one attempt on one device. The device keeps them and the adb server connects to their targets, so the
  * server gets the address of a `ReverseTarget` in place of each port of the job.
  */
 export class JobReverses {
-  readonly #sockets: JobSockets;
+  readonly #sockets: ReverseTargets;
+  readonly #reversesMax: number;
   readonly #device: DeviceReverses;
   readonly #oneAtOnce = new Semaphore(1);
   /** The open targets, by the job's names for them, such as `tcp:8080`. */
   readonly #targets = new Map<string, ReverseTarget>();
 
-  /** `signal` is aborted when the attempt ends. */
-  constructor(
-    sockets: JobSockets,
-    { device, signal }: { readonly device: AndroidDevice; readonly signal: AbortSignal },
-  ) {
+  constructor(sockets: ReverseTargets, { device, reversesMax, signal }: JobReversesOptions) {
     this.#sockets = sockets;
+    this.#reversesMax = reversesMax;
     this.#device = new DeviceReverses(device, signal);
   }
 
@@ -57,8 +63,8 @@ export class JobReverses {
 
   async #add({ from, to, rebind }: AddMapping): Promise<string> {
     const reverses = await this.#device.list();
-    if (reverses.filter((reverse) => reverse.from !== from).length >= LIMITS.adbForwards)
-      throw new AdbFailure(`a device can have ${LIMITS.adbForwards} reverses (adbForwards); remove one with --remove`);
+    if (reverses.filter((reverse) => reverse.from !== from).length >= this.#reversesMax)
+      throw new AdbFailure(`a device can have ${this.#reversesMax} reverses (adbForwards); remove one with --remove`);
     await this.#closeTargetsExcept(new Set(reverses.map((reverse) => reverse.to)));
     const target = this.#targets.get(to) ?? (await this.#sockets.openTarget(portOf(to)));
     this.#targets.set(to, target);

@@ -4,9 +4,8 @@ import { addAbortSignal } from 'node:stream';
 import { errorCode } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { AdbConnection, AdbFailure } from '../../platform/net/adb-connection.ts';
-import { type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
-import { hasRemoteServer, LOOPBACK } from './adb-variables.ts';
-import { addServerForward, removeServerForwards } from './device-mappings.ts';
+import { requestFromAdbServer } from './adb-session.ts';
+import { LOOPBACK } from './adb-variables.ts';
 
 /** A request to open the job's end of a forward. */
 export interface WantedListener {
@@ -33,57 +32,10 @@ export interface ReverseTarget {
   close(): void;
 }
 
-/** The sockets in the network of one attempt, which all close with it. Methods throw AdbFailure or a system error. */
+/** The sockets in the own network of an attempt, which all close with it. Methods throw AdbFailure or a system error. */
 export interface JobSockets {
   listen(wanted: WantedListener): Promise<ForwardListener>;
   openTarget(port: number): Promise<ReverseTarget>;
-}
-
-/** Lower ports need a privilege, which this process may have although the job lacks it. */
-const FIRST_UNPRIVILEGED_PORT = 1024;
-
-interface MachineSocketsOptions {
-  readonly devices: readonly AndroidDevice[];
-  /** The account of the job, unless it is that of this process. */
-  readonly user: string | undefined;
-  /** The signal that is aborted when the attempt ends. */
-  readonly signal: AbortSignal;
-}
-
-/**
- * Creates the sockets of a job that shares the network of this process. As with plain adb, the job's ports are on the
- * machine of the adb server.
- */
-export function createMachineSockets({ devices, user, signal }: MachineSocketsOptions): JobSockets {
-  return {
-    async listen(wanted) {
-      if (user !== undefined && wanted.port !== 0 && wanted.port < FIRST_UNPRIVILEGED_PORT)
-        throw new AdbFailure('cannot bind listener: Permission denied');
-      // The job may take over the port of an existing forward to one of its devices, so that forward is removed first.
-      for (const device of devices) await removeServerForwards(device, hasPort(wanted.port), signal);
-      const device = devices.find(({ serial }) => serial === wanted.serial);
-      const isRemote = device !== undefined && hasRemoteServer({ ADB_SERVER_SOCKET: device.server });
-      return await (isRemote ? listenOnServer(device, wanted, signal) : listenForDevice(wanted, signal));
-    },
-    openTarget: async (port) => ({ address: `tcp:${port}`, close() {} }),
-  };
-}
-
-/**
- * Lets the adb server open the port on its own machine. The port outlasts `signal`, until `removeAddedMappings`.
- * @throws AdbFailure or a system error
- */
-export async function listenOnServer(
-  device: AndroidDevice,
-  wanted: WantedListener,
-  signal: AbortSignal,
-): Promise<ForwardListener> {
-  const port = await addServerForward(device, wanted, signal);
-  return { port, close: () => removeServerForwards(device, hasPort(port), signal) };
-}
-
-function hasPort(port: number): (forward: { readonly from: string }) => boolean {
-  return ({ from }) => from === `tcp:${port}`;
 }
 
 /**

@@ -6,6 +6,7 @@ import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
+import type { HeldDevices } from '../adb/held-devices.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
 import { createJobPorts } from '../exec/job-ports.ts';
 import { prepareFolder } from '../folders/attempt-folder.ts';
@@ -22,6 +23,7 @@ import type { ResourceUser } from './resource-users.ts';
 export interface StartDependencies extends JobOutputDependencies {
   readonly launcher: ProcessLauncher;
   readonly enclosures: Enclosures;
+  readonly heldDevices: HeldDevices;
   readonly processes: Pick<JobProcessesFactory, 'create'>;
 }
 

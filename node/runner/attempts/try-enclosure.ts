@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { withTimeout, TIMED_OUT } from '../../../src/async/with-timeout.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { attemptLayout, type AttemptLayout, OWN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
+import { HeldDevices } from '../adb/held-devices.ts';
 import { completeFolder } from '../folders/attempt-folder.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { TryEnclosure } from '../launch/enclosure.ts';
@@ -15,7 +16,7 @@ const JOB = '00000000-0000-7000-8000-000000000000' as JobId;
 /** A trial has no devices. */
 const START = { path: null, graceMs: 0, openOutputMs: 1_000, deviceRecords: '' };
 
-export interface TrialDependencies extends Omit<StartDependencies, 'enclosures'> {
+export interface TrialDependencies extends Omit<StartDependencies, 'enclosures' | 'heldDevices'> {
   readonly remover: Pick<Remover, 'remove'>;
 }
 
@@ -53,9 +54,16 @@ export function createTryEnclosure(dependencies: TrialDependencies, root: string
   };
 }
 
-async function run(dependencies: StartDependencies, job: Assignment, layout: AttemptLayout): Promise<string | null> {
+async function run(
+  dependencies: Omit<StartDependencies, 'heldDevices'>,
+  job: Assignment,
+  layout: AttemptLayout,
+): Promise<string | null> {
   const { promise, resolve } = Promise.withResolvers<AttemptResult>();
-  const started = startAttempt(dependencies, START, job, layout, { exited() {}, ended: resolve });
+  const started = startAttempt({ ...dependencies, heldDevices: new HeldDevices() }, START, job, layout, {
+    exited() {},
+    ended: resolve,
+  });
   if (started.kind === 'refused') return started.end.reason ?? 'it was refused';
   // The timer also keeps this process alive, which a child does not.
   const result = await withTimeout(promise, TRIAL_MS);

@@ -98,7 +98,7 @@ const SEPARATE = [
   'workerReservedMemoryBytes', 'workerReservedDiskBytes',
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'keptAttemptsMinMs',
-  'portConnectMs', 'portDrainMs', 'portAuditMs', 'adbForwards', 'adbForwardConnections',
+  'portConnectMs', 'portDrainMs', 'portAuditMs', 'adbForwards', 'adbLeftForwards', 'adbForwardConnections',
   'adbConnections', 'holdConnections', 'holdForwards', 'holdLeaseMs',
   'workerOverdueMs',
 ] as const;

@@ -41,6 +41,21 @@ perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:$
   $| = 1; print "listening\\n"; $c = $s->accept; print $c "the job got ", scalar <$c>'
 exec sleep 600`;
 
+/** Each loop prints how many mappings were accepted. */
+const CHANGE_PORTS = `export HOME=$QUORATE_OUTPUTS
+adb forward tcp:6100 tcp:1 >&2
+adb forward --no-rebind tcp:6100 tcp:3 || echo refused
+adb forward tcp:6100 tcp:2
+adb forward tcp:6101 tcp:2 >&2
+adb forward --remove tcp:6101
+adb forward --list
+adb forward --remove-all
+for kind in forward reverse; do
+  count=0
+  while [ $count -lt 40 ] && adb $kind tcp:0 tcp:1 >&2; do count=$((count + 1)); done
+  echo $count
+done`;
+
 async function listenOnMachine() {
   const server = createServer((_, response) => response.end('the machine'));
   onTestFinished(() => void server.close());
@@ -129,6 +144,13 @@ listening
     await node().ended(key);
     expect(reverses).toMatchObject({ bySource: new Map(), couldAbortServer: false });
     await expect(once(connect(target), 'connect')).rejects.toThrow('ECONNREFUSED');
+  });
+
+  test('replaces, removes and limits its forwards and reverses in a sandbox', async () => {
+    const { devices } = await twoDevices();
+    const key = node().start({ command: ['sh', '-ec', CHANGE_PORTS] }, { isolation: 'sandbox', devices });
+    await node().ended(key);
+    expect(node().output(key)).toBe('refused\nmine tcp:6100 tcp:2\n\n32\n32\n');
   });
 
   test('shares its network with no earlier or later job', async () => {

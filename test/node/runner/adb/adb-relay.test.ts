@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CLEAN_UP_SCRIPT } from '../../../../node/platform/android-clean-up.ts';
 import { AdbConnection, adbMessage } from '../../../../node/platform/net/adb-connection.ts';
 import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
 import { adbServerOf, connectOptions } from '../../../../node/runner/adb/adb-variables.ts';
-import { listenOnServer } from '../../../../node/runner/adb/job-sockets.ts';
+import { HeldDevices } from '../../../../node/runner/adb/held-devices.ts';
 import { recordMappings } from '../../../../node/runner/adb/mapping-record.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
@@ -15,6 +15,8 @@ import { FILE_PROGRAMS } from '../../../support/android/mock-device.ts';
 import { randomJob, runs, silent, tempDataDir } from '../support.ts';
 
 const job = { job: randomJob(), attempt: 1, spec: { command: [] }, timeoutMs: null, idleTimeoutMs: null, env: {} };
+
+const dependencies = { logger: silent, heldDevices: new HeldDevices() };
 
 /** The transport ids are 1, 2 and so on. */
 async function serverWith(...serials: readonly string[]): Promise<AdbServer> {
@@ -35,7 +37,7 @@ function relayTo(
     env: { ...env, ANDROID_SERIAL: serial },
     hardware: serial,
   }));
-  const relay = openAdbRelay({ logger: silent }, { ...job, isolation, android }, recordFolder)!;
+  const relay = openAdbRelay(dependencies, { ...job, isolation, android }, recordFolder)!;
   if (isolation === 'process') relay.useNetwork('ofMachine', '');
   const close = () => new Promise<void>((resolve) => relay.close(resolve));
   onTestFinished(close);
@@ -149,22 +151,18 @@ it('lists, tracks and awaits the devices of several servers', async () => {
 
 it('forwards a port to the selected device, and replaces it only if that is allowed', async () => {
   const adb = await serverWith('a', 'b');
-  adb.deviceSockets.set('localabstract:app', (socket, serial) => socket.end(`app of ${serial}`));
   const relay = relayTo({ a: adb, b: adb }, 'process');
   const port = await relay.forward('a', 'localabstract:app');
-  const read = () => text(connect(port, '127.0.0.1'));
-  expect(await read()).toBe('app of a');
+  expect(adb.forwards.list()).toBe(`a tcp:${port} localabstract:app\n`);
   expect(await relay.ask(`host-serial:b:forward:norebind:tcp:${port};localabstract:app`)).toContain('cannot rebind');
-  expect(await relay.ask('host:transport:b', `host:forward:tcp:${port};localabstract:app`)).toBe('OKAYOKAYOKAY');
-  expect(await read()).toBe('app of b');
-  expect(await relay.ask('host:list-forward')).toBe(okay(`b tcp:${port} localabstract:app\n`));
+  expect(await relay.ask('host:transport:b', `host:forward:tcp:${port};shell:cat`)).toBe('OKAYOKAYOKAY');
+  expect(await relay.ask('host:list-forward')).toBe(okay(`b tcp:${port} shell:cat\n`));
   expect(await relay.ask(`host-serial:b:killforward:tcp:${port}`)).toBe('OKAYOKAY');
   expect(await relay.ask('host:list-forward')).toBe(okay(''));
 });
 
-it('lets a job see, replace and remove only its own forwards', async () => {
+it('does not let a job see, replace or remove the forwards of another running job', async () => {
   const adb = await serverWith('mine', 'other');
-  adb.deviceSockets.set('tcp:1', (socket, serial) => socket.end(serial));
   const mine = relayTo({ mine: adb }, 'process');
   const other = relayTo({ other: adb }, 'process');
   const port = await other.forward('other', 'tcp:1');
@@ -174,22 +172,85 @@ it('lets a job see, replace and remove only its own forwards', async () => {
   expect(await mine.ask(`host:forward:tcp:${port};tcp:1`)).toContain('Address already in use');
   expect(await mine.ask(`host:killforward:tcp:${port}`)).toContain('not found');
   expect(await mine.ask('host:killforward-all')).toBe('OKAYOKAY');
-  expect(await mine.ask('host:list-forward')).toBe(okay(''));
-  expect(await text(connect(port, '127.0.0.1'))).toBe('other');
+  expect(adb.forwards.list()).toBe(`other tcp:${port} tcp:1\n`);
 });
 
-it('removes all forwards and reverses of its devices when the job ends', async () => {
+describe('what a plain process leaves', () => {
+  const FORWARD = 'mine tcp:6100 tcp:7100\n';
+
+  async function afterPlainProcess() {
+    const adb = await serverWith('mine', 'other');
+    const folder = tempDataDir();
+    const next = (serial: string, isolation: Isolation = 'process') => relayTo({ [serial]: adb }, isolation, folder);
+    const first = next('mine');
+    await first.ask('host:forward:tcp:6100;tcp:7100');
+    await first.ask('host:transport-any', 'reverse:forward:tcp:80;tcp:8080');
+    await first.close();
+    return { adb, next };
+  }
+
+  it.each(['process', 'sandbox'] as const)('stays, but its reverses only until the next %s', async (isolation) => {
+    const { adb, next } = await afterPlainProcess();
+    expect(adb.reversesOf('mine').list()).toBe('UsbFfs tcp:80 tcp:8080\n');
+    adb.reversesOf('mine').change('forward:tcp:81;tcp:8081', 'operator');
+    const second = next('mine', isolation);
+    await second.ask('host:transport-any', 'shell:true');
+    expect(adb.reversesOf('mine').list()).toBe('operator tcp:81 tcp:8081\n');
+    await second.close();
+    expect(await next('mine').ask('host:list-forward')).toBe(okay(FORWARD));
+  });
+
+  it.each(['mine', 'other'])(
+    'does not keep the port from the next job on %s, even with --no-rebind',
+    async (serial) => {
+      const { adb, next } = await afterPlainProcess();
+      const second = next(serial);
+      const request = 'host:forward:norebind:tcp:6100;tcp:7100';
+      expect(await second.ask(request)).toBe(`OKAY${okay('6100')}`);
+      expect(await second.ask(request)).toContain('cannot rebind');
+      await second.close();
+      expect(await next(serial).ask(request)).toMatch(/^OKAYOKAY/);
+      expect(adb.forwards.list()).toBe(`${serial} tcp:6100 tcp:7100\n`);
+    },
+  );
+
+  it('belongs to a running job that has made the same forward again', async () => {
+    const { next } = await afterPlainProcess();
+    await next('mine').ask('host:forward:tcp:6100;tcp:7100');
+    expect(await next('other').ask('host:forward:tcp:6100;tcp:7100')).toContain('Address already in use');
+  });
+
+  it('can be removed by a later job, whose --remove-all spares the operator', async () => {
+    const { adb, next } = await afterPlainProcess();
+    for (const from of ['tcp:10', 'tcp:11']) adb.forwards.change(`forward:${from};tcp:2`, 'mine');
+    const second = next('mine');
+    await second.ask('host:killforward-all');
+    await second.ask('host:killforward:tcp:10');
+    expect(adb.forwards.list()).toBe('mine tcp:11 tcp:2\n');
+  });
+
+  it('is limited once another job has ended, at the cost of the ports that adb has chosen', async () => {
+    const { adb, next } = await afterPlainProcess();
+    const second = next('mine');
+    for (let count = 0; count < LIMITS.adbLeftForwards; count++) await second.forward('mine', 'tcp:1');
+    await second.close();
+    expect(adb.forwards.bySource.size).toBe(LIMITS.adbLeftForwards + 1);
+    const third = next('mine');
+    await third.ask('host:transport-any', 'shell:true');
+    await third.close();
+    expect(adb.forwards.bySource.size).toBe(LIMITS.adbLeftForwards);
+    expect(adb.forwards.list()).toContain(FORWARD);
+  });
+});
+
+it('removes the forwards and reverses that its devices get during an isolated job', async () => {
   const adb = await serverWith('mine', 'other');
-  adb.deviceSockets.set('tcp:1', (socket) => socket.pipe(socket));
-  const relay = relayTo({ mine: adb }, 'process');
-  const client = new AdbConnection(connect(await relay.forward('mine', 'tcp:1'), '127.0.0.1'));
-  await client.write('echo');
-  expect(await client.read(4)).toBe('echo');
-  await relay.ask('host:transport-any', 'reverse:forward:tcp:1;tcp:2');
+  const relay = relayTo({ mine: adb });
+  await relay.ask('host:transport-any', 'shell:true');
+  adb.reversesOf('mine').change('forward:tcp:1;tcp:2', 'UsbFfs');
   for (const serial of ['mine', 'other']) adb.forwards.change('forward:tcp:0;tcp:1', serial);
 
   await relay.close();
-  await expect(client.read(1)).rejects.toThrow('closed');
   expect(adb.forwards.list()).toBe('other tcp:40002 tcp:1\n');
   expect(adb.reversesOf('mine')).toMatchObject({ bySource: new Map(), notedTargets: new Map() });
 });
@@ -234,7 +295,8 @@ it.each(['process', 'sandbox'] as const)('keeps the forwards and reverses of the
     addBoth('tcp:20');
     await relay.close();
   }
-  expect([...adb.forwards.bySource.keys()]).toEqual(['tcp:10', 'tcp:11']);
+  await relayTo({ mine: adb }, isolation, folder).ask('host:transport-any', 'shell:true');
+  expect([...adb.forwards.bySource.keys()].filter((from) => from !== 'tcp:20')).toEqual(['tcp:10', 'tcp:11']);
   expect([...adb.reversesOf('mine').bySource.keys()]).toEqual(['tcp:10', 'tcp:11']);
 });
 
@@ -257,26 +319,17 @@ it.each(['host:list-forward', 'reverse:list-forward'])('uses a device, without r
   expect(adb.reversesOf('mine').list()).toBe('');
 });
 
-it('lets a plain process replace a forward that its device had before', async () => {
-  const adb = await serverWith('mine');
-  const earlier = relayTo({ mine: adb }, 'process');
-  const port = await earlier.forward('mine', 'tcp:1');
-  await earlier.close();
-  adb.forwards.change(`forward:tcp:${port};tcp:1`, 'mine');
-  expect(await relayTo({ mine: adb }, 'process').ask(`host:forward:tcp:${port};tcp:2`)).toMatch(/^OKAYOKAY/);
-  expect(adb.forwards.list()).toBe('');
-});
-
-it('opens a port on the machine of the server, but not the port of another device', async () => {
-  const adb = await serverWith('mine', 'other');
-  const listen = (serial: string, port: number) =>
-    listenOnServer(deviceAt(adb, serial), { port, relayPort: 0, serial, service: 'tcp:1' }, never);
-  const listener = await listen('mine', 0);
-  expect(adb.forwards.list()).toBe(`mine tcp:${listener.port} tcp:1\n`);
-  await expect(listen('other', listener.port)).rejects.toThrow('cannot rebind');
-  await listener.close();
-  expect(adb.forwards.list()).toBe('');
-});
+it.each(['mine', 'other'])(
+  "lets a plain process replace an operator's forward to %s, but not with --no-rebind",
+  async (serial) => {
+    const adb = await serverWith('mine', 'other');
+    adb.forwards.change('forward:tcp:6100;tcp:1', serial);
+    const relay = relayTo({ mine: adb }, 'process');
+    expect(await relay.ask('host:forward:norebind:tcp:6100;tcp:2')).toContain('cannot rebind');
+    expect(await relay.ask('host:forward:tcp:6100;tcp:2')).toMatch(/^OKAYOKAY/);
+    expect(adb.forwards.list()).toBe('mine tcp:6100 tcp:2\n');
+  },
+);
 
 it('changes reverses so that no connection can abort the server', async () => {
   const adb = await serverWith('mine');
@@ -301,12 +354,11 @@ it('changes reverses so that no connection can abort the server', async () => {
   expect(reverses.couldAbortServer).toBe(false);
 });
 
-it('limits the forwards and reverses of a job', async () => {
+it('does not limit the forwards and reverses of a plain process', async () => {
   const relay = relayTo({ mine: await serverWith('mine') }, 'process');
   for (const request of ['host:forward:tcp:0;tcp:1', 'reverse:forward:tcp:0;tcp:1']) {
-    for (let count = 0; count < LIMITS.adbForwards; count++)
+    for (let count = 0; count <= LIMITS.adbForwards; count++)
       expect(await relay.ask('host:transport-any', request)).toMatch(/^OKAYOKAYOKAY/);
-    expect(await relay.ask('host:transport-any', request)).toContain('adbForwards');
   }
 });
 
@@ -321,7 +373,7 @@ it.each([
   ['image', {}, { env: { ANDROID_ADB_SERVER_ADDRESS: 'lab.invalid' } }, false],
 ] as const)('relays a declared device only if it is out of reach: %s, %j, %j', (isolation, env, spec, isRelayed) => {
   const android = [{ kind: 'android', labels: {}, env: { ANDROID_SERIAL: 'mine', ...env } }];
-  const relay = openAdbRelay({ logger: silent }, { ...job, spec: { command: [], ...spec }, isolation, android }, '');
+  const relay = openAdbRelay(dependencies, { ...job, spec: { command: [], ...spec }, isolation, android }, '');
   relay?.close();
   expect(relay !== null).toBe(isRelayed);
 });
@@ -347,7 +399,7 @@ it('gives a job its device only after the apps of an earlier run are gone, and l
 it('gives an isolated job no shell on a declared emulator', async () => {
   const { env } = await serverWith('emulator-5554');
   const android = [{ kind: 'android', labels: {}, env: { ...env, ANDROID_SERIAL: 'emulator-5554' } }];
-  const relay = openAdbRelay({ logger: silent }, { ...job, isolation: 'sandbox', android }, '')!;
+  const relay = openAdbRelay(dependencies, { ...job, isolation: 'sandbox', android }, '')!;
   onTestFinished(() => relay.close());
   const connection = new AdbConnection(connect(relay.assignment.adbPort!, '127.0.0.1'));
   await connection.request('host:transport-any');

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { AdbConnection } from '../../../../node/platform/net/adb-connection.ts';
 import { openAdbRelay } from '../../../../node/runner/adb/adb-relay.ts';
+import { HeldDevices } from '../../../../node/runner/adb/held-devices.ts';
 import { KeptDevices } from '../../../../node/worker/machine/kept-devices.ts';
 import { startAdbServer } from '../../../support/android/adb-server.ts';
 import { randomJob, silent, tempDataDir } from '../support.ts';
@@ -27,7 +28,11 @@ async function sharedDevice() {
   function start(project: string) {
     const job = { job: randomJob(), attempt: 1, timeoutMs: null, idleTimeoutMs: null, env: {}, android };
     const spec = { command: [], project };
-    const relay = openAdbRelay({ logger: silent }, { ...job, spec, isolation: 'sandbox' }, records)!;
+    const relay = openAdbRelay(
+      { logger: silent, heldDevices: new HeldDevices() },
+      { ...job, spec, isolation: 'sandbox' },
+      records,
+    )!;
     const end = () => new Promise<void>((resolve) => relay.close(resolve));
     onTestFinished(end);
     return { run: (script: string) => shell(relay.assignment.adbPort!, script), end };

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { attemptLayout } from '../../../../node/platform/attempts/attempt-layout.ts';
+import { HeldDevices } from '../../../../node/runner/adb/held-devices.ts';
 import type { Enclose } from '../../../../node/runner/launch/enclosure.ts';
 import type { LaunchListener } from '../../../../node/runner/launch/launcher.ts';
 import { chooseMakePipe } from '../../../../node/runner/system/make-pipe.ts';
@@ -33,6 +34,7 @@ async function start(enclose: Enclose) {
         close() {},
       },
       enclosures: new Map([['process', enclose]]),
+      heldDevices: new HeldDevices(),
       makePipe: await chooseMakePipe(),
       processes: { create: () => PROCESSES },
     },
