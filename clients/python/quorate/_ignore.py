@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import fnmatch
 import re
 import string
 from collections.abc import Iterable
-from fnmatch import fnmatchcase
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,7 +41,7 @@ NOTHING = "(?!)"
 
 
 class Rule(NamedTuple):
-    text: str
+    names: re.Pattern[str]
     paths: re.Pattern[str]
     is_negated: bool
     needs_folder: bool
@@ -59,8 +60,7 @@ class IgnoreRules:
     def excludes(self, relative_path: str, file: Path) -> bool:
         """The last pattern that matches decides. The caller must not ask about the contents of an excluded folder."""
         for rule in reversed(self._rules):
-            # `fnmatch` does not know that ^ negates a set.
-            if "[^" not in rule.text and fnmatchcase(file.name, rule.text):
+            if rule.names.match(file.name):
                 return True
             if rule.paths.fullmatch(relative_path) and (not rule.needs_folder or _is_folder(file)):
                 return not rule.is_negated
@@ -80,7 +80,15 @@ def _rule_of(text: str) -> Rule:
     # In git, `./name` matches nothing. It can only mean `/name`, and ignoring it would upload that file.
     pattern = re.sub(r"\A\.?/", "", pattern)
     paths = NOTHING if text.startswith("#") else start + "".join(map(_translate, TOKEN.finditer(pattern)))
-    return Rule(text, re.compile(paths, re.DOTALL), text.startswith("!"), needs_folder)
+    return Rule(_names_of(text), re.compile(paths, re.DOTALL), text.startswith("!"), needs_folder)
+
+
+def _names_of(text: str) -> re.Pattern[str]:
+    # `fnmatch` does not know that ^ negates a set, and in Python 3.9 it fails on a range that ends before it begins.
+    if "[^" not in text:
+        with suppress(re.error):
+            return re.compile(fnmatch.translate(text))
+    return re.compile(NOTHING)
 
 
 def _translate(token: re.Match[str]) -> str:
