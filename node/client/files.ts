@@ -1,7 +1,6 @@
 // This file is what `quorate/files` exports: the part of the client that needs a file system.
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { refuseUnknownOptions } from '../../src/client/http/unknown-options.ts';
 import type { CallOptions, QuorateClient } from '../../src/client/index.ts';
 import { scanFolder } from '../blobs/trees/index.ts';
 import { uploadTree } from './upload-tree.ts';
@@ -28,9 +27,8 @@ export interface DownloadOptions extends CallOptions {
 export async function uploadFolder(
   client: QuorateClient,
   folder: string,
-  { ignore = 'nothing', signal, ...others }: UploadOptions = {},
+  { ignore = 'nothing', signal }: UploadOptions = {},
 ): Promise<string> {
-  refuseUnknownOptions(others);
   const call = signal === undefined ? {} : { signal };
   return await uploadTree(client, scanFolder(folder, { ignore, ...call }), call);
 }

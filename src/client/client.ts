@@ -2,6 +2,7 @@ import { type AnswerOf, Calls, type JsonEndpoint, type RequestOf } from './http/
 import { findCluster } from './http/find-cluster.ts';
 import { Transport, type ClientTransportOptions } from './http/transport.ts';
 import { printWarning, unencryptedToken } from './http/unencrypted-token.ts';
+import { pickOptions } from './http/unknown-options.ts';
 import { JobTreeClient } from './job-tree/job-tree-client.ts';
 import { AuditClient, SecretsClient, TokensClient } from './resources/access-clients.ts';
 import { BlobsClient } from './resources/blobs-client.ts';
@@ -27,11 +28,21 @@ export interface ClientOptions extends Omit<ClientTransportOptions, 'urls'> {
   /** A connection that follows a log or events is replaced when nothing has arrived for this long. */
   readonly silentMs?: number;
   /**
-   * Called when the token would cross a network unencrypted, and when background work fails while nothing reads its
-   * results. By default, warnings are printed.
+   * Called when the token would cross a network unencrypted, when an unknown option is ignored, and when background
+   * work fails while nothing reads its results. By default, warnings are printed.
    */
   readonly onWarning?: (message: string) => void;
 }
+
+const TRANSPORT_OPTIONS: Readonly<Record<keyof ClientTransportOptions, true>> = {
+  urls: true,
+  token: true,
+  fetch: true,
+  answerTimeoutMs: true,
+  busyMs: true,
+  unreachableMs: true,
+  onQuorumWait: true,
+};
 
 const DEFAULT_RECONNECT_MS = 60_000;
 /** Three times the interval at which a node sends something to keep a followed stream alive. */
@@ -82,6 +93,7 @@ export class QuorateClient {
     const cluster = urls === undefined ? findCluster() : { urls };
     const connection = { ...cluster, ...options };
     const calls = new Calls(new Transport(connection), { reconnectMs, warn: onWarning ?? console.warn });
+    calls.ignoreOptions(options, pickOptions(options, TRANSPORT_OPTIONS));
     const warning = unencryptedToken(connection);
     if (warning !== null) (onWarning ?? printWarning)(warning);
     this.#calls = calls;

@@ -4,7 +4,7 @@ import { ApiError, isQuorumLoss, UnreachableError } from './client-error.ts';
 import { failureOf } from './network-failure.ts';
 import { type FetchedResponse, readChunks, readJson, readNothing } from './read-body.ts';
 import type { ApiRequest, Transport } from './transport.ts';
-import { refuseUnknownOptions } from './unknown-options.ts';
+import { unknownOptions } from './unknown-options.ts';
 
 export interface CallOptions {
   /** Aborts the call, which then rejects with the reason of the signal. */
@@ -103,12 +103,15 @@ const POLL_MS = 30_000;
 const REPEATED_POLL_MS = 500;
 /** How long the error of a broken download may be delayed to find its cause. */
 const TOKEN_CHECK_MS = 2_000;
+/** The number of different notices that one client gives. */
+const NOTICES_MAX = 32;
 
 /** Calls endpoints by their `METHOD PATH`. All methods throw the errors of client-error.ts. */
 export class Calls {
   readonly transport: Transport;
   readonly reconnectMs: number;
   readonly warn: CallsOptions['warn'];
+  readonly #notices = new Set<string>();
 
   constructor(transport: Transport, { reconnectMs, warn }: CallsOptions) {
     this.warn = warn;
@@ -116,7 +119,35 @@ export class Calls {
     this.reconnectMs = reconnectMs;
   }
 
+  /** Gives a warning that must not fail the call, and only once. */
+  notify(message: string): void {
+    if (this.#notices.has(message) || this.#notices.size >= NOTICES_MAX) return;
+    this.#notices.add(message);
+    try {
+      this.warn(message);
+    } catch {
+      // A program may throw in `onWarning` to refuse unencrypted tokens, which is no reason to refuse this call.
+    }
+  }
+
+  /**
+   * Gives a notice for each option that a method does not know. Such an option may be misspelled, but is not refused,
+   * because programs keep fields of their own in their options. The parameters are those of `unknownOptions`.
+   */
+  ignoreOptions(others: object, request?: object): void {
+    for (const name of unknownOptions(others, request)) this.notify(`Quorate ignores the unknown option ${name}`);
+  }
+
   call<Name extends JsonEndpoint>(name: Name, ...request: RequestOf<Name>): Promise<AnswerOf<Name>> {
+    const {
+      params: _params,
+      query,
+      body: _body,
+      waitsMs: _waitsMs,
+      repeat: _repeat,
+      ...others
+    } = (request[0] ?? {}) as AnyRequest;
+    this.ignoreOptions(others, query ?? {});
     return this.transport.send(toRequest(name, ...request), readAnswer<AnswerOf<Name>>);
   }
 
@@ -127,7 +158,7 @@ export class Calls {
     isOver: (value: AnswerOf<Name>) => boolean,
     { timeoutMs, signal, ...others }: WaitOptions,
   ): Promise<AnswerOf<Name>> {
-    refuseUnknownOptions(others);
+    this.ignoreOptions(others);
     const endsAt = timeoutMs === undefined ? Infinity : performance.now() + timeoutMs;
     const nextPoll = (longestMs: number): ApiRequest => {
       const waitsMs = Math.round(Math.min(longestMs, Math.max(0, endsAt - performance.now())));
@@ -220,8 +251,7 @@ export class Calls {
  * @param name the endpoint, as `METHOD PATH`
  */
 export function toRequest<Name extends keyof Endpoints>(name: Name, ...[request]: RequestOf<Name>): ApiRequest {
-  const { params, query, body, idempotencyKey, waitsMs, repeat, signal, ...others } = (request ?? {}) as AnyRequest;
-  refuseUnknownOptions(others, query ?? {});
+  const { params, query, body, idempotencyKey, waitsMs, repeat, signal } = (request ?? {}) as AnyRequest;
   const [method, path] = name.split(' ') as [ApiRequest['method'], string];
   const isSafe = method === 'GET' || method === 'HEAD' || method === 'PUT' || idempotencyKey !== undefined;
   const text = body === undefined ? undefined : JSON.stringify(body);
@@ -283,10 +313,10 @@ export interface LabelFilter {
 
 /**
  * Returns the values of the query parameter `label`.
- * @throws TypeError for a `Map`, which would look like no filter at all
+ * @throws TypeError for a `Map` with labels, which would look like no filter at all
  */
 export function labelsIn(labels: LabelFilter['labels'] = {}, label: LabelFilter['label'] = []): readonly string[] {
-  if (labels instanceof Map) throw new TypeError('labels must be a plain object, not a Map');
+  if (labels instanceof Map && labels.size > 0) throw new TypeError('labels must be a plain object, not a Map');
   return [label ?? [], Object.entries(labels).map(([name, value]) => `${name}=${value}`)].flat();
 }
 

@@ -14,7 +14,6 @@ import {
 } from './client-error.ts';
 import { failureOf, type NetworkFailure, TIMED_OUT } from './network-failure.ts';
 import type { FetchedResponse } from './read-body.ts';
-import { refuseUnknownOptions } from './unknown-options.ts';
 
 /** What the client uses of `fetch`. */
 export type Fetch = (url: string, init: FetchInit) => Promise<FetchedResponse>;
@@ -105,10 +104,8 @@ export class Transport {
   #wasServed = false;
   #onQuorumWait: (() => void) | undefined;
 
-  /** @throws TypeError when there is no address, one is not a URL, or an option is unknown */
-  constructor(options: ClientTransportOptions) {
-    const { urls, token, fetch, onQuorumWait, answerTimeoutMs, busyMs, unreachableMs, ...others } = options;
-    refuseUnknownOptions(others);
+  /** @throws TypeError when there is no address or one is not a URL */
+  constructor({ urls, token, fetch, onQuorumWait, answerTimeoutMs, busyMs, unreachableMs }: ClientTransportOptions) {
     if (urls.length === 0) throw new TypeError('a client needs the address of a node');
     this.#urls = urls.map(baseUrl);
     this.#token = token ?? null;

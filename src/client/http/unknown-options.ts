@@ -21,17 +21,33 @@ const SHARED: ReadonlySet<string> = new Set([
 const SELECTING: ReadonlySet<string> = new Set(['project', 'attempt']);
 
 /**
- * Refuses options that a method would otherwise ignore, such as misspelled ones.
+ * Returns the names of the options that a method ignores although they may be meant for it, such as misspelled ones.
  * @param others the options that the method does not read
- * @param request the query or body of the call, if it has one. An option that repeats one of its fields is accepted
+ * @param request the query or body of the call, if it has one. An option that repeats one of its fields is not unknown
+ */
+export function unknownOptions(others: object, request?: object): readonly string[] {
+  const unknown = Object.entries(others).filter(([name, value]) => {
+    if (value === undefined || SHARED.has(name)) return false;
+    return request === undefined ? !SELECTING.has(name) : Reflect.get(request, name) !== value;
+  });
+  return unknown.map(([name]) => name);
+}
+
+/**
+ * Refuses unknown options. Only methods that have never ignored them may do so, and the others use `ignoreOptions`.
  * @throws TypeError
  */
 export function refuseUnknownOptions(others: object, request?: object): void {
-  for (const [name, value] of Object.entries(others)) {
-    if (value === undefined || SHARED.has(name)) continue;
-    const isHarmless = request === undefined ? SELECTING.has(name) : Reflect.get(request, name) === value;
-    if (!isHarmless) throw new TypeError(`there is no option ${name} here`);
-  }
+  const [name] = unknownOptions(others, request);
+  if (name !== undefined) throw new TypeError(`there is no option ${name} here`);
+}
+
+/** Returns only the options that have one of these names. */
+export function pickOptions<Options extends object>(
+  options: Options,
+  names: Readonly<Record<string, true>>,
+): Partial<Options> {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => Object.hasOwn(names, name))) as Partial<Options>;
 }
 
 /**

@@ -3,7 +3,6 @@ import type { AuditEntryView, AuditPageView } from '../../api/views/audit-view.t
 import type { SecretView } from '../../api/views/secret-view.ts';
 import type { CreatedJoinToken, CreatedToken, TokenUsesView, TokenView } from '../../api/views/views.ts';
 import { type BodyOf, type CallOptions, type Calls, type QueryOf, type ReadOptions, toRequest } from '../http/calls.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import { parseObject } from '../streams/event-connection.ts';
 import { followStream } from '../streams/follow-events.ts';
 
@@ -17,7 +16,7 @@ export class TokensClient {
 
   /** Lists all tokens. Their secrets are not included, because they are shown only once. */
   async list({ signal, ...others }: CallOptions = {}): Promise<readonly TokenView[]> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return (await this.#calls.call('GET /v1/tokens', { signal })).items;
   }
 
@@ -26,7 +25,7 @@ export class TokensClient {
    * @param request `ttl` is a duration such as `12h`; by default the token does not expire
    */
   create(request: BodyOf<'POST /v1/tokens'>, { signal, ...others }: CallOptions = {}): Promise<CreatedToken> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/tokens', { body: request, signal });
   }
 
@@ -35,7 +34,7 @@ export class TokensClient {
     scope: Scope,
     { project, signal, ...others }: CallOptions & { readonly project?: string } = {},
   ): Promise<boolean> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return (await this.#calls.call('GET /v1/tokens/can-i', { query: { scope, project }, signal })).allowed;
   }
 
@@ -44,7 +43,7 @@ export class TokensClient {
     request: BodyOf<'POST /v1/tokens/join'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<CreatedJoinToken> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/tokens/join', { body: request, signal });
   }
 
@@ -57,7 +56,7 @@ export class TokensClient {
     request: BodyOf<'POST /v1/tokens/:id/rotate'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<CreatedToken> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/tokens/:id/rotate', { params: { id }, body: request, signal });
   }
 
@@ -66,7 +65,7 @@ export class TokensClient {
     id: string,
     { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
   ): Promise<TokenUsesView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/tokens/:id/uses', { params: { id }, query: { created }, signal });
   }
 
@@ -78,7 +77,7 @@ export class TokensClient {
     id: string,
     { created, signal, ...others }: CallOptions & { readonly created?: 'keep' | 'revoke' } = {},
   ): Promise<void> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     await this.#calls.call('DELETE /v1/tokens/:id', { params: { id }, query: { created }, signal });
   }
 }
@@ -102,19 +101,19 @@ export class SecretsClient {
     query: { readonly project?: string | undefined } = {},
     { consistency, signal, ...others }: ReadOptions = {},
   ): Promise<readonly SecretView[]> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return (await this.#calls.call('GET /v1/secrets', { query: { consistency, ...query }, signal })).items;
   }
 
   /** Creates a secret, or replaces the one with the same name. */
   set({ name, project }: SecretReference, value: string, { signal, ...others }: CallOptions = {}): Promise<SecretView> {
-    refuseUnknownOptions(others, { name, project });
+    this.#calls.ignoreOptions(others, { name, project });
     return this.#calls.call('POST /v1/secrets', { body: { name, project, value }, repeat: 'always', signal });
   }
 
   /** Deletes a secret. Jobs that name it and have not started will fail. */
   async delete({ name, project }: SecretReference, { signal, ...others }: CallOptions = {}): Promise<void> {
-    refuseUnknownOptions(others, { name, project });
+    this.#calls.ignoreOptions(others, { name, project });
     await this.#calls.call('DELETE /v1/secrets/:name', { params: { name }, query: { project }, signal });
   }
 }
@@ -135,7 +134,7 @@ export class AuditClient {
 
   /** Returns one page of entries, newest first. */
   list(query: AuditQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<AuditPageView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/audit', { query: { consistency, ...query }, signal });
   }
 
@@ -144,7 +143,7 @@ export class AuditClient {
     filter: AuditFilter = {},
     { signal, ...others }: CallOptions = {},
   ): AsyncGenerator<AuditEntryView, void> {
-    refuseUnknownOptions(others, filter);
+    this.#calls.ignoreOptions(others, filter);
     const { transport, reconnectMs } = this.#calls;
     const { path } = toRequest('GET /v1/audit/stream', { query: filter });
     const stream = { path, name: 'the audit log', after: '', signal };

@@ -4,7 +4,6 @@ import { ApiError, isMisrouted, UnreachableError } from '../http/client-error.ts
 import { readJson, readNothing } from '../http/read-body.ts';
 import { type ApiRequest, type RequestBody, sleepBeforeRetry } from '../http/transport.ts';
 import { uploadInParts, type UploadPosition } from '../http/upload-in-parts.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 const TRANSFER_MS = 60 * 60 * 1000;
 /**
@@ -39,7 +38,7 @@ export class BlobsClient {
    */
   async put(hash: string, body: Blob | (() => RequestBody), options: PutOptions = {}): Promise<void> {
     const { transferMs: waitsMs = TRANSFER_MS, signal, onSent, ...others } = options;
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     const { transport } = this.#calls;
     const request = {
       ...toRequest('PUT /v1/blobs/sha256/:hash', { params: { hash }, waitsMs, signal }),
@@ -108,7 +107,7 @@ export class BlobsClient {
    * @returns their names, as `sha256:…`, which the caller must compare with the expected ones
    */
   async putAll(blobs: readonly Uint8Array[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     const body = framedAlready(blobs) ?? framed(blobs);
     const request = toRequest('POST /v1/blobs', { repeat: 'always', signal });
     const sent = { ...request, ...WATCHED, body: () => body, headers: BYTES };
@@ -120,7 +119,7 @@ export class BlobsClient {
    * @throws ApiError `notFound` if no node has it
    */
   async stat(hash: string, { signal, ...others }: CallOptions = {}): Promise<{ readonly size: number }> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     try {
       const request = toRequest('HEAD /v1/blobs/sha256/:hash', { params: { hash }, signal });
       return await this.#calls.transport.send(request, ({ headers }) => ({
@@ -140,7 +139,7 @@ export class BlobsClient {
 
   /** Returns those of the names, given as `sha256:…`, whose blobs no node has. */
   async missing(names: readonly string[], { signal, ...others }: CallOptions = {}): Promise<readonly string[]> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return (await this.#calls.call('POST /v1/blobs/missing', { body: { names }, repeat: 'always', signal })).missing;
   }
 
@@ -152,7 +151,7 @@ export class BlobsClient {
     hash: string,
     { signal, offset = 0, ...others }: DownloadOptions = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.bytesFrom(offset, 'GET /v1/blobs/sha256/:hash', { params: { hash }, signal });
   }
 }

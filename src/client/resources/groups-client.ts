@@ -2,11 +2,11 @@ import type { JobSpec } from '../../api/fields/job-spec.ts';
 import type { GroupView, Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, QueryOf, WaitOptions } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
+import { pickOptions, refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { EventsClient } from './events-client.ts';
 import { keepAlive, keepLease } from './group-lease.ts';
 import type { JobsClient, SubmitOptions } from './jobs-client.ts';
-import { mapJobs, type MapOptions, ownMapOptions } from './map-jobs.ts';
+import { MAP_OPTIONS, mapJobs, type MapOptions } from './map-jobs.ts';
 import type { MappedJob } from './mapping.ts';
 import { StartedWork } from './started-work.ts';
 
@@ -32,7 +32,7 @@ export class GroupsClient {
    * spec.
    */
   create(request: GroupRequest = {}, { idempotencyKey, signal, ...others }: SubmitOptions = {}): Promise<GroupView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/groups', {
       body: request,
       idempotencyKey: idempotencyKey ?? randomKey(),
@@ -42,25 +42,25 @@ export class GroupsClient {
 
   /** Returns the group with the number of its jobs in each state. */
   get(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/groups/:id', { params: { id }, signal });
   }
 
   /** Returns one page of groups, newest first. */
   list(query: QueryOf<'GET /v1/groups'> = {}, { signal, ...others }: CallOptions = {}): Promise<Page<GroupView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/groups', { query, signal });
   }
 
   /** Closes the group, so that it accepts no more jobs. */
   close(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/groups/:id/close', { params: { id }, repeat: 'always', signal });
   }
 
   /** Closes the group and cancels its jobs. */
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<GroupView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/groups/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
@@ -115,7 +115,8 @@ export class GroupsClient {
     toSpec: (item: Item, index: number) => JobSpec | Promise<JobSpec>,
     options: MapOptions = {},
   ): AsyncGenerator<MappedJob<Item>, void> {
-    const own = ownMapOptions(options);
+    const own = pickOptions(options, MAP_OPTIONS);
+    this.#calls.ignoreOptions(options, own);
     const dependencies = { ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs };
     const work = (stop: AbortSignal) => {
       const signal = options.signal === undefined ? stop : AbortSignal.any([options.signal, stop]);

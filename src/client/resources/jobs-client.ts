@@ -24,7 +24,7 @@ import {
 } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
 import { readJson } from '../http/read-body.ts';
-import { refuseUnknownOptions, withoutSharedOptions } from '../http/unknown-options.ts';
+import { pickOptions, refuseUnknownOptions } from '../http/unknown-options.ts';
 import { type ConnectOptions, connectToJob, type JobConnection } from '../streams/connect-to-job.ts';
 import { execInJob, type ExecOptions, type ExecSession } from '../streams/exec-in-job.ts';
 import { followLogs, type LogChunk, type LogOptions } from '../streams/follow-logs.ts';
@@ -39,6 +39,16 @@ const CANCEL_ALL_MS = 10 * 60_000;
 
 /** The default of `maxOutputBytes`. */
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
+
+const OUTPUT_FILTERS: Readonly<Record<keyof QueryOf<'GET /v1/jobs/:id/outputs'>, true>> = {
+  attempt: true,
+  path: true,
+  folder: true,
+  format: true,
+  limit: true,
+  cursor: true,
+  consistency: true,
+};
 
 export interface SubmitOptions extends CallOptions {
   /**
@@ -107,7 +117,7 @@ export class JobsClient {
    * @throws ApiError `invalidRequest`, whose problem names the `field` at fault
    */
   submit(spec: JobSpec, { idempotencyKey, keyScope, signal, ...others }: JobSubmitOptions = {}): Promise<JobView> {
-    refuseUnknownOptions(others, spec);
+    this.#calls.ignoreOptions(others, spec);
     // No key is generated for the scope `group`, because the group's other clients would not know it.
     const key =
       keyScope === 'group'
@@ -123,7 +133,7 @@ export class JobsClient {
    */
   async run(spec: JobSpec, { maxOutputBytes = MAX_OUTPUT_BYTES, ...options }: RunOptions = {}): Promise<RanJob> {
     if ('timeoutMs' in options)
-      this.#calls.warn('jobs.run ignores timeoutMs: give the job a timeout, or pass a signal');
+      this.#calls.notify('jobs.run ignores timeoutMs: give the job a timeout, or pass a signal');
     const { id } = await this.submit(spec, options);
     const follow = options.signal === undefined ? {} : { signal: options.signal };
     try {
@@ -168,7 +178,7 @@ export class JobsClient {
 
   #startBatch(lines: AsyncIterable<string>, options: BatchOptions): StartedWork<BatchLine> {
     const { from: _from, ...others } = options;
-    refuseUnknownOptions(others, {});
+    this.#calls.ignoreOptions(others, {});
     return new StartedWork((stop) => submitLines(this.#calls.transport, lines, options, stop), {
       name: 'a batch',
       failureOf: (answer) => ('error' in answer ? `a job was refused: ${answer.error.detail}` : null),
@@ -181,13 +191,13 @@ export class JobsClient {
    * @throws ApiError `notFound` if there is no such job
    */
   get(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/jobs/:id', { params: { id }, signal });
   }
 
   /** Returns one page of jobs, newest first. */
   list(query: JobQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<JobView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     const { labels, label, ...filter } = query;
     // A query cannot express an empty list, and without the filter all jobs would match.
     if (Array.isArray(filter.state) && filter.state.length === 0) {
@@ -220,7 +230,7 @@ export class JobsClient {
     id: string,
     { mode = 'any', signal, ...others }: CallOptions & { readonly mode?: 'any' | 'queued' } = {},
   ): Promise<JobView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/jobs/:id/cancel', { params: { id }, query: { mode }, repeat: 'always', signal });
   }
 
@@ -238,41 +248,39 @@ export class JobsClient {
 
   /** Gives a job that ended without success another attempt. */
   retry(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
   }
 
   /** Deletes a final job, so that its outputs and logs no longer count for its project. */
   async delete(id: string, { signal, ...others }: CallOptions = {}): Promise<void> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     await this.#calls.call('DELETE /v1/jobs/:id', { params: { id }, signal });
   }
 
   /** Explains why a job is in its current state. */
   explain(id: string, { signal, ...others }: CallOptions = {}): Promise<ExplanationView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/jobs/:id/explain', { params: { id }, signal });
   }
 
   /** Returns one page of the output files of a job. */
   outputs(id: string, query: OutputQuery = {}, { signal, ...others }: CallOptions = {}): Promise<OutputsView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/outputs', { params: { id }, query, signal });
   }
 
   /** Yields all output files of a job, each folder before its contents. */
   async *allOutputs(
     id: string,
-    { attempt, ...filter }: OutputQuery = {},
+    { attempt, ...fields }: OutputQuery = {},
     options: CallOptions = {},
   ): AsyncGenerator<OutputItem, void> {
+    const filter = pickOptions(fields, OUTPUT_FILTERS);
+    this.#calls.ignoreOptions(fields, filter);
     let cursor: string | null = null;
     do {
-      const query: OutputQuery = {
-        ...withoutSharedOptions(filter),
-        ...(attempt && { attempt }),
-        ...(cursor === null ? {} : { cursor }),
-      };
+      const query: OutputQuery = { ...filter, ...(attempt && { attempt }), ...(cursor === null ? {} : { cursor }) };
       const page: OutputsView = await this.outputs(id, query, options);
       yield* page.items;
       cursor = page.nextCursor;
@@ -289,8 +297,8 @@ export class JobsClient {
     { attempt, path: _path, limit: _limit, cursor: _cursor, ...otherFields }: OutputQuery = {},
     { signal, offset = 0, ...others }: DownloadOptions = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(otherFields);
-    refuseUnknownOptions(others, { attempt });
+    this.#calls.ignoreOptions(otherFields);
+    this.#calls.ignoreOptions(others, { attempt });
     return this.#calls.bytesFrom(offset, 'GET /v1/jobs/:id/outputs/*', {
       params: { id, '*': path },
       query: { attempt },
@@ -304,7 +312,7 @@ export class JobsClient {
    */
   exec(id: string, options: ExecOptions): Promise<ExecSession> {
     const { command: _command, terminal: _terminal, role: _role, ...others } = options;
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return execInJob(this.#calls.transport, id, options);
   }
 
@@ -322,7 +330,7 @@ export class JobsClient {
   /** Yields the log of a job: each byte once, in order within its stream, over as many connections as needed. */
   logs(id: string, options: LogOptions = {}): AsyncGenerator<LogChunk, void> {
     const { stream: _stream, tail: _tail, fromAttempt: _fromAttempt, onFinal: _onFinal, ...others } = options;
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     const { transport, reconnectMs } = this.#calls;
     const request = toRequest('GET /v1/jobs/:id', { params: { id }, signal: options.signal });
     const job = () => {
@@ -338,7 +346,7 @@ export class JobsClient {
     query: QueryOf<'GET /v1/jobs/:id/logs/lines'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<LogLinesView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/logs/lines', { params: { id }, query, signal });
   }
 
@@ -348,7 +356,7 @@ export class JobsClient {
     query: QueryOf<'GET /v1/jobs/:id/logs/outline'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<LogOutlineView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/jobs/:id/logs/outline', { params: { id }, query, signal });
   }
 
@@ -358,7 +366,7 @@ export class JobsClient {
     query: QueryOf<'GET /v1/jobs/:id/logs/search'>,
     { signal, ...others }: CallOptions = {},
   ): Promise<LogMatchesView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     const search = (part: typeof query): Promise<LogMatchesView> =>
       this.#calls.call('GET /v1/jobs/:id/logs/search', { params: { id }, query: part, signal });
     const limit = Number(query.limit ?? LOG_MATCHES);

@@ -4,7 +4,6 @@ import type { MachineView, PoolView } from '../../api/views/pool-view.ts';
 import type { ClusterView, InvitationView, Page, RunnerView, StatsView } from '../../api/views/views.ts';
 import { LIMITS } from '../../base/limits.ts';
 import type { BodyOf, CallOptions, Calls, PageQuery, ReadOptions } from '../http/calls.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 interface RoleRequest {
   readonly id: string;
@@ -29,26 +28,26 @@ export class ClusterClient {
    * Returns the members, leader and warnings of the cluster. With `stale`, a node answers even if there is no leader.
    */
   get({ consistency, signal, ...others }: ReadOptions = {}): Promise<ClusterView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/cluster', { query: { consistency }, signal });
   }
 
   /** Returns the number of jobs by state, and totals since the cluster was created. */
   stats({ consistency, signal, ...others }: ReadOptions = {}): Promise<StatsView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/stats', { query: { consistency }, signal });
   }
 
   /** Changes the role of a member, and resolves once the member has it. */
   setRole(request: RoleRequest, { signal, ...others }: CallOptions = {}): Promise<ClusterView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
     return this.#calls.call('POST /v1/cluster/members', { body: request, ...options }) as Promise<ClusterView>;
   }
 
   /** Creates a join token for one machine, with the command to run there. `ttl` is a duration, by default one hour. */
   invite(request: { readonly ttl?: string } = {}, { signal, ...others }: CallOptions = {}): Promise<InvitationView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/cluster/members', { body: request, signal }) as Promise<InvitationView>;
   }
 
@@ -57,7 +56,7 @@ export class ClusterClient {
     id: string,
     { force = false, signal, ...others }: CallOptions & { readonly force?: boolean } = {},
   ): Promise<ClusterView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/cluster/members/:id', {
       params: { id },
       query: force ? { force: 'true' } : {},
@@ -69,20 +68,20 @@ export class ClusterClient {
 
   /** Transfers leadership to a voter, and resolves once that member leads. */
   transferLeadership(to: string, { signal, ...others }: CallOptions = {}): Promise<ClusterView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     const options = { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal } as const;
     return this.#calls.call('POST /v1/cluster/transfer', { body: { to }, ...options });
   }
 
   /** Raises the cluster to the highest level that all members support. After that, no member can be downgraded. */
   upgrade({ signal, ...others }: CallOptions = {}): Promise<ClusterView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/cluster/upgrade', { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal });
   }
 
   /** Replaces the cluster key and revokes all join tokens. Resolves once every member refuses the old key. */
   rotateKey({ signal, ...others }: CallOptions = {}): Promise<RotatedKey> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/cluster/rotate-key', { repeat: 'always', waitsMs: MEMBERSHIP_MS, signal });
   }
 
@@ -100,7 +99,7 @@ export class ClusterClient {
     },
     { signal, ...others }: CallOptions = {},
   ): Promise<ClusterView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     const body = settings as BodyOf<'PUT /v1/cluster/settings'>;
     return this.#calls.call('PUT /v1/cluster/settings', { body, signal });
   }
@@ -110,7 +109,7 @@ export class ClusterClient {
    * @throws UnreachableError if the connection breaks
    */
   backup({ signal, ...others }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.bytes('GET /v1/cluster/backup', { signal });
   }
 
@@ -122,7 +121,7 @@ export class ClusterClient {
     blobs: BodyOf<'POST /v1/cluster/backup/blobs'>['blobs'],
     { signal, ...others }: CallOptions = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.bytes('POST /v1/cluster/backup/blobs', { body: { blobs }, repeat: 'always', signal });
   }
 }
@@ -144,7 +143,7 @@ export class RunnersClient {
   async list({ pool, id, consistency, signal, ...others }: RunnerFilter & ReadOptions = {}): Promise<
     readonly RunnerView[]
   > {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return (await this.#calls.call('GET /v1/runners', { query: { pool, id, consistency }, signal })).items;
   }
 
@@ -153,19 +152,19 @@ export class RunnersClient {
     query: PageQuery & RunnerFilter = {},
     { consistency, signal, ...others }: ReadOptions = {},
   ): Promise<Page<RunnerView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/runners', { query: { limit: LIMITS.listMax, consistency, ...query }, signal });
   }
 
   /** Stops assigning new jobs to the runner. */
   drain(id: string, { signal, ...others }: CallOptions = {}): Promise<RunnerView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/runners/:id/drain', { params: { id }, repeat: 'always', signal });
   }
 
   /** Resumes assigning jobs to the runner. */
   undrain(id: string, { signal, ...others }: CallOptions = {}): Promise<RunnerView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/runners/:id/undrain', { params: { id }, repeat: 'always', signal });
   }
 }
@@ -183,13 +182,13 @@ export class PoolsClient {
 
   /** Returns one page of pools, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<PoolView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/pools', { query: { consistency, ...query }, signal });
   }
 
   /** Returns a pool with its settings, its problem and its machine hours. */
   get(name: string, { consistency, signal, ...others }: ReadOptions = {}): Promise<PoolView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/pools/:name', { params: { name }, query: { consistency }, signal });
   }
 
@@ -199,7 +198,7 @@ export class PoolsClient {
     query: PageQuery = {},
     { consistency, signal, ...others }: ReadOptions = {},
   ): Promise<Page<MachineView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/pools/:name/machines', {
       params: { name },
       query: { consistency, ...query },
@@ -209,7 +208,7 @@ export class PoolsClient {
 
   /** Creates the pool, or replaces all its settings. */
   set(name: string, body: PoolRequest, { signal, ...others }: CallOptions = {}): Promise<PoolView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('PUT /v1/pools/:name', { params: { name }, body, signal });
   }
 
@@ -218,19 +217,19 @@ export class PoolsClient {
    * @throws ApiError with the engine's message if it would not
    */
   check(name: string, body: PoolRequest, { signal, ...others }: CallOptions = {}): Promise<PoolCheck> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pools/:name/check', { params: { name }, body, repeat: 'always', signal });
   }
 
   /** Pauses a pool, so that it starts no machines. */
   pause(name: string, { signal, ...others }: CallOptions = {}): Promise<PoolView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pools/:name/pause', { params: { name }, repeat: 'always', signal });
   }
 
   /** Lets a pool start machines again after a pause, or at once after a problem. */
   resume(name: string, { signal, ...others }: CallOptions = {}): Promise<PoolView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pools/:name/resume', { params: { name }, repeat: 'always', signal });
   }
 
@@ -239,7 +238,7 @@ export class PoolsClient {
    * being stopped.
    */
   delete(name: string, { force, signal, ...others }: CallOptions & { readonly force?: boolean } = {}): Promise<void> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/pools/:name', { params: { name }, query: { force }, signal });
   }
 }

@@ -1,7 +1,6 @@
 import type { JobSpec } from '../../api/fields/job-spec.ts';
 import type { BodyOf } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import { openLeasedMapGroup, openMapGroup } from './map-group.ts';
 import { type MapDependencies, MapRun } from './map-run.ts';
 import { type MappedJob, Mapping, type MappingOptions } from './mapping.ts';
@@ -27,7 +26,8 @@ const DEFAULT_AHEAD = 1000;
 type Items<Item> = Iterable<Item> | AsyncIterable<Item>;
 type ToSpec<Item> = (item: Item, index: number) => JobSpec | Promise<JobSpec>;
 
-const OPTION_NAMES: Readonly<Record<keyof MapOptions, true>> = {
+/** The options that a map knows. Others must not be sent as fields of its group. */
+export const MAP_OPTIONS: Readonly<Record<keyof MapOptions, true>> = {
   name: true,
   project: true,
   labels: true,
@@ -39,17 +39,6 @@ const OPTION_NAMES: Readonly<Record<keyof MapOptions, true>> = {
   idempotencyKey: true,
   signal: true,
 };
-
-/**
- * Returns the options without those that are meant for other methods.
- * @throws TypeError for an unknown option
- */
-export function ownMapOptions(options: MapOptions): MapOptions {
-  const entries = Object.entries(options);
-  const own = Object.fromEntries(entries.filter(([name]) => Object.hasOwn(OPTION_NAMES, name)));
-  refuseUnknownOptions(options, own);
-  return own;
-}
 
 /** Implements `GroupsClient.map`. */
 export async function* mapJobs<Item>(

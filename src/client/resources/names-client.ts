@@ -1,7 +1,6 @@
 import type { ContentNameView } from '../../api/views/content-name-view.ts';
 import type { Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, QueryOf, ReadOptions } from '../http/calls.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export type NameQuery = Omit<QueryOf<'GET /v1/names'>, 'cursor' | 'consistency'>;
 export type NameSearch = Omit<QueryOf<'GET /v1/names/find'>, 'consistency'>;
@@ -26,7 +25,7 @@ export class NamesClient {
     query: NameQuery,
     { consistency, signal, ...others }: ReadOptions = {},
   ): AsyncGenerator<ContentNameView, void> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     let rest: { readonly cursor: string } | null = null;
     do {
       const page: Page<ContentNameView> = await this.#calls.call('GET /v1/names', {
@@ -43,7 +42,7 @@ export class NamesClient {
    * @throws ApiError `notFound` if nothing matches
    */
   find(search: NameSearch, { consistency, signal, ...others }: ReadOptions = {}): Promise<ContentNameView> {
-    refuseUnknownOptions(others, search);
+    this.#calls.ignoreOptions(others, search);
     return this.#calls.call('GET /v1/names/find', { query: { consistency, ...search }, signal });
   }
 
@@ -52,13 +51,13 @@ export class NamesClient {
    * @throws ApiError `notFound` if the cluster lacks some of its blobs
    */
   set(request: NameRequest, { signal, ...others }: CallOptions = {}): Promise<ContentNameView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/names', { body: request, repeat: 'always', waitsMs: CHECK_MS, signal });
   }
 
   /** Deletes a name. Its blobs are evicted when space is needed. */
   async delete(name: QueryOf<'DELETE /v1/names'>, { signal, ...others }: CallOptions = {}): Promise<void> {
-    refuseUnknownOptions(others, name);
+    this.#calls.ignoreOptions(others, name);
     await this.#calls.call('DELETE /v1/names', { query: name, signal });
   }
 }

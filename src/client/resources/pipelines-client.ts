@@ -31,13 +31,13 @@ export class PipelinesClient {
     request: PipelineRequest,
     { idempotencyKey = randomKey(), signal, ...others }: SubmitOptions = {},
   ): Promise<PipelineView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/pipelines', { body: request, idempotencyKey, signal });
   }
 
   /** Returns one page of pipelines, newest first. */
   list(query: PipelineQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<PipelineView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/pipelines', { query, signal });
   }
 
@@ -46,13 +46,13 @@ export class PipelinesClient {
    * @throws ApiError with the status 404 if there is none, or if it is from version 0.2 and was not resumed yet
    */
   get(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/pipelines/:id', { params: { id }, signal });
   }
 
   /** Returns all stages and one page of the jobs, including jobs that have not started. */
   jobs(id: string, query: PageQuery = {}, { signal, ...others }: CallOptions = {}): Promise<PipelineJobsView> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/pipelines/:id/jobs', { params: { id }, query, signal });
   }
 
@@ -71,7 +71,7 @@ export class PipelinesClient {
     body: BodyOf<'POST /v1/pipelines/:id/play'>,
     { signal, ...others }: CallOptions = {},
   ): Promise<StartedJobsView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/play', { params: { id }, body, signal });
   }
 
@@ -81,7 +81,7 @@ export class PipelinesClient {
     body: BodyOf<'POST /v1/pipelines/:id/retry'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<StartedJobsView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/retry', { params: { id }, body, signal });
   }
 
@@ -94,7 +94,7 @@ export class PipelinesClient {
     body: BodyOf<'POST /v1/pipelines/:id/resume'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<PipelineView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/resume', { params: { id }, body, repeat: 'always', signal });
   }
 
@@ -102,25 +102,25 @@ export class PipelinesClient {
    * Cancels a pipeline. Its status is `canceled` at once, and `groups.wait(id)` resolves when its jobs have stopped.
    */
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<PipelineView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/pipelines/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
   /** Returns the settings that apply to all pipelines of a project. They are empty if the project has none. */
   settings({ project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<PipelineSettingsView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/pipeline-settings', { query: { project }, signal });
   }
 
   /** Changes the pipeline settings of a project. Omitted fields are unchanged. */
   changeSettings(body: PipelineSettingsChange, { signal, ...others }: CallOptions = {}): Promise<PipelineSettingsView> {
-    refuseUnknownOptions(others, body);
+    this.#calls.ignoreOptions(others, body);
     return this.#calls.call('PATCH /v1/pipeline-settings', { body, signal });
   }
 
   /** Deletes the pipeline settings of a project. */
   deleteSettings({ project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<void> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/pipeline-settings', { query: { project }, repeat: 'always', signal });
   }
 }

@@ -6,7 +6,6 @@ import type {
 } from '../../api/views/generated-layer-types.ts';
 import type { Page } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, ProjectOption, QueryOf, ReadOptions } from '../http/calls.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 
 export type TestRunQuery = QueryOf<'GET /v1/test-runs'>;
 export type TestCaseQuery = QueryOf<'GET /v1/test-runs/:id/cases'>;
@@ -32,24 +31,24 @@ export class TestRunsClient {
 
   /** Returns one page of test runs, newest first. */
   list(query: TestRunQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<TestRunView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/test-runs', { query, signal });
   }
 
   get(id: string, { consistency, signal, ...others }: ReadOptions = {}): Promise<TestRunView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/test-runs/:id', { params: { id }, query: { consistency }, signal });
   }
 
   /** Returns one page of the cases of a run, failed ones first. More may follow unless `nextCursor` is null. */
   cases(id: string, query: TestCaseQuery = {}, { signal, ...others }: CallOptions = {}): Promise<Page<TestCaseView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/test-runs/:id/cases', { params: { id }, query, signal });
   }
 
   /** Returns one page of the results of a case in the runs of a suite, newest first. */
   history(query: TestHistoryQuery, { signal, ...others }: CallOptions = {}): Promise<TestHistoryPage> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/test-runs/history', { query, signal });
   }
 
@@ -58,7 +57,7 @@ export class TestRunsClient {
    * @param path one of the `reports` of the run, or the path of an attachment
    */
   file(id: string, path: string, { signal, ...others }: CallOptions = {}): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.bytes('GET /v1/test-runs/:id/files/*', { params: { id, '*': path }, signal });
   }
 
@@ -67,13 +66,13 @@ export class TestRunsClient {
    * @throws ApiError `alreadyFinal` if the run has ended in another way
    */
   cancel(id: string, { signal, ...others }: CallOptions = {}): Promise<TestRunView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/test-runs/:id/cancel', { params: { id }, repeat: 'always', signal });
   }
 
   /** Creates the record of a test run, or returns the existing one if the project has a run with this `key`. */
   create(body: TestRunRequest, { signal, ...others }: CallOptions = {}): Promise<TestRunView> {
-    refuseUnknownOptions(others, body);
+    this.#calls.ignoreOptions(others, body);
     return this.#calls.call('POST /v1/test-runs', { body, repeat: 'always', signal });
   }
 
@@ -87,7 +86,7 @@ export class TestRunsClient {
     body: TestRunUpdate,
     { signal, ...others }: CallOptions = {},
   ): Promise<TestRunView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('PUT /v1/test-runs/:id/progress', { params: { id }, query: { sequence }, body, signal });
   }
 }
@@ -105,12 +104,12 @@ export class InvocationsClient {
     query: QueryOf<'GET /v1/invocations'> = {},
     { signal, ...others }: CallOptions = {},
   ): Promise<Page<InvocationView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/invocations', { query, signal });
   }
 
   get(id: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<InvocationView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/invocations/:id', { params: { id }, query: { project }, signal });
   }
 
@@ -122,7 +121,7 @@ export class InvocationsClient {
     id: string,
     { project, signal, ...others }: CallOptions & ProjectOption = {},
   ): Promise<AsyncGenerator<Uint8Array, void>> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.bytes('GET /v1/invocations/:id/events', { params: { id }, query: { project }, signal });
   }
 }

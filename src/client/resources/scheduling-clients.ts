@@ -2,7 +2,6 @@ import type { FiringView, ScheduleView } from '../../api/views/schedule-view.ts'
 import type { Page, ProjectView, QueueView } from '../../api/views/views.ts';
 import type { BodyOf, CallOptions, Calls, ProjectOption, PageQuery, ReadOptions } from '../http/calls.ts';
 import { randomKey } from '../http/portable.ts';
-import { refuseUnknownOptions } from '../http/unknown-options.ts';
 import type { SubmitOptions } from './jobs-client.ts';
 
 /** A change of a project's settings. Omitted fields are unchanged, and null removes a limit. */
@@ -18,25 +17,25 @@ export class ProjectsClient {
 
   /** Returns one page of the projects that have settings or jobs that are not final, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<ProjectView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/projects', { query: { consistency, ...query }, signal });
   }
 
   /** Returns the settings and the usage of a project. A project that was never configured has the default settings. */
   get(name: string, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/projects/:name', { params: { name }, signal });
   }
 
   /** Changes the settings of a project, and returns the changed project. */
   set(name: string, request: ProjectRequest, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('PUT /v1/projects/:name', { params: { name }, body: request, signal });
   }
 
   /** Deletes the settings of a project. Its jobs are kept. */
   delete(name: string, { signal, ...others }: CallOptions = {}): Promise<ProjectView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/projects/:name', { params: { name }, repeat: 'always', signal });
   }
 }
@@ -56,25 +55,25 @@ export class QueuesClient {
 
   /** Returns one page of the queues that have settings, or queued or running jobs, sorted by name. */
   list(query: PageQuery = {}, { consistency, signal, ...others }: ReadOptions = {}): Promise<Page<QueueView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/queues', { query: { consistency, ...query }, signal });
   }
 
   /** Returns the settings and the usage of a queue. A queue that was never configured has the default settings. */
   get(name: string, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/queues/:name', { params: { name }, signal });
   }
 
   /** Changes the settings of a queue, and returns the changed queue. */
   set(name: string, request: QueueRequest, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('PUT /v1/queues/:name', { params: { name }, body: request, signal });
   }
 
   /** Restores the default settings of a queue. Its jobs are kept. */
   reset(name: string, { signal, ...others }: CallOptions = {}): Promise<QueueView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/queues/:name', { params: { name }, repeat: 'always', signal });
   }
 }
@@ -97,19 +96,19 @@ export class SchedulesClient {
    * same project is refused.
    */
   create(request: ScheduleRequest, { signal, ...others }: CallOptions = {}): Promise<ScheduleView> {
-    refuseUnknownOptions(others, request);
+    this.#calls.ignoreOptions(others, request);
     return this.#calls.call('POST /v1/schedules', { body: request, repeat: 'always', signal });
   }
 
   /** Returns one page of schedules, sorted by name. */
   list(query: PageQuery & ProjectOption = {}, { signal, ...others }: CallOptions = {}): Promise<Page<ScheduleView>> {
-    refuseUnknownOptions(others, query);
+    this.#calls.ignoreOptions(others, query);
     return this.#calls.call('GET /v1/schedules', { query, signal });
   }
 
   /** Returns a schedule with its next times and its last firings. */
   get(name: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<ScheduleView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('GET /v1/schedules/:name', { params: { name }, query: { project }, signal });
   }
 
@@ -119,7 +118,7 @@ export class SchedulesClient {
     change: ScheduleChange,
     { project, signal, ...others }: CallOptions & ProjectOption = {},
   ): Promise<ScheduleView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('PUT /v1/schedules/:name', { params: { name }, query: { project }, body: change, signal });
   }
 
@@ -128,7 +127,7 @@ export class SchedulesClient {
     name: string,
     { project, idempotencyKey, signal, ...others }: SubmitOptions & ProjectOption = {},
   ): Promise<FiringView> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/schedules/:name/trigger', {
       params: { name },
       query: { project },
@@ -139,7 +138,7 @@ export class SchedulesClient {
 
   /** Deletes the schedule; its jobs are kept. */
   async delete(name: string, { project, signal, ...others }: CallOptions & ProjectOption = {}): Promise<void> {
-    refuseUnknownOptions(others);
+    this.#calls.ignoreOptions(others);
     await this.#calls.call('DELETE /v1/schedules/:name', { params: { name }, query: { project }, signal });
   }
 }
