@@ -1,5 +1,5 @@
 import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { FEATURES, FIRST_LEVEL, levelNeededFor } from '../../../src/base/features.ts';
@@ -32,6 +32,7 @@ it('no other file has the number of a level', () => {
 });
 
 interface JsonSchema {
+  readonly $ref?: string;
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly items?: JsonSchema;
   readonly anyOf?: readonly JsonSchema[];
@@ -39,20 +40,23 @@ interface JsonSchema {
 }
 
 /** For each field at any depth, the JSON of a value that has only this field. */
-function sampleFields({ properties = {}, items, anyOf = [], oneOf = [] }: JsonSchema): string[] {
+function sampleFields(schema: JsonSchema, named: Readonly<Record<string, JsonSchema>> = {}): string[] {
+  const { $ref, properties = {}, items, anyOf = [], oneOf = [] } = schema;
+  if ($ref !== undefined) return sampleFields(named[basename($ref)] ?? expect.fail(`no schema ${$ref}`), named);
   return [
     ...Object.entries(properties).flatMap(([name, field]) =>
-      ['[]', ...sampleFields(field)].map((value) => `{"${name}":${value}}`),
+      ['[]', ...sampleFields(field, named)].map((value) => `{"${name}":${value}}`),
     ),
-    ...(items === undefined ? [] : sampleFields(items).map((item) => `[${item}]`)),
-    ...[...anyOf, ...oneOf].flatMap(sampleFields),
+    ...(items === undefined ? [] : sampleFields(items, named).map((item) => `[${item}]`)),
+    ...[...anyOf, ...oneOf].flatMap((alternative) => sampleFields(alternative, named)),
   ];
 }
 
 it('each field of the job spec needs the level of the first release that has it', () => {
   const releases = RELEASES.map(({ commit, level }) => {
-    const { paths } = JSON.parse(readText(`test/releases/${commit}/surface/openapi.json`));
-    return { level, fields: sampleFields(paths['/v1/jobs'].post.requestBody.content['application/json'].schema) };
+    const { paths, components } = JSON.parse(readText(`test/releases/${commit}/surface/openapi.json`));
+    const { schema } = paths['/v1/jobs'].post.requestBody.content['application/json'];
+    return { level, fields: sampleFields(schema, components.schemas) };
   });
   const nextLevel = Math.max(...releases.map(({ level }) => level)) + 1;
   const current = sampleFields(z.toJSONSchema(jobSpecSchema, { io: 'input', unrepresentable: 'any' }) as JsonSchema);
