@@ -25,7 +25,10 @@ export interface FencedBlock {
 const HEADING_OR_BLOCK = /^#+ (?<title>[^\n]*)$|^(?<indent> *)```(?<info>[^\n]*)\n(?<text>.*?)^\k<indent>```$/gms;
 
 export function fencedBlocks(page: string): readonly FencedBlock[] {
-  const source = readFileSync(join(ROOT, page), 'utf8');
+  return parseBlocks(page, readFileSync(join(ROOT, page), 'utf8'));
+}
+
+export function parseBlocks(page: string, source: string): readonly FencedBlock[] {
   const blocks: FencedBlock[] = [];
   let heading = '';
   for (const { index, groups } of source.matchAll(HEADING_OR_BLOCK)) {
@@ -48,8 +51,7 @@ function delimiterOf({ line }: FencedBlock): string {
  * Returns the `sh` blocks of a page as one script, or '' if there are none. Each command has the same line number as in
  * the page. If the page shows the output of a block, the script prints both of its streams between delimiters.
  */
-export function commandsOf(page: string): string {
-  const blocks = fencedBlocks(page);
+export function commandsOf(blocks: readonly FencedBlock[]): string {
   let script = '';
   for (const [position, block] of blocks.entries()) {
     if (block.info !== 'sh') continue;

@@ -50,9 +50,8 @@ function expectMatch({ page, line, text }: FencedBlock, real: string): void {
   expect(firstMissingLine(text, real), `${page}:${line} shows a line that is not in:\n${real}\n`).toBeNull();
 }
 
-/** Compares each `text output` block of a page with what its commands printed when `commandsOf(page)` ran. */
-export function expectOutputsOfPage(page: string, stdout: string): void {
-  const blocks = fencedBlocks(page);
+/** Compares each `text output` block of a page with what its commands printed when `commandsOf(blocks)` ran. */
+export function expectOutputsOfPage(blocks: readonly FencedBlock[], stdout: string): void {
   for (const [position, block] of blocks.entries()) {
     if (block.info === 'text output') expectMatch(block, outputOfBlock(blocks[position - 1]!, stdout));
   }

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { runShell } from '../command-line/run-shell.ts';
 import { NodeProcess } from '../nodes/node-process.ts';
 import { isAlive, processesOf } from '../processes.ts';
-import { commandsOf } from '../shell-blocks.ts';
+import { commandsOf, fencedBlocks } from '../shell-blocks.ts';
 import { expectOutputsOfPage } from '../shown-output.ts';
 import { waitUntil } from '../wait-until.ts';
 
@@ -16,7 +16,8 @@ const ANY_PORTS = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '1
 
 /** Runs the commands of docs/tutorial.md with an installed `program`, and checks what the page says about them. */
 export async function followTutorial(program: string, folder: string): Promise<void> {
-  const script = commandsOf('docs/tutorial.md');
+  const blocks = fencedBlocks('docs/tutorial.md');
+  const script = commandsOf(blocks);
   const flags = START.exec(script)?.[1]?.split(' ') ?? expect.fail('the tutorial starts no node');
   await mkdir(join(folder, 'scripts'));
   await symlink(program, join(folder, 'scripts/quorate'));
@@ -32,7 +33,7 @@ export async function followTutorial(program: string, folder: string): Promise<v
       "quorate test --list 'ls tests/*.sh' -- sh {test}",
       'quorate pipeline run',
     ]);
-    expectOutputsOfPage('docs/tutorial.md', stdout);
+    expectOutputsOfPage(blocks, stdout);
     await node.stop('SIGINT');
     await waitUntil('the machines of the pool to end', () => !processesOf(folder).some(isAlive) || null);
   } finally {
