@@ -2,6 +2,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { UsageError } from '../../client/usage-error.ts';
+import { plain } from '../terminal/plain-text.ts';
 import type { ActionContext } from '../terminal/result.ts';
 import type { FileOptions } from './options.ts';
 import { resolveJobId } from './resolve-id.ts';
@@ -19,11 +20,8 @@ export async function filesFromFlags(
   if (writable === true && input === undefined && outputsOf.length === 0) {
     throw new UsageError('--writable requires --input DIR or --outputs-of ID');
   }
-  const upload = { ignore: gitIgnore === true ? 'git' : 'nothing', ifInterrupted: 'no job was submitted' } as const;
-  const rootDigest =
-    input === undefined
-      ? undefined
-      : await (await import('../terminal/upload-with-progress.ts')).uploadWithProgress(context, client, input, upload);
+  const ignore = gitIgnore === true ? 'git' : 'nothing';
+  const rootDigest = input === undefined ? undefined : await uploadInput(context, client, input, ignore);
   const sources: { job: JobId; at?: string }[] = [];
   for (const text of outputsOf) sources.push(await outputSourceOf(client, text));
   return {
@@ -68,4 +66,26 @@ async function outputSourceOf(client: QuorateClient, text: string): Promise<{ jo
   const colon = text.indexOf(':');
   const job = (await resolveJobId(client, colon === -1 ? text : text.slice(0, colon))) as JobId;
   return colon === -1 ? { job } : { job, at: text.slice(colon + 1) };
+}
+
+async function uploadInput(
+  context: ActionContext,
+  client: QuorateClient,
+  folder: string,
+  ignore: 'git' | 'nothing',
+): Promise<string> {
+  const { uploadWithProgress } = await import('../terminal/upload-with-progress.ts');
+  const { IgnoredEnvFiles } = await import('../../client/ignored-env-files.ts');
+  const envFiles = new IgnoredEnvFiles();
+  const rootDigest = await uploadWithProgress(context, client, folder, {
+    ignore,
+    ifInterrupted: 'no job was submitted',
+    onFile: (path) => envFiles.note(path),
+  });
+  for await (const path of envFiles.find()) {
+    const advice = ignore === 'git' ? "name it in the folder's own .gitignore" : 'pass --git-ignore';
+    const warning = `${plain(path)} is uploaded although git ignores it; if it holds secrets, ${advice}`;
+    await context.print({ note: `quorate: warning: ${warning}` });
+  }
+  return rootDigest;
 }

@@ -13,6 +13,8 @@ interface UploadOptions {
   readonly ignore: 'nothing' | 'git';
   /** The message after an interrupt. */
   readonly ifInterrupted: string;
+  /** Receives the path on the disk of each file in the upload. */
+  readonly onFile?: (path: string) => void;
 }
 
 /**
@@ -24,7 +26,7 @@ export async function uploadWithProgress(
   context: ActionContext,
   client: QuorateClient,
   folder: string,
-  { ignore, ifInterrupted }: UploadOptions,
+  { ignore, ifInterrupted, onFile }: UploadOptions,
 ): Promise<string> {
   if (!(await isFolder(folder))) throw new UsageError(`${folder} is not a folder`);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {
@@ -40,7 +42,8 @@ export async function uploadWithProgress(
       folder: await realpath(folder),
       now: Date.now(),
     });
-    const root = await uploadTree(client, counted(context, folder, { ignore, signal }), { signal, onSent, known });
+    const entries = counted(context, folder, { ignore, signal }, onFile);
+    const root = await uploadTree(client, entries, { signal, onSent, known });
     await known.save();
     signal.throwIfAborted();
     return root;
@@ -61,11 +64,13 @@ async function* counted(
   context: ActionContext,
   folder: string,
   options: ScanOptions,
+  onFile: UploadOptions['onFile'],
 ): AsyncGenerator<ScannedEntry, void> {
   using progress = new ProgressMeter(context, { what: 'files and folders read', total: null });
   for await (const entry of scanFolder(folder, options)) {
     options.signal?.throwIfAborted();
     progress.increment();
+    if (entry.kind === 'file') onFile?.(entry.source);
     yield entry;
   }
 }

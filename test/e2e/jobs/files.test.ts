@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { git } from '../../../node/client/git.ts';
 import { downloadOutputs } from '../../../node/client/files.ts';
 import type { JobView, OutputItem, Problem } from '../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -162,6 +163,18 @@ describe('the files of a job', () => {
     expect((await quorate(2, ['cache', 'put', 'größe: 2', back])).code).toBe(0);
     const read = ['run', '--cpu', '0.1', '--cache', 'größe: 2:deps', '--', 'wc', '-l', 'deps/log'];
     expect((await quorate(1, read)).stdout.trim()).toBe('3 deps/log');
+  });
+
+  it('cause a warning if they include a .env that git ignores', async () => {
+    const folder = await tempFolder();
+    for (const name of ['.env', '.env.example', '.gitignore']) await writeFile(join(folder, name), '.env\n');
+    await git(folder, ['init', '--quiet']);
+    const warningsWith = async (...flags: string[]) => {
+      const { stderr } = await quorate(0, ['run', '--input', folder, ...flags, '--cpu', '0.1', '--', 'true']);
+      return stderr.match(/\S+(?= is uploaded although git ignores it)/g);
+    };
+    expect(await warningsWith()).toEqual([join(folder, '.env')]);
+    expect(await warningsWith('--git-ignore')).toBeNull();
   });
 
   it('are read-only, and unaffected by the changes of earlier jobs', async () => {
