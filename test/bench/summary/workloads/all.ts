@@ -6,6 +6,7 @@ import { folder } from './folder.ts';
 import { idle } from './idle.ts';
 import { newWorkers } from './new-workers.ts';
 import { pipeline } from './pipeline.ts';
+import { pythonCalls } from './python-calls.ts';
 import { actions, blobs } from './remote-execution.ts';
 import { shortJobs } from './short-jobs.ts';
 import { submissions } from './submissions.ts';
@@ -13,6 +14,7 @@ import { submissions } from './submissions.ts';
 export const WORKLOADS: readonly Workload[] = [
   shortJobs,
   submissions,
+  pythonCalls,
   bazel,
   toolchain,
   actions,
