@@ -1,4 +1,5 @@
 // The kinds of content that give way when a store is full. The rule that chooses among them is in `rule.ts`.
+import { LIMITS } from '../base/limits.ts';
 import { CACHE_SPACE, type ContentName, IMAGE_SPACE, PIPELINE_SPACE, TEST_RUN_SPACE } from '../content/content-name.ts';
 
 /**
@@ -16,8 +17,11 @@ export type BlobKind = (typeof BLOB_KINDS)[number];
 export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages'] as const;
 export type NameKind = (typeof NAME_KINDS)[number];
 
-/** The `NAME_KINDS` that unfinished work protects from deletion: a job holds its image, and a test run its results. */
-export const HOLDABLE_KINDS: readonly string[] = ['testResults', 'replacedImages'] satisfies NameKind[];
+/**
+ * The `NAME_KINDS` that can be held, which protects them from deletion. A job holds its image, a test run holds its
+ * results, and a project without pipelines holds the names that only look like sources.
+ */
+export const HOLDABLE_KINDS: readonly string[] = ['sources', 'testResults', 'replacedImages'] satisfies NameKind[];
 
 /** A kind of content that gives way when a store is full. */
 export type SpaceKind = BlobKind | NameKind;
@@ -30,18 +34,26 @@ export const SPACE_OF_KIND: Readonly<Record<NameKind, string>> = {
   replacedImages: IMAGE_SPACE,
 };
 
-type KindOfNameFields = Pick<ContentName, 'space' | 'name' | 'digest' | 'replaced'>;
+type KindOfNameFields = Pick<ContentName, 'space' | 'name' | 'digest' | 'parts' | 'attributes' | 'ttlMs' | 'replaced'>;
 
 /**
  * Classifies named content for eviction. Returns null for lasting content, which stays until its name expires or is
  * deleted.
  */
-export function kindOfName({ space, name, digest, replaced }: KindOfNameFields): NameKind | null {
+export function kindOfName(name: KindOfNameFields): NameKind | null {
+  const { space, replaced } = name;
   if (space === IMAGE_SPACE && replaced !== true) return null;
-  // Pipelines name their content by its digest. Any other name in their space was chosen by a tool that relies on it,
-  // so that name must not give way.
-  if (space === PIPELINE_SPACE && name !== digest) return null;
+  if (space === PIPELINE_SPACE && !hasFormOfSources(name)) return null;
   return NAME_KINDS.find((kind) => SPACE_OF_KIND[kind] === space) ?? null;
+}
+
+/**
+ * Returns whether a name is exactly what every version sets for the content of a pipeline. Tools may use the same
+ * space, and rely on their names.
+ */
+function hasFormOfSources({ name, digest, parts, attributes, ttlMs }: KindOfNameFields): boolean {
+  const hasExtras = parts.length > 0 || Object.keys(attributes).length > 0;
+  return name === digest && ttlMs === LIMITS.pipelineTtlMs && !hasExtras;
 }
 
 export function isNameKind(kind: string): kind is NameKind {

@@ -1,5 +1,6 @@
 import { assert } from '../../../src/base/errors.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
+import { PIPELINE_SPACE } from '../../../src/content/content-name.ts';
 import { defineStateLayer } from '../../../src/state/layer.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName, runnerTokenName } from '../rules/connection.ts';
 import { GITLAB_JOB_LABEL } from '../rules/job/ci-job.ts';
@@ -38,6 +39,9 @@ export const stateLayer = defineStateLayer({
     allPipelineSettingsLength: ({ holdings }) => holdings.allPipelineSettingsLength.total,
     gitlabConnections: (state) => state.of(GitlabTables).gitlab.connections.size,
   },
+  // In a project without pipelines, a name that has the form of their sources was set by a tool.
+  holdsName: (state, { space, project }) =>
+    space === PIPELINE_SPACE && state.of(GitlabTables).pipelines.by.project.of(project).size === 0,
   checkInvariants(state) {
     const { pipelines } = state.of(GitlabTables);
     for (const id of pipelines.keys()) assert(state.groups.has(id), 'a pipeline has a group');

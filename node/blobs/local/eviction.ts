@@ -1,6 +1,6 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { isNameKind, type NameKind, type SpaceUsage } from '../../../src/space/kinds.ts';
-import { chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
+import { chooseLastLosses, chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
@@ -63,17 +63,24 @@ export class Eviction {
    * Evicts blobs to end a shortage. Calls must not overlap.
    * @returns the number of bytes freed, which is less than requested if the remaining blobs must stay
    */
-  async free({ bytes, least }: Shortage): Promise<number> {
-    const { capacityBytes, quotas, now } = this.#dependencies;
+  async free({ bytes, least, isOnDisk = false }: Shortage): Promise<number> {
+    const { index, capacityBytes, quotas, now } = this.#dependencies;
     if (now() < this.#pausedUntil) return 0;
     await this.releaseCrowding();
+    const storeBytes = isOnDisk ? index.bytes : capacityBytes();
     let freed = 0;
     let survey = await this.#surveyor.available();
-    // An earlier survey may lack what can give way by now, so a put is refused only after a new one.
+    // An earlier survey may lack what can give way by now, so only a new one can show that nothing is left.
     let isNew = this.#surveyor.isQuick;
     while (survey !== null && freed < bytes) {
-      const pressure = { bytes: bytes - freed, least: least - freed, capacityBytes: capacityBytes(), quotas: quotas() };
-      const losses = chooseLosses(holdingsToOffer(survey), pressure);
+      let losses = chooseLosses(holdingsToOffer(survey), {
+        bytes: bytes - freed,
+        least: least - freed,
+        capacityBytes: capacityBytes(),
+        roomBytes: Math.max(0, storeBytes - keptBytesOf(survey)),
+        quotas: quotas(),
+      });
+      if (losses.length === 0 && isNew) losses = chooseLastLosses(survey.holdings, least - freed);
       freed += await this.#applyLosses(survey, losses, bytes - freed);
       isNew &&= !survey.hasReleasedNames;
       const isExhausted = losses.length === 0;
@@ -116,7 +123,7 @@ export class Eviction {
       if (bytes >= wanted) break;
       const { kind } = loss.holding;
       if (isNameKind(kind)) {
-        if (!(await this.#release(loss, kind))) continue;
+        if (!(await this.#release(survey, loss, kind))) continue;
         survey.hasReleasedNames = true;
         break;
       }
@@ -127,11 +134,12 @@ export class Eviction {
     return bytes;
   }
 
-  async #release({ holding, bytes }: SpaceLoss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
-    const part = Math.max(bytes / holding.bytes, this.#limits.releasedPart);
-    // Deleting names frees nothing before the next survey. The holding therefore counts as empty, or it would be chosen
-    // again until all its names are gone.
-    holding.bytes = 0;
+  async #release(survey: Survey, { holding, bytes }: SpaceLoss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
+    const ofKind = survey.holdings.filter((other) => other.project === holding.project && other.kind === kind);
+    const part = Math.max(bytes / sumOfBytes(ofKind), this.#limits.releasedPart);
+    // Deleting names frees nothing before the next survey. The holdings therefore count as empty, or they would be
+    // chosen again until all their names are gone.
+    for (const emptied of ofKind) emptied.bytes = 0;
     return await this.#dependencies.releaseNames(holding.project, kind, part);
   }
 
@@ -181,6 +189,15 @@ export class Eviction {
  */
 function holdingsToOffer({ holdings, hasReleasedNames }: Survey): readonly SurveyedHolding[] {
   return hasReleasedNames ? holdings.filter(({ age }) => age === 'expired' || age === 'usual') : holdings;
+}
+
+/** Returns the size of the content that never gives way. */
+function keptBytesOf({ usage }: Survey): number {
+  return sumOfBytes(usage.parts.filter(({ kind }) => kind === 'work' || kind === 'lasting'));
+}
+
+function sumOfBytes(parts: readonly { readonly bytes: number }[]): number {
+  return parts.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /**

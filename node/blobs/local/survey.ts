@@ -146,9 +146,7 @@ export class Surveyor {
       after = page.last;
     } while (after !== null && counted < most);
     const parts = after === null ? partsOnThisNode(needed.parts(), neededBytes) : [];
-    const ofNames = parts.flatMap(({ project, use, bytes }): SurveyedHolding[] =>
-      isNameKind(use) ? [{ project, kind: use, age: 'usual', bytes, from: 0 }] : [],
-    );
+    const ofNames = parts.flatMap(holdingsOfNames);
     const usage = { ...start, parts: usageOf([...holdings.values()], parts) };
     return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0, hasReleasedNames: false };
   }
@@ -166,6 +164,18 @@ function partsOnThisNode(parts: readonly BytesByPurpose[], neededBytes: number):
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const factor = Math.min(1, neededBytes / Math.max(1, total));
   return parts.map((part) => ({ ...part, bytes: Math.ceil(part.bytes * factor) }));
+}
+
+/** Returns the holdings that a need consists of, or none if its content never gives way. */
+function holdingsOfNames({ project, use, bytes, partAboveShare = 0 }: BytesByPurpose): readonly SurveyedHolding[] {
+  if (!isNameKind(use)) return [];
+  const usual: SurveyedHolding = { project, kind: use, age: 'usual', bytes, from: 0 };
+  if (use !== 'replacedImages') return [usual];
+  const aboveShare = Math.ceil(bytes * partAboveShare);
+  return [
+    { ...usual, bytes: aboveShare },
+    { ...usual, age: 'last', bytes: bytes - aboveShare },
+  ];
 }
 
 function usageOf(holdings: readonly SpaceHolding[], needed: readonly BytesByPurpose[]): SpaceUsage['parts'] {

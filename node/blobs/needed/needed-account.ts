@@ -123,7 +123,9 @@ export class NeededAccount {
   }
 
   /** Returns the size of the needed content, as far as it has been read. */
-  size(): Omit<NeededSize, 'share'> {
+  size(precision: MeasurementMode): Omit<NeededSize, 'share'> {
+    const { isExact } = MEASUREMENT_MODES[precision];
+    const holdable = this.#sets.values().filter(({ use }) => HOLDABLE_KINDS.includes(use));
     const ofInputs = this.#sets.values().filter(({ use }) => use === 'inputs');
     const inputs = new Map(ofInputs.map(({ project, bytes }) => [project, bytes] as const));
     return {
@@ -131,7 +133,7 @@ export class NeededAccount {
       inputs,
       hasTooManyEntries: this.#hasTooManyEntries(),
       isCrowdedByNames: this.isCrowdedByNames,
-      holdableBytes: this.#sumOf('bytes', (use) => HOLDABLE_KINDS.includes(use)),
+      holdableBytes: holdable.reduce((sum, set) => sum + (isExact ? this.#ownBytesOf(set) : set.bytes), 0),
     };
   }
 
@@ -157,9 +159,20 @@ export class NeededAccount {
     );
   }
 
-  /** Returns the size of each set, as far as it has been read. */
-  parts(): readonly BytesByPurpose[] {
-    return Array.from(this.#sets.values(), ({ project, use, bytes }) => ({ project, use, bytes }));
+  /**
+   * Returns the size of each set, as far as it has been read.
+   * @param share the maximum number of bytes that the projects may keep
+   */
+  parts(share: number): readonly BytesByPurpose[] {
+    const parts = Array.from(this.#sets.values(), (set) => ({
+      project: set.project,
+      use: set.use,
+      bytes: this.#ownBytesOf(set),
+    }));
+    const imageBytes = parts.reduce((sum, { use, bytes }) => (use === 'replacedImages' ? sum + bytes : sum), 0);
+    const excess = Math.max(0, this.totals.bytes + imageBytes - share);
+    const partAboveShare = Math.min(1, excess / Math.max(1, imageBytes));
+    return parts.map((part) => (part.use === 'replacedImages' ? { ...part, partAboveShare } : part));
   }
 
   unknownContent(): Omit<UnknownContent, 'project'> {
@@ -194,6 +207,12 @@ export class NeededAccount {
   #restart(set: NeededSet): void {
     set.restart();
     if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));
+  }
+
+  /** Returns the size of a set. For replaced images, it leaves out the layers that they share with lasting ones. */
+  #ownBytesOf(set: NeededSet): number {
+    const lasting = this.#sets.get(keyOfSet({ use: 'names', project: set.project }));
+    return lasting === undefined ? set.bytes : set.bytes - set.layerBytesAlsoIn(lasting);
   }
 
   #sumOf(amount: keyof NeededTotals, isCounted: (use: ContentNeed['use']) => boolean): number {

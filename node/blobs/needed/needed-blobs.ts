@@ -131,7 +131,7 @@ export class NeededBlobs {
       if (!(err instanceof Fault)) throw err;
       this.#dependencies.logger.info({ err, project }, 'a folder that a project needs cannot be measured now');
     });
-    const size = account?.size() ?? NOTHING_NEEDED;
+    const size = account?.size(precision) ?? NOTHING_NEEDED;
     return { ...size, share: this.#shareOf(name) };
   }
 
@@ -174,7 +174,7 @@ export class NeededBlobs {
 
   /** Returns the sizes of what is marked. They include dropped needs until `forgetStale` is called. */
   parts(): readonly BytesByPurpose[] {
-    return [...this.#accounts.values()].flatMap((account) => account.parts());
+    return [...this.#accounts].flatMap(([name, account]) => account.parts(this.#shareOf(name)));
   }
 
   /**

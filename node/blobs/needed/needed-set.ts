@@ -35,6 +35,8 @@ interface Walk extends NeededTotals {
   readonly missing: Set<Unread>;
   /** The folders, single blobs and large files that are counted, or are in `unread` or `missing`. */
   readonly seen: Set<string>;
+  /** The sizes of the counted blobs of replaced images, by their keys in `seen`. It is empty for any other use. */
+  readonly layers: Map<string, number>;
   /** The number of needs that are counted although they were dropped. */
   dropped: number;
   /** Whether some content is unprotected, because it exceeded the budget or the limit of entries. */
@@ -125,6 +127,12 @@ export class NeededSet {
     return [...this.#walk.missing].filter(({ content }) => content === 'tree').map(({ name }) => name);
   }
 
+  /** Returns the size of the blobs of this set's replaced images that the other set counts too. */
+  layerBytesAlsoIn(other: NeededSet): number {
+    const { seen } = other.#walk;
+    return this.#walk.layers.entries().reduce((sum, [key, size]) => (seen.has(key) ? sum + size : sum), 0);
+  }
+
   add(need: ContentNeed): void {
     this.#needs.set(keyOfNeed(need), need);
     this.#walk.added.set(keyOfNeed(need), need);
@@ -193,7 +201,10 @@ export class NeededSet {
       // Named content existed when it got its name, and its holders may return, so the missing blob is protected
       // anyway.
       if (this.isOfNames) mark(item.name.hash, null);
-    } else this.#keep({ ...item.name, size }, budget);
+    } else {
+      this.#keep({ ...item.name, size }, budget);
+      if (this.use === 'replacedImages') walk.layers.set(keyOfUnread(item), size);
+    }
     for (const { digest } of folder?.directory.files ?? []) {
       if (digest.size < REMEMBERED_FILE_BYTES || this.#isNew(`${digest.size} ${digest.hash}`))
         this.#keep(digest, budget);
@@ -210,7 +221,7 @@ export class NeededSet {
   }
 
   #enqueue(item: Unread): void {
-    if (!this.#isNew(`${item.content} ${item.name.hash}`)) return;
+    if (!this.#isNew(keyOfUnread(item))) return;
     this.#walk.unread.add(item);
     if (item.content === 'tree') this.#count({ bytes: 0, folders: 1, files: 0 });
   }
@@ -230,11 +241,16 @@ export class NeededSet {
   }
 }
 
+function keyOfUnread({ content, name }: Unread): string {
+  return `${content} ${name.hash}`;
+}
+
 function newWalk(needs: Iterable<readonly [string, ContentNeed]>): Walk {
   const sets = { added: new Map(needs), unread: new Set<Unread>(), missing: new Set<Unread>() };
   return {
     ...sets,
     seen: new Set(),
+    layers: new Map(),
     bytes: 0,
     folders: 0,
     files: 0,

@@ -2,14 +2,25 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { Shares } from '../../../src/base/shares.ts';
-import type { ContentName } from '../../../src/content/content-name.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import { type ContentName, nameKey } from '../../../src/content/content-name.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import { type Command, limitOf, storageOf } from '../../../src/state/index.ts';
-import { hooksOf } from '../../../src/state/member.ts';
+import { findUnusedImage, hooksOf } from '../../../src/state/member.ts';
 import type { NeededSize } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { HeldNames } from './image-release.ts';
+import { bytesMissingForJobs } from './storage-claims.ts';
+
+/** A name that may give way now. */
+interface Candidate {
+  readonly name: ContentName;
+  /** All names that are deleted with it, itself included. An index of images takes its manifests with it. */
+  readonly names: readonly ContentName[];
+  /** The last use of any of these. */
+  readonly usedAt: Timestamp;
+}
 
 /** The limits on names, each with the amount that one name uses of it. */
 const AMOUNTS = {
@@ -31,7 +42,8 @@ const NAMES_PER_TURN = 1000;
 
 /**
  * Deletes evictable names, the least recently used first, so that their blobs can be evicted. A name is a
- * `ContentName`. It is evictable if it may give way, as a cache or a replaced image does.
+ * `ContentName`. It is evictable if it may give way, as a cache or a replaced image does. A replaced image may
+ * still be deployed by its digest, so it is deleted only if the other names are not enough.
  */
 export class NameRelease {
   readonly #member: Member;
@@ -72,13 +84,28 @@ export class NameRelease {
   /**
    * Makes room in a project that is at its limit, by deleting names with a total size of `bytes` from it and its
    * subprojects. Deletes nothing if the candidates have fewer bytes.
+   *
+   * If replaced images have to go, they make room down to `FULL_PART` of the limit. Otherwise the project would stay at
+   * its limit, and every write would cost it all its caches.
    * @param spared returns true for the names that must stay
    * @returns whether any name was deleted
    * @throws as `Replica.propose`
    */
   async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
-    const candidates = (await this.#candidatesIn(project)).filter((name) => !spared(name));
-    return bytesOf(candidates) >= bytes && (await this.#delete(firstWithBytes(candidates, bytes)));
+    const candidates = (await this.#candidatesIn(project)).filter(({ name }) => !spared(name));
+    if (bytesOf(candidates) < bytes) return false;
+    const limit = this.#member.replica.state.projects.get(project)?.limits.storageBytes ?? 0;
+    const headroom = bytesOf(divide(candidates).others) < bytes ? limit * (1 - FULL_PART) : 0;
+    return await this.#delete(firstWithBytes(candidates, bytes + headroom));
+  }
+
+  /**
+   * Makes room in a project if its limit `storage` refuses all new jobs.
+   * @throws as `Replica.propose`
+   */
+  async releaseForJobs(project: string): Promise<void> {
+    const missing = bytesMissingForJobs(this.#member.replica.state, project);
+    if (missing > 0) await this.releaseBytes(project, missing, () => false);
   }
 
   /**
@@ -86,7 +113,7 @@ export class NameRelease {
    * @throws as `Replica.propose`
    */
   async releaseHalf(project: string): Promise<boolean> {
-    const candidates = await this.#candidatesIn(project);
+    const candidates = firstInLine(await this.#candidatesIn(project));
     return await this.#delete(candidates.slice(0, Math.ceil(candidates.length / 2)));
   }
 
@@ -101,14 +128,17 @@ export class NameRelease {
 
   /**
    * Deletes names of the projects that are close to their limit `storage`. Outputs fill that limit without passing
-   * admission, and the project's jobs would then be refused.
+   * admission, and the project's jobs would then be refused. Replaced images stay until the limit is reached.
    */
   async #keepRoomInProjects(): Promise<void> {
     const { state } = this.#member.replica;
     for (const [project, { limits }] of state.projects) {
-      const { files } = storageOf(state, project);
-      if (limits.storageBytes === null || files < limits.storageBytes * FULL_PART) continue;
-      await this.#delete(firstWithBytes(await this.#candidatesIn(project), files - limits.storageBytes * TRIMMED_PART));
+      const limit = limits.storageBytes;
+      if (limit === null || storageOf(state, project).files < limit * FULL_PART) continue;
+      const { images, others } = divide(await this.#candidatesIn(project));
+      const bytes = storageOf(state, project).files - bytesOf(images);
+      if (bytes >= limit * FULL_PART) await this.#delete(firstWithBytes(others, bytes - limit * TRIMMED_PART));
+      await this.releaseForJobs(project);
     }
   }
 
@@ -118,15 +148,19 @@ export class NameRelease {
   async #keepRoomForNames(): Promise<void> {
     const { state } = this.#member.replica;
     for (const limit of ['contentNames', 'allContentParts'] as const) {
-      const { total } = state.holdings[limit];
-      if (total < limitOf(state, limit) * FULL_PART) continue;
-      const amountOf = AMOUNTS[limit];
-      const candidates = (await this.#candidatesAmong(state.names.values())).filter((name) => amountOf(name) > 0);
-      const shares = new Shares();
-      for (const name of candidates) shares.add(name.project, amountOf(name));
-      const excess = Math.ceil(total - limitOf(state, limit) * TRIMMED_PART);
-      const surplus = shares.surplus(Math.max(Math.floor(limitOf(state, limit) * KEPT_PART), shares.total - excess));
-      await this.#delete(candidates.filter((name) => surplus.take(name.project, amountOf(name))));
+      const amountOf = ({ names }: Candidate): number => names.reduce((sum, name) => sum + AMOUNTS[limit](name), 0);
+      for (const group of ['others', 'images'] as const) {
+        const { total } = state.holdings[limit];
+        if (total < limitOf(state, limit) * FULL_PART) break;
+        const candidates = divide(await this.#candidatesAmong(state.names.values()))[group];
+        const shares = new Shares();
+        for (const one of candidates) shares.add(one.name.project, amountOf(one));
+        const excess = Math.ceil(total - limitOf(state, limit) * TRIMMED_PART);
+        const surplus = shares.surplus(Math.max(Math.floor(limitOf(state, limit) * KEPT_PART), shares.total - excess));
+        await this.#delete(
+          candidates.filter((one) => amountOf(one) > 0 && surplus.take(one.name.project, amountOf(one))),
+        );
+      }
     }
   }
 
@@ -141,14 +175,14 @@ export class NameRelease {
     const excess = bytes + holdableBytes - share;
     if (excess <= 0) return false;
     for (const held of ['spared', 'included'] as const) {
-      const candidates = (await this.#candidatesIn(team, held)).filter(isHoldable);
+      const candidates = firstInLine((await this.#candidatesIn(team, held)).filter(isHoldable));
       if (candidates.length > 0) return await this.#delete(firstWithBytes(candidates, excess), held);
     }
     return false;
   }
 
-  /** Returns the names of a project and its subprojects that may give way, the least recently used first. */
-  #candidatesIn(project: string, held: HeldNames = 'spared'): Promise<readonly ContentName[]> {
+  /** Returns the candidates among the names of a project and its subprojects. */
+  #candidatesIn(project: string, held: HeldNames = 'spared'): Promise<readonly Candidate[]> {
     const { project: byProject } = this.#member.replica.state.names.by;
     const projects = byProject.terms().filter((term) => isInProject(String(term), project));
     return this.#candidatesAmong(
@@ -157,63 +191,81 @@ export class NameRelease {
     );
   }
 
-  /** Returns those of the names that may give way now, the least recently used first. */
+  /** Returns those of the names that may give way now: the least recently used first, but all replaced images last. */
   async #candidatesAmong(
     names: IteratorObject<ContentName>,
     held: HeldNames = 'spared',
-  ): Promise<readonly ContentName[]> {
-    const candidates: ContentName[] = [];
+  ): Promise<readonly Candidate[]> {
+    const candidates: Candidate[] = [];
     for (const [at, name] of names.toArray().entries()) {
       if (at > 0 && at % NAMES_PER_TURN === 0) await nextTurn();
-      if (this.#mayGiveWay(name, held)) candidates.push(name);
+      const candidate = this.#candidateOf(name, held);
+      if (candidate !== null) candidates.push(candidate);
     }
-    return candidates.sort((a, b) => a.usedAt - b.usedAt);
+    const { images, others } = divide(candidates.sort((a, b) => a.usedAt - b.usedAt));
+    return [...others, ...images];
   }
 
-  #mayGiveWay(name: ContentName, held: HeldNames): boolean {
-    const { replica } = this.#member;
+  /** Returns null if the name must stay. */
+  #candidateOf(name: ContentName, held: HeldNames): Candidate | null {
+    const { state } = this.#member.replica;
     const kind = kindOfName(name);
-    if (kind === 'replacedImages') return this.#deletionOfImage(name, held) !== null;
-    if (kind === null) return false;
-    return (
-      held === 'included' || !hooksOf(replica.state).some((layer) => layer.holdsName?.(replica.state, name) === true)
-    );
+    if (kind === null) return null;
+    if (kind === 'replacedImages') {
+      if (this.#deletionOfImage(name, held) === null) return null;
+      const image = findUnusedImage(state, name, 'replaced', this.#member.now());
+      return image && { name, ...image };
+    }
+    const isHeld = held === 'spared' && hooksOf(state).some((layer) => layer.holdsName?.(state, name) === true);
+    return isHeld ? null : { name, names: [name], usedAt: name.usedAt };
   }
 
-  /** Deletes the names, and returns whether any is gone. A name that was set again meanwhile stays. */
-  async #delete(names: readonly ContentName[], held: HeldNames = 'spared'): Promise<boolean> {
+  /** Deletes the candidates, and returns whether any is gone. A name that was set again meanwhile stays. */
+  async #delete(candidates: readonly Candidate[], held: HeldNames = 'spared'): Promise<boolean> {
     const { replica, logger } = this.#member;
-    for (let from = 0; from < names.length; from += LIMITS.namesAtOnce) {
-      const commands = this.#commandsFor(names.slice(from, from + LIMITS.namesAtOnce), held);
+    for (let from = 0; from < candidates.length; from += LIMITS.namesAtOnce) {
+      const commands = this.#commandsFor(candidates.slice(from, from + LIMITS.namesAtOnce), held);
       if (commands.length > 0) await replica.propose(SYSTEM, commands);
     }
-    const gone = names.filter(({ space, project, name }) => !replica.state.names.in(space, project).has(name));
+    const gone = candidates.filter(({ name }) => !replica.state.names.has(nameKey(name)));
     if (gone.length > 0) logger.info({ names: gone.length }, 'the least recently used names gave way to newer content');
     return gone.length > 0;
   }
 
-  #commandsFor(names: readonly ContentName[], held: HeldNames): readonly Command[] {
-    const { images = [], others = [] } = Object.groupBy(names, (name) =>
-      kindOfName(name) === 'replacedImages' ? 'images' : 'others',
-    );
-    const commands = images.flatMap((image) => this.#deletionOfImage(image, held) ?? []);
-    const deleted = others.map(({ space, project, name, digest }) => ({ space, project, name, digest }));
+  #commandsFor(candidates: readonly Candidate[], held: HeldNames): readonly Command[] {
+    const { images, others } = divide(candidates);
+    const commands = images.flatMap(({ name }) => this.#deletionOfImage(name, held) ?? []);
+    const deleted = others.map(({ name: { space, project, name, digest } }) => ({ space, project, name, digest }));
     return deleted.length === 0 ? commands : [...commands, { kind: 'changeNames', set: [], deleted, owner: null }];
   }
 }
 
-function isHoldable(name: ContentName): boolean {
+/** Divides candidates into the replaced images and the others, and keeps their order. */
+function divide(candidates: readonly Candidate[]): Record<'images' | 'others', readonly Candidate[]> {
+  const { images = [], others = [] } = Object.groupBy(candidates, ({ name }) =>
+    kindOfName(name) === 'replacedImages' ? 'images' : 'others',
+  );
+  return { images, others };
+}
+
+/** Leaves out the replaced images, unless there are no other candidates. */
+function firstInLine(candidates: readonly Candidate[]): readonly Candidate[] {
+  const { images, others } = divide(candidates);
+  return others.length > 0 ? others : images;
+}
+
+function isHoldable({ name }: Candidate): boolean {
   const kind = kindOfName(name);
   return kind !== null && HOLDABLE_KINDS.includes(kind);
 }
 
-/** Returns the first names whose sizes add up to at least `bytes`, and at least one name. */
-function firstWithBytes(names: readonly ContentName[], bytes: number): readonly ContentName[] {
+/** Returns the first candidates whose sizes add up to at least `bytes`, and at least one. */
+function firstWithBytes(candidates: readonly Candidate[], bytes: number): readonly Candidate[] {
   let sum = 0;
-  const last = names.findIndex((name) => (sum += name.bytes) >= bytes);
-  return last === -1 ? names : names.slice(0, last + 1);
+  const last = candidates.findIndex((candidate) => (sum += bytesOf([candidate])) >= bytes);
+  return last === -1 ? candidates : candidates.slice(0, last + 1);
 }
 
-function bytesOf(names: readonly ContentName[]): number {
-  return names.reduce((sum, { bytes }) => sum + bytes, 0);
+function bytesOf(candidates: readonly Candidate[]): number {
+  return candidates.flatMap(({ names }) => names).reduce((sum, { bytes }) => sum + bytes, 0);
 }

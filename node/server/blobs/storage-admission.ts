@@ -13,10 +13,10 @@ import type { Member } from '../member/member.ts';
 import type { ProposalGate } from '../replica/replica.ts';
 import type { NameRelease } from './name-release.ts';
 import type { NeedFeed } from './need-feed.ts';
-import { type StorageClaim, claimsOf, contentKeptByCommand } from './storage-claims.ts';
+import { type StorageClaim, claimsOf, contentKeptByCommand, findFullProjects } from './storage-claims.ts';
 
 export interface StorageAdmissionDependencies {
-  readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseHalf'>;
+  readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseForJobs' | 'releaseHalf'>;
   readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
   readonly blobs: { measure(project: string, precision: MeasurementMode): Promise<NeededSize> };
 }
@@ -47,7 +47,8 @@ export class StorageAdmission implements ProposalGate {
     const mustWait = this.#submitting.has(principal.id) && mayFollowOthers(commands);
     const { state } = this.#member.replica;
     const keepsContent = commands.some((command) => contentKeptByCommand(state, command) !== null);
-    return mustWait || keepsContent ? this.#pass(principal, commands, propose) : propose(commands);
+    const needsRoom = findFullProjects(state, principal, commands).size > 0;
+    return mustWait || keepsContent || needsRoom ? this.#pass(principal, commands, propose) : propose(commands);
   }
 
   /**
@@ -66,8 +67,9 @@ export class StorageAdmission implements ProposalGate {
     using held = new DisposableStack();
     const { refusals, results } = await this.#inOrder(principal, commands, async (before) => {
       const refused = await this.#admitAll(principal, commands, held);
-      await before;
       const admitted = commands.filter((_, at) => refused[at] === null);
+      await this.#makeRoomForJobs(principal, admitted);
+      await before;
       return { refusals: refused, results: admitted.length === 0 ? Promise.resolve([]) : propose(admitted) };
     });
     const answers = (await results).values();
@@ -93,6 +95,13 @@ export class StorageAdmission implements ProposalGate {
       await before;
       if (this.#submitting.get(id) === proposed.promise) this.#submitting.delete(id);
       proposed.resolve();
+    }
+  }
+
+  /** Outputs can fill the limit `storage` without passing admission, so the next job makes room, even without inputs. */
+  async #makeRoomForJobs(principal: Principal, commands: readonly Command[]): Promise<void> {
+    for (const project of findFullProjects(this.#member.replica.state, principal, commands)) {
+      await this.#locks.run(project, () => this.#dependencies.names.releaseForJobs(project));
     }
   }
 

@@ -1,10 +1,10 @@
-import type { Principal } from '../../../src/access/auth.ts';
+import { jobOfPrincipal, type Principal } from '../../../src/access/auth.ts';
 import { isRefusal } from '../../../src/base/refusal.ts';
 import { type ContentName, IMAGE_SPACE, nameKey, permitNames } from '../../../src/content/content-name.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import { projectAbove, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { kindOfName } from '../../../src/space/kinds.ts';
 import {
   type Caller,
@@ -15,6 +15,7 @@ import {
   limitJob,
   mayIn,
   type NewName,
+  storageOf,
 } from '../../../src/state/index.ts';
 import { definitionOf, restoredWith } from '../../../src/state/member.ts';
 import { mayUseAllBlobSpace, type ContentNeed, type StorageLimits } from '../../blobs/index.ts';
@@ -63,6 +64,31 @@ export function exemptProjects({ projects, tokens, identityProviders }: TeamsSta
   if (projects.size > 0) return 'none';
   const hasTeams = identityProviders.size > 0 || tokens.values().some(({ grants = [] }) => grants.length > 0);
   return hasTeams ? 'default' : 'all';
+}
+
+/** Returns the bytes that a project must lose before its limit `storage` admits a job, or 0. */
+export function bytesMissingForJobs(state: ClusterState, project: string): number {
+  const limit = state.projects.get(project)?.limits.storageBytes ?? null;
+  return limit === null ? 0 : Math.max(0, storageOf(state, project).files + 1 - limit);
+}
+
+/** Returns the projects whose limit `storage` refuses jobs that these commands submit. */
+export function findFullProjects(
+  state: ClusterState,
+  principal: Principal,
+  commands: readonly Command[],
+): ReadonlySet<string> {
+  const parent = jobOfPrincipal(principal.id);
+  const inherited = parent === null ? undefined : state.jobs.get(parent)?.plan.project;
+  const full = new Set<string>();
+  for (const command of commands) {
+    if (command.kind !== 'submit') continue;
+    const project = command.spec.project ?? inherited ?? DEFAULT_NAME;
+    for (let name: string | null = project; name !== null; name = projectAbove(name)) {
+      if (bytesMissingForJobs(state, name) > 0) full.add(name);
+    }
+  }
+  return full;
 }
 
 /** The content that a command makes one project keep from eviction. */

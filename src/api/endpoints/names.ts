@@ -29,7 +29,7 @@ const ownSpace = space
     `is reserved for images (${REGISTRY_SPACES.join(', ')}), which are pushed and deleted through the registry`,
   )
   .describe(
-    'The kind of name. Changing a `cache` also needs the scope `jobs:write`. In a full store, a `cache` can be deleted, and so can a name in `pipeline` that equals its digest.',
+    'The kind of name. Changing a `cache` also needs the scope `jobs:write`. In a full store, a `cache` can be deleted, and so can the names that pipelines give their sources in `pipeline`.',
   );
 /** The HTTP API serves only SHA-256 blobs. */
 const blob = stringParsedBy(parseName, (name) => (name.function === 'sha256' ? null : 'must be sha256:…'));

@@ -27,7 +27,7 @@ export interface LayerHooks extends ChangeHooks {
   readonly expire?: { readonly [Name in StateTable]?: (changes: ChangeSet, key: string) => void };
   /** The functions that return how much is used of each limit that fills up over time. */
   readonly limitUses?: { readonly [Name in LimitName]?: (state: ClusterState) => number };
-  /** Returns whether unfinished work of the layer needs a name that would otherwise give way. */
+  /** Returns whether a name that would otherwise give way must stay, as when unfinished work needs it. */
   holdsName?(state: ClusterState, name: ContentName): boolean;
   /**
    * Checks the layer's part of the state.

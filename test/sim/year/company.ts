@@ -27,6 +27,12 @@ const SCALED_LIMITS: readonly LimitName[] = [
   'recordedTestRuns',
 ];
 
+/**
+ * What becomes of the large images that have lost their tag. If they pile up, they take most of the store, because they
+ * give way last.
+ */
+export type ReplacedImages = 'deleted' | 'pileUp';
+
 export interface Habits {
   readonly project: string;
   readonly pipelinesPerDay: number;

@@ -15,6 +15,7 @@ export class Images {
   #newest: readonly Content[] = [];
   #hoardedBytes = 0;
   #doesExpire = false;
+  #deletesReplaced = false;
 
   constructor(team: Team) {
     this.#team = team;
@@ -39,6 +40,11 @@ export class Images {
     this.#hoardedBytes = 0;
   }
 
+  /** From now on, each push deletes the image that it has replaced. */
+  deleteReplaced(): void {
+    this.#deletesReplaced = true;
+  }
+
   async push(commit: string): Promise<void> {
     const team = this.#team;
     const { imageBytes, tags } = team.habits;
@@ -54,7 +60,10 @@ export class Images {
       names.map((name) => ({ ...team.nameFor(IMAGE_SPACE, name, manifest, null), ...whole })),
       uploads,
     );
+    const [replaced] = this.#newest;
     this.#newest = [manifest, ...layers];
+    if (this.#deletesReplaced && replaced !== undefined)
+      await team.propose({ kind: 'deleteManifest', project: team.project, path: 'app', digest: replaced.name });
     if (tags === 'hoarded' && !this.#doesExpire) this.#hoardedBytes += imageBytes;
     team.world.tally.add('images pushed');
   }

@@ -8,7 +8,7 @@ import { Tally } from '../support/tally.ts';
 import { Trace } from '../support/trace.ts';
 import { asViolation, Violation } from '../support/violation.ts';
 import { useVirtualClocks, useVirtualTimers } from '../support/virtual-timers.ts';
-import { DAY, HOUR, STORE_BYTES, TEAMS, useScaledLimits } from './company.ts';
+import { DAY, HOUR, MB, type ReplacedImages, STORE_BYTES, TEAMS, useScaledLimits } from './company.ts';
 import { Member, type MemberOptions } from './member.ts';
 import { Pipelines } from './pipelines.ts';
 import { Team, type World } from './team.ts';
@@ -38,7 +38,10 @@ export interface YearOptions extends RunOptions {
   readonly storage?: MemberOptions['storage'];
 }
 
-/** One run of the company. With an odd seed, the store counts its blobs in the background, as large stores do. */
+/**
+ * One run of the company. With an odd seed, the store counts its blobs in the background, as large stores do. With
+ * every third seed, replaced images pile up.
+ */
 export async function simulateYear(options: YearOptions): Promise<RunReport> {
   const { seed, print, days = YEAR_DAYS, storage = 'disk' } = options;
   const chance = new Chance(seed).fork();
@@ -63,7 +66,8 @@ export async function simulateYear(options: YearOptions): Promise<RunReport> {
     },
     { storage, limits: blobLimitsFor(seed) },
   );
-  const rules = new YearRules(member, tally);
+  const replacedImages: ReplacedImages = seed % 3 === 0 ? 'pileUp' : 'deleted';
+  const rules = new YearRules(member, tally, replacedImages);
   const workers = new Workers(member);
   let lastNumber = 0;
   const world: World = { member, workers, tally, sleep: (ms) => loop.sleep(ms), nextNumber: () => (lastNumber += 1) };
@@ -94,10 +98,11 @@ export async function simulateYear(options: YearOptions): Promise<RunReport> {
   }
 
   async function foundTeam(team: Team): Promise<Pipelines> {
-    const { tags, pipelinesPerDay } = team.habits;
+    const { tags, imageBytes, pipelinesPerDay } = team.habits;
     const pipelines = new Pipelines(team);
     await team.found();
     if (tags === 'expiring') spawn(() => pipelines.images.letExpire());
+    if (tags === 'one' && imageBytes > MB && replacedImages === 'deleted') pipelines.images.deleteReplaced();
     repeat(
       () => team.chance.between(0, (2 * DAY) / pipelinesPerDay),
       () => runPipeline(team, pipelines),

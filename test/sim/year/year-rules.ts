@@ -7,7 +7,7 @@ import { median, sum } from '../../bench/support/statistics.ts';
 import type { Tally } from '../support/tally.ts';
 import { ensure } from '../support/violation.ts';
 import { BucketRules } from './bucket-rules.ts';
-import { DAY, HOUR, STORE_BYTES, TEAMS } from './company.ts';
+import { DAY, HOUR, type ReplacedImages, STORE_BYTES, TEAMS } from './company.ts';
 import type { Purpose } from './content.ts';
 import type { Member } from './member.ts';
 import type { StoredBlob } from './memory-store.ts';
@@ -31,6 +31,8 @@ export class YearRules {
   readonly bucket: BucketRules | null;
   readonly #member: Member;
   readonly #tally: Tally;
+  /** Whether images leave enough room for the logs and test results of 30 days, and for the build cache. */
+  readonly #hasRoom: boolean;
   /** Since when each present warning has been shown, by its limit and project. */
   #warnedSince = new Map<string, number>();
   readonly #warnings = new Set<string>();
@@ -42,8 +44,9 @@ export class YearRules {
   /** For how long the evicted files had not been used. */
   readonly #idleMs = new Map<Purpose, number[]>();
 
-  constructor(member: Member, tally: Tally) {
+  constructor(member: Member, tally: Tally, replacedImages: ReplacedImages) {
     this.#member = member;
+    this.#hasRoom = replacedImages === 'deleted';
     this.#tally = tally;
     this.bucket = member.bucket && new BucketRules(member.bucket, member.replica.state, tally);
   }
@@ -79,6 +82,7 @@ export class YearRules {
     expectKept('a pipeline', replica.state.of(GitlabTables).pipelines.has(id));
     expectKept('a job', replica.jobsOfGroup(id).length === jobs);
     expectKept('a test run', replica.state.of(TestRunTables).testRuns.has(testRun));
+    if (!this.#hasRoom) return;
     for (const record of records) expectKept(record.root.purpose, store.findMissing(record) === null);
     this.#tally.add('pipelines that were complete after 30 days');
   }
@@ -104,7 +108,11 @@ export class YearRules {
   /** To be called once a month, because the figures of a shorter time vary too much. */
   checkMonth(): void {
     const hitRate = this.#hitRate();
-    ensure(hitRate >= LEAST_HIT_RATE, 'the build cache lasts', () => `it has ${percent(hitRate)} of recent results`);
+    ensure(
+      !this.#hasRoom || hitRate >= LEAST_HIT_RATE,
+      'the build cache lasts',
+      () => `it has ${percent(hitRate)} of recent results`,
+    );
     const expired = mean(this.#expiredParts);
     ensure(expired <= EXPIRED_PART, 'expired artifacts go first', () => `they take ${percent(expired)} of the store`);
     const hoarders = TEAMS.filter(({ tags }) => tags === 'hoarded').map(({ project }) => project);

@@ -11,6 +11,12 @@ it('keeps its promises to a company for a month', { timeout: 180_000 }, async ()
   expect(tally.of('pipelines that were complete after 30 days')).toBeGreaterThan(0);
 });
 
+it('refuses no team whose replaced images pile up', { timeout: 180_000 }, async () => {
+  const { violation, tally } = await simulateYear({ seed: 3, days: DAYS });
+  expect(violation).toBeNull();
+  expect(tally.of('images pushed')).toBeGreaterThan(0);
+});
+
 /** Long enough for the first blobs to be deleted from the bucket. */
 const BUCKET_DAYS = 11;
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BLOB_KINDS, NAME_KINDS, type SpaceKind } from '../../../src/space/kinds.ts';
-import { type Age, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
+import { type Age, chooseLastLosses, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
 
 /** @param holdings the bytes by `PROJECT KIND [AGE]` @returns the losses in the same form */
 function losses(holdings: Record<string, number>, bytes: number, some: Partial<Pressure> = {}) {
@@ -9,7 +9,8 @@ function losses(holdings: Record<string, number>, bytes: number, some: Partial<P
     const [project = '', kind, age = 'usual'] = key.split(' ');
     return { key, project, kind: kind as SpaceKind, age: age as Age, bytes: size };
   });
-  const chosen = chooseLosses(held, { bytes, least: bytes, capacityBytes: 1000, quotas: new Map(), ...some });
+  const pressure = { bytes, least: bytes, capacityBytes: 1000, roomBytes: 800, quotas: new Map(), ...some };
+  const chosen = chooseLosses(held, pressure);
   return Object.fromEntries(chosen.map((loss) => [loss.holding.key, loss.bytes]));
 }
 
@@ -56,6 +57,22 @@ it('lets a flood of uploads take only half of the store, at the cost of its own 
   expect(losses({ ...holdings, 'a buildCache': 5 }, 30)).toEqual({ 'a buildCache': 5 });
 });
 
+it('spares replaced images, even at the cost of what is just arriving', () => {
+  expect(losses({ 'a replacedImages last': 700, 'b outputs arriving': 10 }, 30)).toEqual({ 'b outputs arriving': 10 });
+  expect(losses({ 'a replacedImages last': 700 }, 30)).toEqual({});
+});
+
+it('takes the replaced images that leave other content less than an eighth of the room', () => {
+  expect(losses({ 'a replacedImages last': 720, 'b outputs': 80 }, 30)).toEqual({ 'a replacedImages last': 20 });
+});
+
+it('takes replaced images in the end, but only if that makes enough room', () => {
+  const holding = { project: 'a', kind: 'replacedImages', age: 'last', bytes: 50 } as const;
+  expect(chooseLastLosses([holding], 30)).toEqual([{ holding, bytes: 30 }]);
+  expect(chooseLastLosses([holding], 0)).toEqual([]);
+  expect(chooseLastLosses([holding], 51)).toEqual([]);
+});
+
 it('always finds a loss while there is one, and never takes more than is held or wanted', () => {
   const holding = fc.record({
     project: fc.constantFrom('*', 'a', 'a/b', 'c', 'd/1/2/3/4/5/6/7/8', 'd/1/2/3/4/5/6/7/9'),
@@ -68,7 +85,13 @@ it('always finds a loss while there is one, and never takes more than is held or
   });
   fc.assert(
     fc.property(holdings, fc.integer({ min: 1, max: 300 }), fc.nat(50), (held, bytes, quota) => {
-      const chosen = chooseLosses(held, { bytes, least: bytes, capacityBytes: 400, quotas: new Map([['a', quota]]) });
+      const chosen = chooseLosses(held, {
+        bytes,
+        least: bytes,
+        capacityBytes: 400,
+        roomBytes: 400,
+        quotas: new Map([['a', quota]]),
+      });
       expect(chosen.length > 0).toBe(held.some((one) => one.bytes > 0));
       expect(chosen.filter((loss) => loss.bytes <= 0 || loss.bytes > loss.holding.bytes)).toEqual([]);
       expect(chosen.reduce((sum, loss) => sum + loss.bytes, 0)).toBeLessThanOrEqual(bytes);

@@ -55,14 +55,13 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
     handle(setName, async ({ body: { ttl, ...named }, identity }) => {
       // The permission is checked first, because reading a large tree takes a while.
       expectPermission(identity, 'blobs:write', named);
-      const bytes = await expectContent(blobs, named);
+      const name = { ...named, bytes: await expectContent(blobs, named), ttlMs: ttl ?? null };
       // A pipeline is displayed with its plans, so keep them as long as the pipeline, even if their name is evicted.
-      if (kindOfName(named) === 'sources' && named.content === 'blob')
+      if (kindOfName(name) === 'sources' && named.content === 'blob')
         await blobs.keepAsLog(parseName(named.digest), named.project, Date.now() + LIMITS.pipelineTtlMs);
-      const set = [{ ...named, bytes, ttlMs: ttl ?? null }];
       return await core.state.propose(
         identity,
-        { kind: 'changeNames', set, deleted: [], owner: null },
+        { kind: 'changeNames', set: [name], deleted: [], owner: null },
         (state, { result }) => ({
           kind: 'json',
           status: result.existed === true ? 200 : 201,

@@ -50,7 +50,7 @@ function storeOf(labels: string, some: Partial<EvictionDependencies> = {}, limit
       return blobs.size;
     },
     get bytes() {
-      return blobs.size * SIZE;
+      return blobs.values().reduce((sum, { size }) => sum + size, 0);
     },
     leastUsed: vi.fn(async (query: UseQuery) => pageOfUses(blobs.values(), query)),
   };
@@ -234,6 +234,55 @@ describe('names', () => {
       { project: 'a', kind: 'sources', bytes: 40 },
       { project: 'a', kind: 'work', bytes: 10 },
     ]);
+  });
+});
+
+describe('replaced images', () => {
+  /** The first four blobs are an image each. */
+  function withImages(labels: string, imagesInShare = 4, limits: Partial<BlobLimits> = {}) {
+    const releaseNames = vi.fn(async () => {
+      name([...store.state.needed].slice(1));
+      return true;
+    });
+    const store = storeOf(`cached cached cached cached ${labels}`.trim(), { releaseNames }, limits);
+    const name = (blobs: readonly number[]): void => {
+      store.state.needed = new Set(blobs);
+      const partAboveShare = Math.max(0, 1 - imagesInShare / blobs.length);
+      store.state.parts = [{ project: 'a', use: 'replacedImages', bytes: blobs.length * SIZE, partAboveShare }];
+    };
+    name([0, 1, 2, 3]);
+    return { ...store, releaseNames };
+  }
+
+  it('stay while anything else can give way', async () => {
+    const { free, releaseNames } = withImages('output:b upload:b');
+    expect(await free(2)).toEqual([4, 5]);
+    expect(releaseNames).not.toHaveBeenCalled();
+  });
+
+  it('give way for a write that would otherwise be refused', async () => {
+    expect(await withImages('output:b').free(2)).toEqual([0, 4]);
+  });
+
+  it('stay if a large store has received other content since its last survey', async () => {
+    const { eviction, add, free } = withImages('output:b', 4, { quickSurveyBlobs: 1, surveyPart: 1 });
+    await eviction.usage();
+    add('log:c');
+    expect(await free(2)).toEqual([4, 5]);
+  });
+
+  it('give way like other content as far as they exceed the share of their project', async () => {
+    const { free, releaseNames } = withImages('output:b', 2);
+    expect(await free(1)).toEqual([0]);
+    expect(releaseNames).toHaveBeenNthCalledWith(1, 'a', 'replacedImages', 1 / 4);
+  });
+
+  it('are measured against the stored bytes when the disk is full before the capacity', async () => {
+    const { eviction, blobs, gone } = withImages('output output output output');
+    for (const at of [5, 6, 7]) blobs.delete(at);
+    blobs.set(4, { ...blobs.get(4)!, size: 1 });
+    await eviction.free({ bytes: 1, least: 1, isOnDisk: true });
+    expect(gone()).toEqual([0, 5, 6, 7]);
   });
 });
 

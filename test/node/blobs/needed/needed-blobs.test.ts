@@ -325,6 +325,18 @@ describe('what a project keeps', () => {
     expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 5, holdableBytes: 10 });
   });
 
+  it('counts the layers that replaced images share with tagged ones only once', async () => {
+    const { needed } = setUp({}, 30);
+    const layers = (use: 'names' | 'replacedImages', ...texts: readonly string[]) =>
+      treesOf(
+        texts.map((text) => formatName(textOf(text))),
+        { use, content: 'blob' },
+      );
+    needed.change(all(...layers('names', 'base', 'new'), ...layers('replacedImages', 'base', 'old', 'older')));
+    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 10, holdableBytes: 10, share: 15 });
+    expect(needed.parts()).toContainEqual({ project: 'a', use: 'replacedImages', bytes: 10, partAboveShare: 1 / 2 });
+  });
+
   it('leaves the rest of its share for its uploads', async () => {
     const { folders, needed } = setUp({}, 10 * MB);
     needed.change(all(...inputs(folders.add([file('input', 3 * MB)]))));

@@ -8,6 +8,7 @@ import { assert } from '../../../../src/base/errors.ts';
 import { FEATURES } from '../../../../src/base/features.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { cancel, changeNames, createSchedule, setProject, submit, TestReplica } from '../../../src/builders.ts';
 import { listing, manifestsIn, pull, push, signing, untag } from '../../../src/image-builders.ts';
 import { testMember } from '../../../support/test-member.ts';
@@ -52,18 +53,81 @@ async function setUp(commands: readonly Command[], level: number = FEATURES.unus
     await release.deleteExpired();
     return manifestsIn(applied);
   };
-  /** As for a full store, when each manifest has one byte. */
-  const leftWithShare = async (share: number): Promise<readonly string[]> => {
-    const names = new NameRelease(
+  const namesWithShare = (share: number): NameRelease =>
+    new NameRelease(
       testMember({ replica, logger }),
       (name, held) => release.deletionOf(name, 'replaced', held),
       async () => ({ bytes: 1, holdableBytes: manifestsIn(applied, 'replaced').length, share }),
     );
-    await names.releasePart('team', 'replacedImages', 1);
+  /** As for a full store, when each manifest has one byte. */
+  const leftWithShare = async (share: number): Promise<readonly string[]> => {
+    await namesWithShare(share).releasePart('team', 'replacedImages', 1);
     return manifestsIn(applied);
   };
-  return { applied, proposals, change, deletionOf, leftAfter, leftWithShare };
+  return { applied, names: namesWithShare(Infinity), proposals, change, deletionOf, leftAfter, leftWithShare };
 }
+
+describe('a replaced image, at a limit,', () => {
+  /** The project has 80 bytes: three indexes with 20 bytes each, of which two are replaced, and a newer cache. */
+  async function withCache() {
+    const world = await setUp([]);
+    const pushes = ['1', '2', '3'].flatMap((name) => [
+      push(`amd${name}`, [], { bytes: 19 }),
+      push(name, ['main'], listing(`amd${name}`)),
+    ]);
+    for (const command of [...pushes, changeNames(['cache', 'team', 'deps'], { bytes: 20 })]) {
+      world.applied.at += 1;
+      world.change(command);
+    }
+    const limitTo = (storageBytes: number): void => world.change(setProject('team', { limits: { storageBytes } }));
+    const left = (): readonly string[] => [
+      ...manifestsIn(world.applied, 'replaced').filter((name) => !name.startsWith('amd')),
+      ...world.applied.state.names.in('cache', 'team').keys(),
+    ];
+    return { ...world, limitTo, left };
+  }
+
+  it('gives way after newer caches, and counts with the manifests that it lists', async () => {
+    const { names, left } = await withCache();
+    await names.releaseBytes('team', 20, () => false);
+    expect(left()).toEqual(['1', '2']);
+    await names.releaseBytes('team', 20, () => false);
+    expect(left()).toEqual(['2']);
+  });
+
+  it('stays until the limit on storage refuses jobs', async () => {
+    const { names, limitTo, left } = await withCache();
+    limitTo(81);
+    await names.keepRoom();
+    expect(left()).toEqual(['1', '2', 'deps']);
+    limitTo(61);
+    await names.keepRoom();
+    expect(left()).toEqual(['1', '2']);
+    limitTo(60);
+    await names.keepRoom();
+    expect(left()).toEqual(['2']);
+  });
+
+  it('gives way after caches in a project with too many entries', async () => {
+    const { names, left } = await withCache();
+    await names.releaseHalf('team');
+    expect(left()).toEqual(['1', '2']);
+    await names.releaseHalf('team');
+    expect(left()).toEqual(['2']);
+  });
+
+  it('stays if other names make enough room below the limit on parts', async () => {
+    const { applied, names, change, left } = await withCache();
+    const limit = limitOf(applied.state, 'allContentParts');
+    const parts = Array.from({ length: 1000 }, (_, at) => `d:${at}`);
+    const caches = Math.ceil((limit * 0.06) / parts.length);
+    for (let at = 0; at < caches; at += 1) change(changeNames(['cache', 'team', `${at}`], { parts }));
+    applied.state.holdings.allContentParts.add('tagged', limit * 0.845);
+    await names.keepRoom();
+    expect(applied.state.names.in('cache', 'team').size).toBeLessThan(caches);
+    expect(left().slice(0, 2)).toEqual(['1', '2']);
+  });
+});
 
 describe('a replaced image', () => {
   const REPLACED = [

@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { changeNames, setProject, TestReplica } from '../../../src/builders.ts';
+import { createPipeline } from '../../../src/pipeline-builders.ts';
 import { testMember } from '../../../support/test-member.ts';
 
 const measure = async () => ({ bytes: 0, holdableBytes: 0, share: Infinity });
@@ -15,8 +17,8 @@ function setUp(...names: readonly string[]) {
   for (const name of names) {
     applied.at += 1;
     const reference = name.split(' ') as [string, string, string];
-    // Only a name that equals its digest is that of a pipeline's sources.
-    applied.local(changeNames(reference, { bytes: 10, ...(reference[0] === 'pipeline' && { digest: reference[2] }) }));
+    const asSources = { digest: reference[2], ttlMs: LIMITS.pipelineTtlMs };
+    applied.local(changeNames(reference, { bytes: 10, ...(reference[0] === 'pipeline' && asSources) }));
   }
   const replica = {
     state: applied.state,
@@ -50,8 +52,30 @@ it('never deletes images with their tag, nor the names of other tools', async ()
   expect(left()).toBe('app:1 toolchain');
 });
 
+it.each([
+  ['another name', { digest: 'other' }],
+  ['no expiry', { ttlMs: null }],
+  ['another expiry', { ttlMs: 2 * LIMITS.pipelineTtlMs }],
+  ['attributes', { attributes: { by: 'tool' } }],
+  ['parts', { parts: ['part'] }],
+])('deletes the sources of pipelines, but not what a tool has named in their space with %s', async (_, difference) => {
+  const { applied, release, left } = setUp('pipeline a sources');
+  const named = { digest: 'tool', ttlMs: LIMITS.pipelineTtlMs, ...difference };
+  applied.local(createPipeline(1, { project: 'a' }), changeNames(['pipeline', 'a', 'tool'], named));
+  await release.releasePart('a', 'sources', 1);
+  expect(left()).toBe('tool');
+});
+
+it('keeps a name that looks like sources in a project without pipelines', async () => {
+  const { applied, release, left } = setUp('pipeline a tool');
+  applied.local(createPipeline(1, { project: 'b' }));
+  expect(await release.releasePart('a', 'sources', 1)).toBe(false);
+  expect(left()).toBe('tool');
+});
+
 it('deletes the older half of the names of a team', async () => {
-  const { release, left } = setUp('cache b 1', 'cache a/web 2', 'pipeline a 3', 'cache a 4');
+  const { applied, release, left } = setUp('cache b 1', 'cache a/web 2', 'pipeline a 3', 'cache a 4');
+  applied.local(createPipeline(1, { project: 'a' }));
   expect(await release.releaseHalf('a')).toBe(true);
   expect(left()).toBe('1 4');
 });

@@ -9,6 +9,7 @@ import { StorageAdmission } from '../../../../node/server/blobs/storage-admissio
 import type { Principal } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { TokenId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
@@ -79,9 +80,14 @@ async function setUp(quota: number | null, limits: Partial<BlobLimits> = {}) {
   };
   const spec = (rootDigest: string, project = 'team/web') => ({ command: ['true'], project, inputs: { rootDigest } });
   const job = (n: number, root: string, project?: string) => submit(n, { spec: spec(root, project) });
-  const named = (space: string, name: string, file: string) =>
-    changeNames([space, 'team', name], { content: 'tree', digest: tree(file), bytes: Number(file.slice(1)) * MB });
-  const sources = (file: string) => named('pipeline', tree(file), file);
+  const named = (space: string, name: string, file: string, ttlMs: number | null = null) =>
+    changeNames([space, 'team', name], {
+      content: 'tree',
+      digest: tree(file),
+      bytes: Number(file.slice(1)) * MB,
+      ttlMs,
+    });
+  const sources = (file: string) => named('pipeline', tree(file), file, LIMITS.pipelineTtlMs);
   const propose = (...commands: Command[]) => replica.propose(LOCAL, commands);
   const codes = async (...commands: Command[]) => (await propose(...commands)).map((one) => one.ok || one.code);
   const inputsOf = async (project: string) => (await admission.inputsOf([project], 'linearizable'))[0];
@@ -102,6 +108,13 @@ describe('the inputs of a project', () => {
     await propose({ kind: 'cancel', job: jobId(1), mode: 'any' });
     expect(await inputsOf('team')).toBe(0);
     expect(await codes(job(2, tree('b3')))).toEqual([true]);
+  });
+
+  it('are not needed for a job to make room at the limit', async () => {
+    const { applied, named, propose, codes } = await setUp(5 * MB);
+    await propose(named('cache', 'old', 'a2'), named('file', 'toolchain', 'b3'));
+    expect(await codes(submit(1, { spec: { project: 'team/web' } }))).toEqual([true]);
+    expect(Array.from(applied.state.names.values(), ({ name }) => name)).toEqual(['toolchain']);
   });
 
   it('count once and are read once, whatever the number of jobs and trees that share them', async () => {
@@ -153,6 +166,7 @@ describe('the inputs of a project', () => {
       applied.at += 1;
       await codes(command);
     }
+    applied.local(createPipeline(1, { project: 'team' }));
     const names = () => Array.from(applied.state.names.values(), ({ name }) => name);
     expect(await codes(job(1, tree('d7')))).toEqual(['storageFull']);
     expect(names()).toEqual(['a', tree('b3'), 'c']);
