@@ -30,7 +30,7 @@ from ._packing import Packer, job_error, load_result, read_result
 from ._pickling import PickledCall
 from ._reuse import Reuse
 from ._runtime import Runtime
-from ._succession import Succession
+from ._succession import Succession, Term
 from ._task import Result
 from ._transport import NETWORK_ERRORS
 from ._waits import why_blocked
@@ -249,24 +249,26 @@ class Dispatcher:
             self._break(error)
         for _ in range(FETCHERS):
             self._ended.put(None)
-        group = self._groups.current["id"]
+        term = self._groups.current
+        group = term.group["id"]
         end = self._client.groups.cancel if self._is_terminated or self._broken else self._client.groups.close
         try:
-            if not self._groups.has_expired:
+            if not term.has_expired:
                 end(group)
         except Exception as error:
             log.warning("could not end the group %s: %s", group, error)
         finally:
             self._finished.set()
-            self._groups.end()
+            term.over.set()
 
     def _next_work(self) -> Callable[[], None] | None:
         with self._changed:
             while self._open or self._settling or not self._closing:
                 if self._to_cancel:
                     return partial(self._cancel, self._to_cancel.popleft())
-                if self._groups.has_expired:
-                    if self._open and self._groups.may_advance and not any(call.job for call in self._open):
+                if (term := self._groups.current).has_expired:
+                    # No call may run beside its earlier job, or overtake a call that is about to be queued again.
+                    if self._open and term.has_finished and not any(call.job for call in self._open):
                         return self._advance
                     self._changed.wait()
                     continue
@@ -302,7 +304,7 @@ class Dispatcher:
             self._settle(call, None, Cancellation())
 
     def _submit(self, calls: list[Call]) -> None:
-        group = self._groups.current
+        term = self._groups.current
         sent: list[Call] = []
         specs: list[JobSpec] = []
         refused: list[tuple[Call, QuorateError]] = []
@@ -314,11 +316,11 @@ class Dispatcher:
                 refused.append((call, spec))
             else:
                 sent.append(call)
-                specs.append({**spec, "group": group["id"]})
+                specs.append({**spec, "group": term.group["id"]})
         for call, line in zip(sent, self._client.jobs.submit_all(specs)):
             if "error" not in line:
                 self._on_submitted(call, line["id"])
-            elif line["error"]["code"] in EXPIRY_CODES and self._has_expired(group):
+            elif line["error"]["code"] in EXPIRY_CODES and self._has_expired(term):
                 late.append(call)
             else:
                 refused.append((call, ApiError(line["error"])))
@@ -332,20 +334,20 @@ class Dispatcher:
         for call, error in refused:
             self._settle(call, None, error)
 
-    def _has_expired(self, group: Group) -> bool:
+    def _has_expired(self, term: Term) -> bool:
         """Asks the cluster, because a job is also refused with `unknownGroup` if its token cannot see the group."""
         try:
-            if "lease" in group and not self._groups.has_expired:
-                self._client.groups.renew(group["id"])
+            if "lease" in term.group and not term.has_expired:
+                self._client.groups.renew(term.group["id"])
         except ApiError as error:
             if error.code not in EXPIRY_CODES:
                 raise
-            self._on_expired(group)
-        return self._groups.has_expired
+            self._on_expired(term)
+        return term.has_expired
 
-    def _on_expired(self, group: Group) -> None:
+    def _on_expired(self, term: Term) -> None:
         with self._changed:
-            self._groups.on_expired(group)
+            term.has_expired = True
             self._changed.notify_all()
 
     def _on_submitted(self, call: Call, job: str) -> None:
@@ -428,17 +430,17 @@ class Dispatcher:
         return None
 
     def _follow(self) -> None:
-        for group in self._groups.each():
+        for term in self._groups.each():
             try:
-                self._follow_group(group)
+                self._follow_group(term.group)
             except ApiError as error:
-                if error.code != "unknownGroup" or "lease" not in group:
+                if error.code != "unknownGroup" or "lease" not in term.group:
                     raise
                 # The program was suspended for so long that the cluster has removed the expired group.
-                self._on_expired(group)
+                self._on_expired(term)
                 self._catch_up([])
             with self._changed:
-                self._groups.on_followed(group)
+                term.has_finished = True
                 self._changed.notify_all()
 
     def _follow_group(self, group: Group) -> None:
@@ -468,17 +470,17 @@ class Dispatcher:
             self._on_state(id, "purged")
 
     def _renew(self) -> None:
-        for group in self._groups.each():
+        for term in self._groups.each():
             try:
                 with closing(KeepAlive()) as keep_alive:
                     # A lease that the program has chosen also expires while the program is blocked.
                     wanted = keep_alive if self._lease == "default" else None
-                    renew_until(self._client._transport, group, self._finished, wanted)
+                    renew_until(self._client._transport, term.group, term.over, wanted)
             except ApiError as error:
                 if error.code not in EXPIRY_CODES:
                     raise
                 # The events still conclude every call, so jobs that ended before the expiry keep their results.
-                self._on_expired(group)
+                self._on_expired(term)
 
     def _explain(self) -> None:
         reported: set[str] = set()
