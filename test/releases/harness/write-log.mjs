@@ -24,8 +24,8 @@ const { LATEST_LEVEL, levelOf } = await import(find('src/state/**/cluster-level.
 const { storedKind } = await import(find('src/state/**/stored-names.ts'));
 const { decodeEntry, encodeEntry, encodeRecord } = await import(CODEC);
 
-/** Only the last two apply loans, the end of a deadlock and the deletion of the backup schedule. */
-const TESTS = ['test/{src,layers/*}/state/**/*.test.ts', 'test/**/lending.test.ts', 'test/**/backup-scheduler.test.ts'];
+/** Only those outside the state apply loans, a deadlock's end, the deletion of the backup schedule and a worker's move. */
+const TESTS = ['test/{src,layers/*}/state/**/*.test.ts', 'test/**/{lending,backup-scheduler,worker-places}.test.ts'];
 /** Random histories that are stored as a whole, for what only combinations of commands show. */
 const RANDOM_HISTORIES = 5;
 const RANDOM_TEST = 'histories.test.ts';
