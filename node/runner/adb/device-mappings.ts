@@ -12,7 +12,7 @@ import type { AddMapping } from './adb-requests.ts';
 import { type AndroidDevice, requestFromAdbServer } from './adb-session.ts';
 
 /** A line of `--list`. */
-export interface Mapping {
+export interface AdbMapping {
   /** The serial number for a forward, and the device's name for its connection for a reverse. */
   readonly owner: string;
   readonly from: string;
@@ -26,7 +26,7 @@ class RefusedByDevice extends AdbFailure {}
 const ANSWER_BYTES = 8 + 0xff_ff;
 const MAPPING = /^(\S+) (\S+) (\S+)$/gm;
 
-function parseMappings(list: string): readonly Mapping[] {
+function parseMappings(list: string): readonly AdbMapping[] {
   return Array.from(list.matchAll(MAPPING), ([, owner = '', from = '', to = '']) => ({ owner, from, to }));
 }
 
@@ -40,7 +40,7 @@ export class DeviceReverses {
     this.#signal = signal;
   }
 
-  async list(): Promise<readonly Mapping[]> {
+  async list(): Promise<readonly AdbMapping[]> {
     return parseMappings((await this.#ask('list-forward')).slice(adbMessage('').length));
   }
 
@@ -67,7 +67,7 @@ export class DeviceReverses {
     for (const { from } of await this.list()) await this.#ask(`killforward:${from}`);
   }
 
-  async removeWithPins(isUnwanted: (reverse: Mapping) => boolean): Promise<void> {
+  async removeWithPins(isUnwanted: (reverse: AdbMapping) => boolean): Promise<void> {
     const all = await this.list();
     const unwanted = all.filter(isUnwanted);
     for (const { from } of unwanted) await this.#ask(`killforward:${from}`);
@@ -123,7 +123,7 @@ export async function removeMappings(
   await reverses.removeWithPins((one) => isUnwanted(lineOfMapping('reverse', one))).catch(ignoreRefusal);
 }
 
-export function lineOfMapping(kind: 'forward' | 'reverse', { from, to }: Mapping): string {
+export function lineOfMapping(kind: 'forward' | 'reverse', { from, to }: AdbMapping): string {
   return `${kind} ${from} ${to}`;
 }
 
@@ -174,7 +174,7 @@ export async function addServerForward(
 }
 
 /** Returns the forwards that lead to a device. */
-export async function listServerForwards(device: AndroidDevice, signal: AbortSignal): Promise<readonly Mapping[]> {
+export async function listServerForwards(device: AndroidDevice, signal: AbortSignal): Promise<readonly AdbMapping[]> {
   return (await listAllServerForwards(device, signal)).filter(({ owner }) => owner === device.serial);
 }
 
@@ -182,7 +182,7 @@ export async function listServerForwards(device: AndroidDevice, signal: AbortSig
 export async function listAllServerForwards(
   { server }: AndroidDevice,
   signal: AbortSignal,
-): Promise<readonly Mapping[]> {
+): Promise<readonly AdbMapping[]> {
   const finished = new AbortController();
   const closed = AbortSignal.any([signal, finished.signal]);
   try {

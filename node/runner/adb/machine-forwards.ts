@@ -3,11 +3,11 @@ import { AdbFailure, adbMessage } from '../../platform/net/adb-connection.ts';
 import { type AddMapping, type MappingCommand, portOf } from './adb-requests.ts';
 import type { AndroidDevice } from './adb-session.ts';
 import {
+  type AdbMapping,
   addServerForward,
   lineOfMapping,
   listAllServerForwards,
   listServerForwards,
-  type Mapping,
   removeServerForward,
 } from './device-mappings.ts';
 import type { HeldDevices } from './held-devices.ts';
@@ -124,7 +124,7 @@ export class MachineForwards {
     return forward === undefined ? null : await this.#originOf(forward, device);
   }
 
-  async #originOf(forward: Mapping, { server }: AndroidDevice): Promise<Origin> {
+  async #originOf(forward: AdbMapping, { server }: AndroidDevice): Promise<Origin> {
     const { devices, recordFolder } = this.#options;
     const target = { server, serial: forward.owner };
     const left = await readLeftMappings(target, recordFolder);
