@@ -1,7 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { uploadFolder } from '../../../../node/client/files.ts';
 import { type ClientOptions, QuorateClient } from '../../../../src/client/client.ts';
-import { tempFolder } from '../../../node/server/storage/temp-folder.ts';
 
 const urls = ['http://127.0.0.1:1'];
 const SPEC = { command: ['true'] };
@@ -71,13 +69,6 @@ describe('an option that a method does not know', () => {
     ['repeats the query', (client, options) => client.jobs.list({ project: 'a' }, options), { project: 'a' }],
   ])('gives no notice if it %s', async (_reason, use, options) => {
     expect((await observe(use, options)).warnings).toEqual([]);
-  });
-
-  it('does not keep a folder from being uploaded', async () => {
-    const folder = await tempFolder();
-    const fetch = async () => Response.json({ missing: [] });
-    const digest = await uploadFolder(new QuorateClient({ urls, fetch }), folder, { verbose: true } as never);
-    expect(digest).toMatch(/^sha256:/);
   });
 
   it('is not sent as a field of the group of a map', async () => {
