@@ -11,7 +11,7 @@ const HEADINGS_OF_A_VERSION = ['Upgrading', 'Security', 'New', 'Works again', 'F
 
 /** The number of rows and list items in the notes that are older than the rule. Never raise or add a number. */
 const EXEMPT_IN_CHANGELOG: Readonly<Record<string, number>> = {
-  '0.5.0': 16,
+  '0.5.0': 15,
   '0.4.0': 8,
   '0.3.0': 8,
   '0.2.0': 4,
