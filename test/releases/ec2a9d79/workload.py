@@ -6,6 +6,7 @@ Only log.zst has the renewed tokens of GitLab runners. No file has the overlays 
 from __future__ import annotations
 
 import contextlib
+from pathlib import Path
 
 from harness import bucket
 from harness.archives import pack_files
@@ -178,6 +179,7 @@ class ObjectStorage(Workload):
     def start_servers(self, stack: contextlib.ExitStack) -> None:
         self.server = bucket.BucketServer(self.cluster.folder / "bucket")
         stack.enter_context(self.server.listening(self.cluster.host(11), 17850))
+        self.recorded = self.objects_with_content()
 
     def populate(self) -> None:
         api = self.cluster.api()
@@ -204,9 +206,11 @@ class ObjectStorage(Workload):
         return {**blobs, "the bucket": without(details, "blobs")}
 
     def resume(self) -> None:
-        content = b"written with the stored key"
-        self.cluster.api(1).put_blob(content)
-        wait_until("an upload", lambda: any(content in file.read_bytes() for file in self.server.folder.iterdir()))
+        # The other workloads have stored new content by now.
+        wait_until("an upload with the stored key", lambda: self.objects_with_content() - self.recorded)
+
+    def objects_with_content(self) -> set[Path]:
+        return set(self.server.folder.glob("*content*"))
 
     def adapt_to_complete_restore(self, state: Reads) -> None:
         # A restored cluster never uses the bucket of the original.
