@@ -81,8 +81,16 @@ const helperSchema = z.strictObject({
 /** Where a job in a sandbox or an image sees its folders. Tools write these paths into their results. */
 export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/outputs' } as const;
 
-/** Where the containers of a job with a helper see the helper's image, and its programs that work in any image. */
+/**
+ * The variable of `env` that makes `helper.before` run in the job's image. It is not a field of the spec, because
+ * workers of version 0.5 must still take the job, and they ignore a variable.
+ */
+export const BEFORE_IN_IMAGE = 'QUORATE_BEFORE_IN_IMAGE';
+
+/** Where `helper.before` in the job's image sees the helper's image, and its programs that work in any image. */
 export const HELPER_FOLDERS = { image: '/quorate/helper', programs: '/quorate/helper/portable/bin' } as const;
+/** The variable with the folder of these programs. It is set only while `helper.before` runs in the job's image. */
+export const HELPER_PROGRAMS = 'QUORATE_HELPER_PROGRAMS';
 
 /** The name of the folder of `buildsFolder`, both in the work folder and in the root of a sandbox or a container. */
 export const BUILDS_FOLDER = 'builds';

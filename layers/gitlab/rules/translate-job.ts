@@ -1,9 +1,10 @@
 import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isDockerDaemon } from '../../../src/content/images/docker-daemon.ts';
+import { BEFORE_IN_IMAGE } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
-import { type CiJob, FOLDERS } from './job/ci-job.ts';
+import { type CiJob, FOLDERS, hasHooks } from './job/ci-job.ts';
 import { isJobToken } from './job/cluster-registry.ts';
 import { containersOf } from './job/containers.ts';
 import { unprivilegedWarning, withPrivilegedDaemons } from './job/docker-service.ts';
@@ -61,6 +62,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     .filter((variable) => variable.private && !isJobToken(variable))
     .map((variable) => secretLocationOf(variable).secret);
   const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
+  const hasHooksInHelper = containers.hasHelper && settings.needsSources && hasHooks(job);
   const spec: JobSpec = {
     ...template,
     ...containers.fields,
@@ -71,6 +73,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
       }),
     command: ['sh', '-c', SHELL],
     ...(containers.hasHelper && { helper: helperOf(job) }),
+    ...(hasHooksInHelper && { env: { ...template.env, [BEFORE_IN_IMAGE]: 'true' } }),
     ...(project.isMounted && { buildsFolder: true }),
     stdin: jobScript(job, { variables, names, settings, project, containers, caches, warnings, level }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],

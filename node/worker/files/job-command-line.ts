@@ -3,9 +3,11 @@ import { constants, existsSync, renameSync } from 'node:fs';
 import { chmod, copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
+import { HELPER_PROGRAMS } from '../../../src/jobs/isolation.ts';
 import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readTool } from '../../platform/run-tool.ts';
+import { START_NODE } from '../images/portable-programs.ts';
 
 /**
  * The folder of the installed builds. A single executable runs a file instead of unpacking itself if it is below
@@ -143,11 +145,15 @@ async function installNode(path: string, staging: string): Promise<void> {
   await rename(staged, path);
 }
 
-/** Writes the script that runs the program. It uses no other programs, because the PATH of a job may have none. */
+/**
+ * Writes the script that runs the program. It uses no programs of the PATH, because a job may have none there. A helper
+ * in the job's image starts Node with the machine's libraries, which that image may lack.
+ */
 async function installScript(path: string, build: string, staging: string): Promise<void> {
   const staged = join(staging, 'script');
+  const loader = `\${${HELPER_PROGRAMS}:+"$${HELPER_PROGRAMS}/${START_NODE}"}`;
   const script = `#!/bin/sh
-exec "\${0%/*}/../node" --disable-sigusr1 --disable-warning=ExperimentalWarning "\${0%/*}/../${BUILDS}/${build}/lib/program/main.js" "$@"
+exec ${loader} "\${0%/*}/../node" --disable-sigusr1 --disable-warning=ExperimentalWarning "\${0%/*}/../${BUILDS}/${build}/lib/program/main.js" "$@"
 `;
   await writeFile(staged, script);
   await chmod(staged, EXECUTABLE);

@@ -73,6 +73,7 @@ export async function copyMachinePrograms(folder: string): Promise<void> {
     commands: named.filter(isCopied).map(withLoader),
     gitCommands: git.programs.filter(isCopied).map(withLoader),
     libraries: libraries.filter(isCopied),
+    nodeLoader: withLoader(process.execPath).loader,
     gitTemplates: git.data.find(isCopied),
     authorities: AUTHORITIES.find(isCopied),
   });

@@ -10,6 +10,8 @@ export interface CopiedPrograms {
   /** The programs from the folder of `git --exec-path`. */
   readonly gitCommands: readonly CopiedProgram[];
   readonly libraries: readonly string[];
+  /** The dynamic loader of this process's Node.js. */
+  readonly nodeLoader: string | undefined;
   readonly gitTemplates: string | undefined;
   /** The file with the certificate authorities. */
   readonly authorities: string | undefined;
@@ -20,6 +22,9 @@ export interface CopiedProgram {
   /** The dynamic loader. A script or a static program has none. */
   readonly loader: string | undefined;
 }
+
+/** The command in `HELPER_FOLDERS.programs` that starts this machine's Node.js, given its path and its arguments. */
+export const START_NODE = 'start-node';
 
 const { image: IMAGE, programs: PROGRAMS } = HELPER_FOLDERS;
 const PORTABLE = dirname(PROGRAMS);
@@ -59,6 +64,7 @@ export async function addPortablePrograms(root: string, copied: CopiedPrograms):
   const variables = defaultVariables(templates, authorities);
   const trust = authorities === undefined ? '' : `[http]\nsslCAInfo = ${authorities}\n`;
   await write(GIT_SETTINGS, `${trust}[include]\npath = /etc/gitconfig\n`, 0o644);
+  await write(`${PROGRAMS}/${START_NODE}`, `#!/bin/sh\nexec ${loaderCommand(copied.nodeLoader)}"$@"\n`, 0o755);
   for (const program of copied.commands)
     await write(`${PROGRAMS}/${basename(program.path)}`, starterOf(program, variables), 0o755);
   for (const program of copied.gitCommands) {
@@ -91,6 +97,10 @@ function starterOf({ path, loader }: CopiedProgram, variables: VariablesByProgra
   const exports = Object.entries(variables[name] ?? {}).flatMap(([key, value]) =>
     value === undefined ? [] : `[ "$${key}" ] || export ${key}=${quote(value)}`,
   );
-  const start = loader === undefined ? '' : `${LIBRARIES}/${basename(loader)} --library-path ${LIBRARIES} `;
-  return ['#!/bin/sh', ...exports, `exec ${start}${NAMED}/${name} "$@"`, ''].join('\n');
+  return ['#!/bin/sh', ...exports, `exec ${loaderCommand(loader)}${NAMED}/${name} "$@"`, ''].join('\n');
+}
+
+/** Returns the beginning of a command that runs the rest with the libraries of the machine. */
+function loaderCommand(loader: string | undefined): string {
+  return loader === undefined ? '' : `${LIBRARIES}/${basename(loader)} --library-path ${LIBRARIES} `;
 }

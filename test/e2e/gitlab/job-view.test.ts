@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { GitlabServer } from '../../support/gitlab-server.ts';
@@ -20,13 +20,40 @@ afterAll(() => temp.remove());
 
 /** An image that contains a shell and no other program. */
 const IMAGE = 'shop/shell:1';
+/** That image with a program `log-in`, and with an entrypoint that needs the sources and a variable of the hook. */
+const TOOLS_IMAGE = 'shop/tools:1';
+/** An image with a single program, which is no shell. */
+const BARE_IMAGE = 'shop/bare:1';
 const PROJECT = '/builds/acme/web/app';
 const SECRET = 'a "secret" value';
+const TOOLS = {
+  'bin/log-in': '#!/bin/sh\necho "logged in to $REALM" >>/tmp/logins\n',
+  'bin/check-start': `#!/bin/sh
+[ -e "$CI_PROJECT_DIR/src/299" ] && [ "$FROM_HOOK" = set ] || { echo 'started too early'; exit 9; }
+exec "$@"
+`,
+};
+/** It needs the programs of the image and of the machine, a home folder and an account. */
+const HOOK = [
+  'log-in',
+  'words=(by hook) && git config --global user.name "${words[*]}" && id -un && quorate --version',
+  'echo FROM_HOOK=set >>"$GITLAB_ENV"',
+];
+const HOOKED_SERVICE = { name: TOOLS_IMAGE, command: ['sh', '-c', 'echo "service started" >/builds/service'] };
+const HOOKED_SCRIPT = [
+  'until [ -s /builds/service ]; do :; done',
+  'read -r login </tmp/logins; read -r service </builds/service; echo "found: $login, $service"',
+];
+const HOOKED_OUTPUT = 'found: logged in to shop, service started';
+const PLACES = ['member', 'worker'].flatMap((machine) => ['0', '1234'].map((user) => ({ machine, user })));
 /** Enough files to be mounted instead of copied. */
 const MANY_FILES = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`src/${at}`, '']));
 
 describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'), () => {
-  const cluster = useCluster({ size: 1, flags: [...LONG_LEASE, '--label', 'member=yes'] });
+  const cluster = useCluster({
+    size: 1,
+    flags: [...LONG_LEASE, '--label', 'member=yes', '--cpu', '3', '--memory', '2GiB'],
+  });
   let env: Record<string, string>;
 
   beforeAll(async () => {
@@ -42,7 +69,7 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     chownSync(folder, USER.uid, USER.uid);
     const worker = await cluster().launchWorker({
       folder,
-      flags: ['--label', 'worker=yes'],
+      flags: ['--label', 'worker=yes', '--cpu', '2', '--memory', '3GiB'],
       place: { prefix: asUserWithoutRoot(place), env: {}, socketPath: null },
     });
 
@@ -55,9 +82,17 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
         mode: 0o755,
       },
     );
-    writeImageLayout(`${root}.oci`, [root]);
-    const flags = ['--dest-tls-verify=false', `--dest-creds=x:${token}`];
-    await promisify(execFile)('skopeo', ['copy', ...flags, `oci:${root}.oci`, `docker://${address}/${IMAGE}`]);
+    const push = async (name: string, layer: string, config: object = {}) => {
+      const layout = join(temp.path, name.replaceAll(/\W/g, '-'));
+      writeImageLayout(layout, [layer], config);
+      const flags = ['--dest-tls-verify=false', `--dest-creds=x:${token}`];
+      await promisify(execFile)('skopeo', ['copy', ...flags, `oci:${layout}`, `docker://${address}/${name}`]);
+    };
+    await push(IMAGE, root);
+    for (const [name, text] of Object.entries(TOOLS)) writeFileSync(join(root, name), text, { mode: 0o755 });
+    await push(TOOLS_IMAGE, root, { Entrypoint: ['/bin/check-start'], Env: ['PATH=/bin', 'REALM=shop'] });
+    copyPrograms(['/bin/true'], join(temp.path, 'bare'));
+    await push(BARE_IMAGE, join(temp.path, 'bare'));
     await cluster().runnerOf(worker);
     await cluster().untilOffered('sandbox', 'image');
   });
@@ -82,12 +117,7 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     return { log: stdout, read: (file: string) => readFileSync(join(path, 'out', file), 'utf8') };
   }
 
-  it.each([
-    { machine: 'member', user: '0' },
-    { machine: 'member', user: '1234' },
-    { machine: 'worker', user: '0' },
-    { machine: 'worker', user: '1234' },
-  ])('on the $machine, in an image with only a shell and the user $user', async ({ machine, user }) => {
+  it.each(PLACES)('on the $machine, in an image with only a shell and the user $user', async ({ machine, user }) => {
     const image = { name: IMAGE, entrypoint: ['/entry'], docker: { user } };
     const cache = { key: `${machine}-${user}`, paths: ['cached'] };
     const seen = 'echo "$PLAIN|$HIDDEN|$OWN|${PASSWORD-unset}|$(echo $CI_PROJECT_DIR/src/29*)" >/builds/service';
@@ -123,31 +153,73 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     expect(log).not.toMatch(/WARNING|not found/);
   });
 
-  // Jobs cannot reach a server on the loopback interface, so the hook brings the repository.
-  it('of a server, in an image without git', async () => {
-    const repository = await projectFolder({ notes: 'the sources\n' });
-    repository.commit();
-    repository.git('bundle', 'create', 'app.bundle', '--all');
-    const bundle = readFileSync(join(repository.path, 'app.bundle'), 'base64');
-    const url = 'https://gitlab.invalid/acme/web/app.git';
-    const hook = [
-      `echo ${bundle} | base64 -d >/tmp/app.bundle`,
-      `git config --global url./tmp/app.bundle.insteadOf ${url}`,
-    ];
-    const gitlab = await GitlabServer.start();
-    const connect = ['gitlab', 'connect', '--url', gitlab.url, '--token', 'glrt-token', '--project', 'shop'];
-    expect(await startHere(connect, { ...env, QUORATE_TOKEN: await cluster().adminToken() }).ended).toMatchObject({
-      code: 0,
+  it.each(PLACES)('on the $machine, after a hook of the user $user', async ({ machine, user }) => {
+    const common = { variables: { FROM_HOOK: 'unset' }, hooks: { pre_get_sources_script: HOOK } };
+    const image = { name: TOOLS_IMAGE, docker: { user } };
+    const { log } = await run(machine, {
+      hooked: { ...common, image, services: [HOOKED_SERVICE], script: HOOKED_SCRIPT },
+      'without script': {
+        ...common,
+        image: { ...image, entrypoint: ['check-start', 'sh', '-c', ':'] },
+        script: 'exit 1',
+      },
+      'without shell': {
+        image: { name: BARE_IMAGE, docker: { user }, entrypoint: ['/bin/true'] },
+        hooks: { pre_get_sources_script: ['git --version'] },
+        script: 'exit 1',
+      },
+    });
+    expect(log).toContain(HOOKED_OUTPUT);
+  });
+
+  describe('of a server', () => {
+    /** Jobs cannot reach a server on the loopback interface, so the hook brings the repository. */
+    async function runFromServer(machine: string, script: string[], hook: string[], more: object) {
+      const repository = await projectFolder({ notes: 'the sources\n', 'src/299': '' });
+      repository.commit();
+      repository.git('bundle', 'create', 'app.bundle', '--all');
+      const bundle = readFileSync(join(repository.path, 'app.bundle'), 'base64');
+      const url = 'https://gitlab.invalid/acme/web/app.git';
+      const bringRepository = [
+        `echo ${bundle} | base64 -d >/tmp/app.bundle`,
+        `git config --global url./tmp/app.bundle.insteadOf ${url}`,
+      ];
+      const gitlab = await GitlabServer.start();
+      const asAdmin = { ...env, QUORATE_TOKEN: await cluster().adminToken() };
+      const connect = ['gitlab', 'connect', '--url', gitlab.url, '--token', 'glrt-token', '--project', 'shop'];
+      // A connection has no constraints, so the job asks for more than the other machine has.
+      const settings = ['--access', 'project', ...(machine === 'member' ? ['--cpu', '3'] : ['--memory', '3GiB'])];
+      expect(await startHere([...connect, ...settings], asAdmin).ended).toMatchObject({ code: 0 });
+      onTestFinished(async () => {
+        await startHere(['gitlab', 'disconnect', new URL(gitlab.url).hostname], asAdmin).ended;
+      });
+
+      const sha = repository.git('rev-parse', 'HEAD');
+      const job = gitlab.add(script, {
+        ...more,
+        hooks: [{ name: 'pre_get_sources_script', script: [...hook, ...bringRepository] }],
+        git_info: { repo_url: url, ref: 'main', sha, refspecs: ['HEAD'], depth: 0 },
+      });
+      await expect.poll(() => job.end, { timeout: 60_000 }).not.toBeNull();
+      expect(job.end, job.log.toString()).toMatchObject({ state: 'success' });
+      return job.log.toString();
+    }
+
+    it('in an image without git', async () => {
+      const script = ['read -r text <notes; echo "$PWD has $text"'];
+      expect(await runFromServer('member', script, [], { image: { name: IMAGE } })).toContain(
+        `${PROJECT} has the sources`,
+      );
     });
 
-    const job = gitlab.add(['read -r text <notes; echo "$PWD has $text"'], {
-      image: { name: IMAGE },
-      hooks: [{ name: 'pre_get_sources_script', script: hook }],
-      git_info: { repo_url: url, ref: 'main', sha: repository.git('rev-parse', 'HEAD'), refspecs: ['HEAD'], depth: 0 },
+    it.each(PLACES)('on the $machine, after a hook of the user $user', async ({ machine, user }) => {
+      const log = await runFromServer(machine, HOOKED_SCRIPT, HOOK, {
+        image: { name: TOOLS_IMAGE, executor_opts: { docker: { user } } },
+        services: [HOOKED_SERVICE],
+        variables: [{ key: 'FROM_HOOK', value: 'unset', public: true }],
+      });
+      expect(log).toContain(HOOKED_OUTPUT);
     });
-    await expect.poll(() => job.end, { timeout: 60_000 }).not.toBeNull();
-    expect(job.log.toString()).toContain(`${PROJECT} has the sources`);
-    expect(job.end).toMatchObject({ state: 'success' });
   });
 
   it.each(['member', 'worker'])('on the %s, in a sandbox', async (machine) => {

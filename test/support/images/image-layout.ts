@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Writes an image with one layer for each of the folders, as an OCI layout, which skopeo reads as `oci:FOLDER`. */
-export function writeImageLayout(folder: string, layers: readonly string[]): void {
+export function writeImageLayout(folder: string, layers: readonly string[], settings: object = {}): void {
   const blobs = join(folder, 'blobs', 'sha256');
   mkdirSync(blobs, { recursive: true });
   const add = (type: string, bytes: Buffer) => {
@@ -18,7 +18,7 @@ export function writeImageLayout(folder: string, layers: readonly string[]): voi
   );
   const rootfs = { type: 'layers', diff_ids: added.map(({ digest }) => digest) };
   const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
-  const config = add('config.v1+json', json({ architecture, os: 'linux', config: {}, rootfs }));
+  const config = add('config.v1+json', json({ architecture, os: 'linux', config: settings, rootfs }));
   const manifest = add('manifest.v1+json', json({ schemaVersion: 2, config, layers: added }));
   writeFileSync(join(folder, 'index.json'), json({ schemaVersion: 2, manifests: [manifest] }));
   writeFileSync(join(folder, 'oci-layout'), json({ imageLayoutVersion: '1.0.0' }));

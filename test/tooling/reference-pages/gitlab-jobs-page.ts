@@ -27,9 +27,11 @@ No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#mach
 
 ### Hooks
 
-Hooks such as \`pre_get_sources_script\` run in the job's image, so the script finds what they set up there. The helper's programs, including bash and git, stand in for those that the image lacks.
+Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`. If the user of the image cannot write its home folder, hooks get a temporary one.
 
-The entrypoint and the services start before the hooks, and for the job of a server also before the checkout. If one of them needs the sources at its start, name \`$CI_PROJECT_DIR\` in its \`entrypoint\` or \`command\`, or in the service's \`variables\`. The hooks then run in the helper, as they do with gitlab-runner and on workers of version 0.5.
+The order is: hooks, checkout, caches and artifacts, services, entrypoint. So a hook cannot use a service or the variables that the entrypoint sets, and its background processes end with the checkout. Put such commands into \`before_script\`.
+
+If the image has no \`/bin/sh\`, and on workers of version 0.5, hooks run in the helper, as they do with gitlab-runner.
 
 ### Earlier paths
 

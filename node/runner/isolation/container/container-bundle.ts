@@ -1,11 +1,11 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { errorCode, Rejection } from '../../../../src/base/errors.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
 import type { DelegatedGroup } from '../../launch/job-processes.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { type ContainerUser, findUser } from '../users/container-user.ts';
-import { resolveToHostPath, type RootFileSystem } from '../users/path-inside.ts';
+import { isMissing, resolveToHostPath, type RootFileSystem } from '../users/path-inside.ts';
 import {
   commandIn,
   type ContainerConfig,
@@ -25,6 +25,11 @@ export interface WantedContainer {
   /** A name that is unique in the attempt. The job's own container is called `job`. */
   readonly name: string;
   readonly image: ContainerImage;
+  /**
+   * The name of a container with the same image, whose writable layer and volumes this one uses. The two must not run
+   * at the same time: a process could otherwise replace paths while the runtime prepares them.
+   */
+  readonly filesOf?: string;
   readonly hostname: string;
   /** The entrypoint, or undefined for that of the image. */
   readonly entrypoint: readonly string[] | undefined;
@@ -54,7 +59,7 @@ const VOLUMES_MAX = 256;
 /** Matches the paths that a container gets from its runtime and from its job. */
 const PROVIDED = /^\/(dev|proc|sys|quorate)(\/|$)/;
 
-/** The home folder of a helper, whose image has none for the borrowed user. */
+/** The home folder of a helper whose image has none for the borrowed user. */
 const BORROWED_HOME = '/tmp';
 
 /** What a runtime needs to start one container. */
@@ -95,13 +100,13 @@ export function makeBundle(wanted: WantedContainer, options: ContainerBundleOpti
   const { folder, system, seccomp, deviceFiles, borrowedUser } = options;
   const { name, hostname, gpus = [], privileged } = wanted;
   const user = borrowedUser
-    ? { ...borrowedUser, home: BORROWED_HOME }
+    ? userOfHelper(wanted, system, borrowedUser)
     : findUser(system, wanted.user ?? wanted.image.user);
   const process = processWithGpus(processOf(wanted, user), gpus);
   const volumes = makeVolumes(wanted, system, folder);
   writeFileSync(`${folder}/hostname`, `${hostname}\n`);
   const shared = [...volumes, { source: `${folder}/hostname`, destination: '/etc/hostname' }, ...wanted.shared];
-  if (borrowedUser) shared.push(makeAccountFile(user, folder));
+  if (borrowedUser && user.name === null) shared.push(makeAccountFile(user, folder));
   const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
   const config = withVariablesLast(
     privileged
@@ -112,6 +117,15 @@ export function makeBundle(wanted: WantedContainer, options: ContainerBundleOpti
     throw new Rejection('invalidRequest', 'its command and environment, with those of the image, are too long');
   }
   return { process, config, volumes: volumes.filter(({ hasOwner }) => !hasOwner).map(({ source }) => source) };
+}
+
+/**
+ * Returns the job's user as a helper has it, without a name if it needs an account. In the job's image the user keeps
+ * its home folder if it has one, so that the job finds the files there.
+ */
+function userOfHelper({ filesOf }: WantedContainer, system: RootFileSystem, user: ContainerUser): ContainerUser {
+  const hasHome = user.uid === 0 || (user.name !== null && !isMissing(system, user.home));
+  return filesOf !== undefined && hasHome ? user : { ...user, name: null, home: BORROWED_HOME };
 }
 
 /** Serializes the configuration with the variables last, so that a shell script can add some without parsing it. */
@@ -180,15 +194,5 @@ function findEmptyFolder(system: RootFileSystem, path: string): Stats | null {
   } catch {
     // A path that is missing, unreadable or not a folder is no empty folder.
     return null;
-  }
-}
-
-function isMissing(system: RootFileSystem, path: string): boolean {
-  try {
-    resolveToHostPath(system, path);
-    return false;
-  } catch (error) {
-    // Without root, another user's folder may be unreadable. It counts as present, so that no empty volume hides it.
-    return errorCode(error) === 'ENOENT';
   }
 }

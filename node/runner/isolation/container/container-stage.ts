@@ -63,9 +63,13 @@ export type MakeStage = (containers: StagedContainers) => ContainerStage;
 /** Returns the folder of a container, in which its image is mounted. */
 export function folderIn(
   { container }: Pick<AttemptLayout, 'container'>,
-  { name }: Pick<WantedContainer, 'name'>,
+  { name, filesOf = name }: Pick<WantedContainer, 'name' | 'filesOf'>,
 ): string {
-  return `${container}/${name}`;
+  return `${container}/${filesOf}`;
+}
+
+export function hasOwnFiles({ filesOf }: Pick<WantedContainer, 'filesOf'>): boolean {
+  return filesOf === undefined;
 }
 
 /** Creates the stages for a runner process of root, which mounts the images itself. */
@@ -74,7 +78,7 @@ export function createRootStages(
   { hidden }: Pick<ContainerRuntime, 'hidden'>,
 ): MakeStage {
   return ({ job, services, helpers, layout, cwd, mountName }) => {
-    const overlays = [job, ...services, ...helpers].map((container) => ({
+    const overlays = [job, ...services, ...helpers].filter(hasOwnFiles).map((container) => ({
       layers: container.image.layers,
       folder: folderIn(layout, container),
       name: mountName,

@@ -2,6 +2,8 @@ import { quote } from '../../../../src/base/text.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import { BUILDS_FOLDER } from '../../../../src/jobs/isolation.ts';
 import { bundleFolder } from './container-bundle.ts';
+import { folderIn } from './container-stage.ts';
+import { mountPoint } from './mount-namespace.ts';
 
 /**
  * The steps by which the first process of an attempt starts its containers. Each step but the last is the beginning of
@@ -97,6 +99,21 @@ exec "$@"`;
  */
 export function runBefore(place: ContainerStartContext, receivers: readonly string[]): readonly string[] {
   return [SHELL, '-c', RUN_BEFORE, SHELL, helperCommand(place, CONTAINERS.before), place.stdin, receivers.join(' ')];
+}
+
+/** The script of `checkDeviceFolder`. Its arguments are the folder, and the file for the reason of a failure. */
+const CHECK_DEVICE_FOLDER = `
+[ -d "$1" ] && [ ! -L "$1" ] || { echo 'its helper has replaced the folder /dev' >"$2"; exit 1; }
+shift 2
+exec "$@"`;
+
+/**
+ * Runs the rest only if the job's `/dev` is still the folder from `makeOverlayFolders`, because the runtime would follow
+ * a link there on the machine. All else that a helper can leave in the job's layer, an image can contain too.
+ */
+export function checkDeviceFolder(layout: AttemptLayout): readonly string[] {
+  const root = mountPoint(folderIn(layout, { name: CONTAINERS.job }));
+  return [SHELL, '-c', CHECK_DEVICE_FOLDER, SHELL, `${root}/dev`, `${layout.container}/failure`];
 }
 
 /**

@@ -24,9 +24,10 @@ import { giveInputs } from '../users/job-folders.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
 import { hostsFileOf, lastOutputOf, type ServiceContainer, servicesOf, startServices } from './container-services.ts';
-import { type ContainerStage, folderIn, type MakeStage } from './container-stage.ts';
+import { type ContainerStage, folderIn, hasOwnFiles, type MakeStage } from './container-stage.ts';
 import {
   buildsMountPoint,
+  checkDeviceFolder,
   CONTAINERS,
   mountBuildsFolder,
   pidFile,
@@ -39,7 +40,13 @@ import { type GpuDevice, type GpuAllocator } from './gpu-devices.ts';
 import { PRIVATE_TMPFS } from './mount-namespace.ts';
 import { withNestedContainers } from './nested-containers.ts';
 import type { SealedProgram } from './sealed-program.ts';
-import { type JobInImage, sharedBuildsFolder, wantedHelpers, wantedJob } from './wanted-containers.ts';
+import {
+  type JobInImage,
+  runsBeforeInImage,
+  sharedBuildsFolder,
+  wantedHelpers,
+  wantedJob,
+} from './wanted-containers.ts';
 
 /** Where the images of Docker exchange the certificates of the client. */
 const CERTIFICATES = '/certs/client';
@@ -183,15 +190,17 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
 
 /** Returns the command that starts all containers of the attempt, in their order. */
 function startCommand(
-  { assignment, images }: Wanted,
+  all: Wanted,
   services: readonly ServiceContainer[],
   place: ContainerStartContext,
 ): readonly string[] {
+  const { assignment, images } = all;
   const { helper, buildsFolder } = assignment.spec;
   const { before, after } = (images.helper && helper) ?? {};
   return [
     ...(buildsFolder === true ? mountBuildsFolder(place.layout) : []),
     ...(before === undefined ? [] : runBefore(place, receiversOfVariables(services))),
+    ...(runsBeforeInImage(all) ? checkDeviceFolder(place.layout) : []),
     ...startServices(services, place),
     ...(after === undefined ? [] : runAfter(place)),
     ...runJob(place),
@@ -226,12 +235,13 @@ function makeStage(
   const job = wantedJob(all);
   const helpers = wantedHelpers(all, receiversOfVariables(services));
   const containers = [job, ...helpers, ...services.map(({ container }) => container)];
-  for (const path of [folder, ...containers.map((container) => folderIn(layout, container))]) {
+  for (const path of [folder, ...containers.filter(hasOwnFiles).map((container) => folderIn(layout, container))]) {
     mkdirSync(path, OWN_FOLDER_MODE);
   }
   if (assignment.spec.buildsFolder === true) mkdirSync(buildsMountPoint(layout), OWN_FOLDER_MODE);
   // This file protects the images from eviction while the attempt uses them.
-  writeFileSync(`${folder}/images`, containers.map(({ image }) => image.id).join('\n'));
+  const images = [...containers.map(({ image }) => image.id), all.images.helper?.id ?? []].flat();
+  writeFileSync(`${folder}/images`, images.join('\n'));
   const hostNames = services.flatMap((service) => service.hostNames);
   const ofAll = [...networkFiles(folder, [job.hostname, ...hostNames]), ...sharedBuildsFolder(all)];
   const certificates = isPrivileged(assignment.spec) ? [makeCertificateFolder(folder)] : [];

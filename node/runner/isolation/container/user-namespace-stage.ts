@@ -6,7 +6,13 @@ import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { MakeMemoryFile } from '../../system/memory-file.ts';
 import { type Bundle, type ContainerBundleOptions, makeBundle, type WantedContainer } from './container-bundle.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
-import { type ContainerStage, folderIn, type MakeStage, type StagedContainers } from './container-stage.ts';
+import {
+  type ContainerStage,
+  folderIn,
+  hasOwnFiles,
+  type MakeStage,
+  type StagedContainers,
+} from './container-stage.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 import { makeOverlayFolders, PRIVATE_TMPFS, PRIVATE_TMPFS_OPTIONS } from './mount-namespace.ts';
 import type { RunHelper } from '../../launch/run-helper.ts';
@@ -20,7 +26,8 @@ const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
 /**
  * The script that mounts the images and writes the bundles, and then runs the rest of its arguments. With
  * LIBMOUNT_FORCE_MOUNT2, which older versions of `mount` ignore, the list of layers may have more than 256 characters.
- * The control groups become read-only, because runtimes must not move the job to another one.
+ * The control groups become read-only, because runtimes must not move the job to another one. A container
+ * without a folder uses the mount of another one.
  *
  * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the
  * descriptor with a line for the bundle of each, the user of the job or nothing, its folders, folders that must be
@@ -37,11 +44,12 @@ prepare() {
   line=0
   for container in $containers; do
     name=\${container%%=*} user=\${container#*=} line=$((line + 1))
+    mkdir "${PRIVATE_TMPFS}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${PRIVATE_TMPFS}/$name/config.json" || return
+    [ -d "$folder/$name" ] || continue
     [ ! -d "$folder/$name/volumes" ] || chown "\${user%=*}" "$folder/$name/volumes"/* || return
     cd "$folder/$name/layers" &&
       LIBMOUNT_FORCE_MOUNT2=always mount -t overlay \\
-        -o "nodev,userxattr,volatile,lowerdir=\${container##*=},upperdir=../upper,workdir=../work" "$source" ../rootfs &&
-      mkdir "${PRIVATE_TMPFS}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${PRIVATE_TMPFS}/$name/config.json" || return
+        -o "nodev,userxattr,volatile,lowerdir=\${container##*=},upperdir=../upper,workdir=../work" "$source" ../rootfs || return
   done
   cd "$folder"
   [ -n "$owner" ] || return 0
@@ -99,7 +107,7 @@ export function createUserNamespaceStages(
       options: Pick<ContainerBundleOptions, 'seccomp' | 'borrowedUser'>,
     ) => {
       const folder = folderIn(layout, container);
-      makeOverlayFolders({ folder, layers: container.image.layers });
+      if (hasOwnFiles(container)) makeOverlayFolders({ folder, layers: container.image.layers });
       const system = { layers: container.image.layers, isOpaque };
       const bundle = makeBundle(container, { folder, system, deviceFiles: 'mounted', ...options });
       expectKnown(bundle.process.user, ids);

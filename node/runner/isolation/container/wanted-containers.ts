@@ -1,11 +1,18 @@
 import { existsSync } from 'node:fs';
-import { BUILDS_FOLDER, HELPER_FOLDERS, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
+import {
+  BEFORE_IN_IMAGE,
+  BUILDS_FOLDER,
+  HELPER_FOLDERS,
+  HELPER_PROGRAMS,
+  ISOLATED_PATHS,
+} from '../../../../src/jobs/isolation.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import type { WantedProcess } from '../../launch/enclosure.ts';
-import { ownVariables } from '../../launch/job-environment.ts';
-import type { Assignment, ContainerImages } from '../../protocol/ports.ts';
+import { DEFAULT_PATH, ownVariables } from '../../launch/job-environment.ts';
+import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
+import { isMissing } from '../users/path-inside.ts';
 import type { WantedContainer } from './container-bundle.ts';
-import type { SharedPath } from './container-config.ts';
+import { type SharedPath, variablesOf } from './container-config.ts';
 import { buildsMountPoint, CONTAINERS, variablesFile } from './container-start.ts';
 
 // Derives the settings of the job's container and of its helper's containers from the spec.
@@ -32,7 +39,7 @@ export function wantedJob(all: JobInImage): WantedContainer {
   return {
     ...commonSettings(all),
     name: CONTAINERS.job,
-    image: images.job,
+    image: runsBeforeInImage(all) ? withTemporaryFolder(images.job) : images.job,
     entrypoint,
     command: wanted.command,
     user,
@@ -53,7 +60,8 @@ export function wantedHelpers(all: JobInImage, receivers: readonly string[]): re
   if (before !== undefined) {
     const files = receivers.map((name) => ({ source: variablesFile(name), destination: `${VARIABLES}/${name}` }));
     const env = { ...common.env, QUORATE_VARIABLES: VARIABLES };
-    helpers.push({ ...common, name: CONTAINERS.before, command: before, env, shared: [...common.shared, ...files] });
+    const first = { ...common, name: CONTAINERS.before, command: before, env, shared: [...common.shared, ...files] };
+    helpers.push(runsBeforeInImage(all) ? inImageOfJob(first, all.images.job) : first);
   }
   if (after !== undefined) helpers.push({ ...common, name: CONTAINERS.after, command: after });
   return helpers;
@@ -65,15 +73,37 @@ export function sharedBuildsFolder({ assignment, layout }: JobInImage): readonly
   return [{ source: buildsMountPoint(layout), destination: `/${BUILDS_FOLDER}` }];
 }
 
-/** Returns the mount of the helper's image, which has one layer. It is read-only, because all jobs share it. */
-function sharedHelperImage({ helper }: ContainerImages): readonly SharedPath[] {
-  const [source] = helper?.layers ?? [];
-  return source === undefined ? [] : [{ source, destination: HELPER_FOLDERS.image, access: 'readOnly' }];
+/** Returns whether `helper.before` runs in the job's image. The helper's programs need a shell to start there. */
+export function runsBeforeInImage({ assignment: { spec }, images }: JobInImage): boolean {
+  const isWanted = spec.helper?.before !== undefined && spec.env?.[BEFORE_IN_IMAGE] === 'true';
+  return isWanted && images.helper !== undefined && !isMissing(images.job, '/bin/sh');
+}
+
+/**
+ * Moves a helper to the job's image and writable layer, with its own programs at the end of the PATH. Its own image has
+ * one layer, which is mounted read-only because all jobs share it.
+ */
+function inImageOfJob(helper: WantedContainer, image: ContainerImage): WantedContainer {
+  const { PATH: path = DEFAULT_PATH } = { ...variablesOf(image.env), ...helper.env };
+  const { programs, image: destination } = HELPER_FOLDERS;
+  const ownImage = helper.image.layers.map((source): SharedPath => ({ source, destination, access: 'readOnly' }));
+  return {
+    ...helper,
+    image: withTemporaryFolder(image),
+    filesOf: CONTAINERS.job,
+    env: { ...helper.env, PATH: `${path}:${programs}`, [HELPER_PROGRAMS]: programs },
+    shared: [...helper.shared, ...ownImage],
+  };
+}
+
+/** Returns an image that gets a `/tmp` if it has none, because a helper can rely on that folder. */
+function withTemporaryFolder(image: ContainerImage): ContainerImage {
+  return { ...image, volumes: [...(image.volumes ?? []), '/tmp'] };
 }
 
 type CommonSettings = Pick<WantedContainer, 'hostname' | 'env' | 'cwd' | 'shared' | 'commandLine'>;
 
-function commonSettings({ assignment, layout, wanted, images }: JobInImage): CommonSettings {
+function commonSettings({ assignment, layout, wanted }: JobInImage): CommonSettings {
   const { spec, job, commandLine } = assignment;
   const own = ownVariables(assignment);
   const settings = {
@@ -83,7 +113,6 @@ function commonSettings({ assignment, layout, wanted, images }: JobInImage): Com
     shared: [
       { source: layout.work, destination: WORK },
       { source: layout.outputs, destination: OUTPUTS },
-      ...(spec.helper === undefined ? [] : sharedHelperImage(images)),
     ],
   };
   // The command line is left out if its folder is gone, because the runtime would refuse to start the container.

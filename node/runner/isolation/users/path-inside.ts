@@ -1,4 +1,5 @@
 import { lstatSync, readlinkSync, type Stats } from 'node:fs';
+import { errorCode } from '../../../../src/base/errors.ts';
 
 const LINKS_MAX = 40;
 
@@ -42,6 +43,16 @@ export function resolveToHostPath({ layers, isOpaque = () => false }: RootFileSy
     else throw Object.assign(new Error(`no folder: ${path}`), { code: 'ENOTDIR' });
   }
   return above.at(-1)?.[0] ?? '';
+}
+
+export function isMissing(system: RootFileSystem, path: string): boolean {
+  try {
+    resolveToHostPath(system, path);
+    return false;
+  } catch (error) {
+    // Without root, another user's folder may be unreadable. It counts as present, so that no empty volume hides it.
+    return errorCode(error) === 'ENOENT';
+  }
 }
 
 function find(folders: readonly string[], name: string, isOpaque: (folder: string) => boolean): Entry {

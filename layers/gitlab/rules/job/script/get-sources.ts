@@ -3,7 +3,7 @@ import { SERVER_CA_VARIABLE, type CiJob, FOLDERS, GIT_PASSWORD_VARIABLE, type Fe
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
-import { KEEP_HELPER_PROGRAMS, orWithHelperGit } from './hooks-in-image.ts';
+import { orWithHelperGit, PREFER_IMAGE_PROGRAMS } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
@@ -17,8 +17,6 @@ type Setting = readonly [key: string, word: string];
 const CONFIG = '"$_temp/.gitconfig"';
 /** A git credential helper that reads the password from a file, so that it is in no argument and in no URL. */
 const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${GIT_PASSWORD_VARIABLE}"; printf 'password=%s\\n' "$p"; }; }; f`;
-
-const SET_ASIDE = '"$_files/.project"';
 
 /** A file that exists if the repository has files in Git LFS that could not be fetched with it. */
 const LACKS_LFS = '"$_files/.lacks-lfs"';
@@ -60,23 +58,10 @@ export function getSources(job: CiJob, { settings, names, project }: ScriptConte
   return [...joining, '_link_earlier_paths', ...runAttempts(commands, settings, count), '_link_earlier_paths'];
 }
 
-/**
- * Returns the commands that run the hooks of a job whose uploaded checkout is in place already. The project is set aside
- * meanwhile, because a hook expects to find no sources yet.
- */
-export function runHooksAlone(job: CiJob, { settings }: ScriptContents): readonly string[] {
-  const hooks = shownCommands([...job.preGetSourcesScript, ...job.postGetSourcesScript], settings);
-  return [
-    `mv "$_project" ${SET_ASIDE} && mkdir "$_project" || { _fail 1; return; }`,
-    ...runAttempts(hooks, settings, settings.sourcesAttempts),
-    `! _continues || { rm -rf "$_project" && mv ${SET_ASIDE} "$_project"; } || _fail 1`,
-  ];
-}
-
 /** Returns the loop that runs commands until they succeed, each time with an empty folder for the project. */
 function runAttempts(commands: readonly string[], { traces }: CiJobSettings, count: number): readonly string[] {
   const lines = [
-    KEEP_HELPER_PROGRAMS,
+    PREFER_IMAGE_PROGRAMS,
     ...(traces ? ['set -x'] : []),
     'export GIT_TERMINAL_PROMPT=0 GCM_INTERACTIVE=Never',
     ...commands,

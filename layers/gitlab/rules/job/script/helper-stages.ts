@@ -5,16 +5,15 @@ import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { type CiJob, hasHooks } from '../ci-job.ts';
 import { secretLocationOf } from '../stored-values.ts';
 import { wordOf } from './define-variables.ts';
-import { touchInputs, variablesInPaths } from './file-stages.ts';
-import { getSources, runHooksAlone } from './get-sources.ts';
-import { HAS_HELPER_PROGRAMS, hasHooksInImage, SAVE_FUNCTIONS, WITH_HELPER_PROGRAMS } from './hooks-in-image.ts';
+import { variablesInPaths } from './file-stages.ts';
+import { BORROW_PROGRAMS, HELPER_HAS_GIT } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, SHELL, shellFunction } from './shell.ts';
 
 /**
  * `_save` and `_load` pass the state between the containers in a file. The last container must also work if the job's
- * shell was killed. `_left` is the preparation that is left to the job's container: `all`, the `hooks` and what depends
- * on them, a `retry` after the helper has failed with `_failure` to fetch the sources, or `none`.
+ * shell was killed. `_left` is the preparation that is left to the job's container: `all`, a `retry` after the helper
+ * has failed with `_failure` to fetch the sources, or `none`.
  */
 const STATE = `_left=all _failure=0
 _save() { echo "$_archiver $_left $_failure $CI_JOB_STATUS $_began $CI_JOB_STARTED_AT" >"$_files/.state"; }
@@ -43,13 +42,12 @@ const STARTED = '"$_files/.started"';
  */
 const NOT_STARTED = `the script did not run, because the image's entrypoint did not start it; set entrypoint: [""]`;
 
-/** The error if the entrypoint had no sources either, so that its success says nothing about them. */
+/** The error if the retry that the helper has left to the script never ran. The helper's failure then stands. */
 const NOT_FETCHED = `ERROR: the sources were not fetched, because the image's entrypoint did not start the script`;
 
 /** The commands by which the job's container does what the helper has left to it. */
 const PREPARE_IN_IMAGE = `case $_left in
   all) _get_sources; _restore ;;
-  hooks) _with_helper_programs ;;
   retry)
     if command -v git >/dev/null; then echo 'Retrying with the git of the image'; _get_sources; else _fail "$_failure"; fi
     _restore
@@ -67,20 +65,15 @@ export function helperOf({ variables }: CiJob): NonNullable<JobSpec['helper']> {
 
 /** Returns the part of the script that runs the stages of one container, which the script's argument names. */
 export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
-  const hooks = hasHooksInImage(job, contents) ? [WITH_HELPER_PROGRAMS, hooksInImage(job, contents)] : [];
   return [
     STATE,
     PRINT_VARIABLES,
     shellFunction('_give_variables', giveVariables(job, contents)),
-    ...hooks,
     'case ${1-} in',
     'before)',
     ...before(job, contents),
-    ';; hooks)',
-    '_load || return',
-    '_with_helper_programs',
     ';; after)',
-    ...after(job),
+    ...after(),
     ';; *)',
     ...inImage(job, contents),
     'esac',
@@ -92,12 +85,13 @@ export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
  * handles its files in its image, which may have git.
  */
 function before(job: CiJob, contents: ScriptContents): readonly string[] {
-  const isAble = needsGit(job, contents) ? 'git --version >/dev/null 2>&1' : 'true';
+  const isAble = needsGit(job, contents) ? HELPER_HAS_GIT : 'true';
   return [
+    BORROW_PROGRAMS,
     '_start || return',
     `if ${isAble}; then`,
     '_archiver=helper _left=none',
-    ...prepareInHelper(job, contents),
+    ...prepareInHelper(job),
     'fi',
     '(_give_variables) && (umask $_umask && _save) || _fail 1',
     // After a failure here, neither the job nor the helper's `after` stage will run, so archive the files now.
@@ -106,33 +100,15 @@ function before(job: CiJob, contents: ScriptContents): readonly string[] {
 }
 
 /** Returns the commands that fill the project's folder as far as the helper can, and set `_left`. */
-function prepareInHelper(job: CiJob, contents: ScriptContents): readonly string[] {
-  const isFetched = job.sources.kind === 'repository';
-  if (hasHooksInImage(job, contents)) {
-    // Hooks cannot affect an uploaded checkout, so the entrypoint and the services need not wait for it.
-    const withoutHooks = { ...job, preGetSourcesScript: [], postGetSourcesScript: [] };
-    const early = isFetched ? [] : [...touchInputs(job, contents), ...getSources(withoutHooks, contents), '_restore'];
-    return [
-      `if ${HAS_HELPER_PROGRAMS}; then`,
-      '_left=hooks',
-      SAVE_FUNCTIONS,
-      ...early,
-      'else _get_sources; _restore; fi',
-    ];
-  }
-  if (!isFetched || hasHooks(job)) return ['_get_sources', '_restore'];
+function prepareInHelper(job: CiJob): readonly string[] {
+  // A retry would run the hooks twice.
+  if (job.sources.kind !== 'repository' || hasHooks(job)) return ['_get_sources', '_restore'];
   // The image may have what the machine lacks, such as the certificate of the server or the settings for a proxy.
   return [
     '_get_sources',
     'if _continues || [ "$CI_JOB_STATUS" = canceled ]; then _restore',
     'else _left=retry _failure=$_exit _exit=0; rm -rf "$_project" && mkdir "$_project" || _fail 1; fi',
   ];
-}
-
-/** Returns the shell function `_hooks`, which does what `prepareInHelper` has left to a job with hooks. */
-function hooksInImage(job: CiJob, contents: ScriptContents): string {
-  const isFetched = job.sources.kind === 'repository';
-  return shellFunction('_hooks', isFetched ? ['_get_sources', '_restore'] : runHooksAlone(job, contents));
 }
 
 function inImage(job: CiJob, { variables, containers }: ScriptContents): readonly string[] {
@@ -151,14 +127,13 @@ function inImage(job: CiJob, { variables, containers }: ScriptContents): readonl
   ];
 }
 
-function after({ sources }: CiJob): readonly string[] {
-  const lacksSources = sources.kind === 'repository' ? 'hooks | retry' : 'retry';
+function after(): readonly string[] {
   return [
     '_exit=$QUORATE_EXIT_CODE',
     '_load || return',
     `if [ ! -e ${STARTED} ]; then`,
     printWarning(NOT_STARTED),
-    `case $_left in ${lacksSources}) ${printLine(NOT_FETCHED)}; return 1 ;; esac`,
+    `[ "$_left" != retry ] || { ${printLine(NOT_FETCHED)}; _fail "$_failure"; }`,
     'fi',
     `[ ! -f ${IMAGE_VARIABLES} ] || while read -r _line; do export "$_line"; done <${IMAGE_VARIABLES}`,
     '[ "$_archiver" != helper ] || _archive',

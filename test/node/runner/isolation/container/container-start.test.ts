@@ -1,7 +1,9 @@
-import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Assignment, ContainerImage } from '../../../../../node/runner/protocol/ports.ts';
+import { BEFORE_IN_IMAGE } from '../../../../../src/jobs/isolation.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { USER } from '../../../../support/user-without-root.ts';
 import { tempDataDir, until, useSharedNode } from '../../support.ts';
@@ -9,6 +11,7 @@ import { hostSystem, imageOf } from '../host-image.ts';
 import { startRunnerOfUser } from '../start-runner-of-user.ts';
 
 const sh = (script: string) => ['sh', '-c', script];
+const IN_IMAGE = { [BEFORE_IN_IMAGE]: 'true' };
 
 describe.each(['with', 'without'])('the containers of a job, of a node %s root', needs('containers'), (root) => {
   const options = { graceMs: 30_000 };
@@ -62,11 +65,46 @@ describe.each(['with', 'without'])('the containers of a job, of a node %s root',
     expect(lines).toEqual(ran);
   });
 
-  test("see the helper's image, and cannot change it", async () => {
-    const command = sh('cat /quorate/helper/etc/group && touch /quorate/helper/etc/group');
-    const { lines, stderr } = await run({ helper: { before: sh(':') }, command });
-    expect(lines).toContain('root:x:0:');
+  test("run the first helper in the job's image on request, without the entrypoint, and keep its files", async () => {
+    const helper = { before: sh('echo $FROM $(id -u) $HOME; echo kept >/tmp/note'), after: sh('echo $FROM') };
+    const entrypoint = ['sh', '-c', 'echo entrypoint $(cat /tmp/note)'];
+    const { lines, stderr } = await run({ helper, env: IN_IMAGE }, { entrypoint });
+    expect(stderr).toBe('');
+    expect(lines).toEqual(['image 0 /root', 'entrypoint kept', 'helper']);
+  });
+
+  test.each([
+    { user: 'app', seen: 'app /srv' },
+    { user: '4321', seen: 'job /tmp' },
+  ])("give the user $user an account and a home folder in the job's image", async ({ user, seen }) => {
+    const helper = { before: sh('echo $(id -un) $HOME') };
+    const { lines } = await run({ helper, env: IN_IMAGE, command: sh(':') }, { user });
+    expect(lines).toEqual([seen]);
+  });
+
+  test("show the helper's image to the first helper only, which cannot change it", async () => {
+    const before = sh('cat /quorate/helper/etc/passwd; touch /quorate/helper/etc/passwd; :');
+    const { lines, stderr } = await run({ helper: { before }, env: IN_IMAGE, command: sh('ls -A /quorate/helper') });
+    expect(lines).toEqual(readFileSync(join(system, 'etc/passwd'), 'utf8').trimEnd().split('\n'));
     expect(stderr).toContain('Read-only file system');
+  });
+
+  test('do not start the command if its /dev has become a link', async () => {
+    const outside = tempDataDir();
+    chownSync(outside, uid, uid);
+    const before = sh('echo ready; until [ -e replaced ]; do sleep 0.05; done');
+    const key = start({ helper: { before }, env: IN_IMAGE, command: sh('echo job') });
+    const { container, stdout, work } = shared().layout(key);
+    await until(() => existsSync(stdout) && shared().output(key).includes('ready'));
+    const pid = readFileSync(join(container, 'before.pid'), 'utf8').trim();
+    const [, runtime] = /^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))!;
+    const devices = `/proc/${runtime}/root${container}/job/rootfs/dev`;
+    const replace = 'rename($ARGV[0], "$ARGV[0].moved") && symlink($ARGV[1], $ARGV[0]) or die $!';
+    const enter = root === 'with' ? [] : ['--user'];
+    execFileSync('nsenter', ['--target', runtime!, ...enter, '--net', 'perl', '-e', replace, devices, outside]);
+    writeFileSync(join(work, 'replaced'), '');
+    expect((await shared().ended(key)).end.reason).toContain('its helper has replaced the folder /dev');
+    expect(readdirSync(outside)).toEqual([]);
   });
 
   test('fail if the helper cannot start', async () => {

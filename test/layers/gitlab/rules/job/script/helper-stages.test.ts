@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import type { CiJob, FetchedRepository } from '../../../../../../layers/gitlab/rules/job/ci-job.ts';
 import { translateJob } from '../../../../../../layers/gitlab/rules/translate-job.ts';
 import { FEATURES } from '../../../../../../src/base/features.ts';
-import { HELPER_FOLDERS, ISOLATED_PATHS } from '../../../../../../src/jobs/isolation.ts';
+import { BEFORE_IN_IMAGE, HELPER_PROGRAMS, ISOLATED_PATHS } from '../../../../../../src/jobs/isolation.ts';
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 import { JOB } from '../../ci-job.ts';
 
@@ -41,8 +41,8 @@ async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string
   mkdirSync(cwd);
   const { spec } = translateJob({ ...JOB, image: IMAGE, ...some }, {}, FEATURES['spec.helper']);
   // These tests may themselves run in a job that has this folder.
-  const input = spec.stdin!.replaceAll(ISOLATED_PATHS.work, cwd).replaceAll(HELPER_FOLDERS.programs, `${path}/helper`);
-  linkPrograms(join(path, 'helper'), ['bash', 'git']);
+  const input = spec.stdin!.replaceAll(ISOLATED_PATHS.work, cwd);
+  linkPrograms(join(path, 'helper'), ['bash', 'git', 'mkdir']);
   if (some.sources?.kind === 'uploaded') {
     mkdirSync(join(cwd, 'build'));
     writeFileSync(join(cwd, 'build/file'), '');
@@ -54,8 +54,11 @@ async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string
     log += stdout;
     return status ?? 137;
   };
-  const before = start(spec.helper!.before, { QUORATE_VARIABLES: `${path}/variables` });
-  expect(before, log).toBe(0);
+  const programs = `${path}/helper`;
+  const inImage = { ...ofImage, PATH: `${ofImage['PATH'] ?? common.PATH}:${programs}`, [HELPER_PROGRAMS]: programs };
+  const ofHelper = spec.env?.[BEFORE_IN_IMAGE] === 'true' ? inImage : {};
+  const before = start(spec.helper!.before, { ...ofHelper, QUORATE_VARIABLES: `${path}/variables` });
+  if (before !== 0) return { cwd, exitCode: before, log, given: {} };
   const lines = readFileSync(`${path}/variables/job`, 'utf8').split('\0').slice(0, -1);
   const given = Object.fromEntries(lines.map((line) => line.split(/=(.*)/s))) as Record<string, string>;
   const exitCode = start([...entrypoint, ...spec.command], { ...ofImage, ...given });
@@ -88,7 +91,10 @@ describe('a job with a helper', () => {
     expect(exitCode, log).toBe(0);
     expect(await run(job)).toMatchObject({ exitCode: 128 });
     expect(await run(job, await smallImage())).toMatchObject({ exitCode: 128 });
-    expect(await run(job, settings, ['true'])).toMatchObject({ exitCode: 1 });
+    expect(await run(job, settings, ['true'])).toMatchObject({
+      exitCode: 128,
+      log: expect.stringContaining('ERROR: the sources were not fetched'),
+    });
   });
 
   it('says so if its entrypoint does not start its script', async () => {
@@ -149,11 +155,11 @@ describe.each(['uploaded', 'repository'] as const)('a hook of a job with %s sour
     });
   });
 
-  it('precedes an entrypoint that names the project', async () => {
-    const entrypoint = ['sh', '-c', 'test -e "$CI_PROJECT_DIR/file" && test "$HOOK" = ran && exec "$@"', 'sh'];
+  it('precedes the entrypoint, like the checkout', async () => {
+    const entrypoint = ['sh', '-c', 'test -e "$CI_PROJECT_DIR/file" && test "$HOOK" = ran'];
     const preGetSourcesScript = ['echo HOOK=ran >>"$GITLAB_ENV"'];
     const variables = [{ key: 'HOOK', value: '' }];
-    const job = { sources: await sources(), image: { ...IMAGE, entrypoint }, variables, preGetSourcesScript };
+    const job = { sources: await sources(), variables, preGetSourcesScript };
     const { exitCode, log } = await run(job, {}, entrypoint);
     expect(exitCode, log).toBe(0);
   });
@@ -162,17 +168,12 @@ describe.each(['uploaded', 'repository'] as const)('a hook of a job with %s sour
 describe('a job with a hook', () => {
   const preGetSourcesScript = ['true'];
 
-  it('shows its uploaded checkout to the entrypoint of its image', async () => {
-    const entrypoint = ['sh', '-c', 'test -e "$CI_PROJECT_DIR/file"'];
-    const { exitCode, log } = await run({ sources: { kind: 'uploaded' }, preGetSourcesScript }, {}, entrypoint);
-    expect(exitCode, log).toBe(0);
-  });
-
-  it('fails if the entrypoint of its image has run without the sources and without the script', async () => {
-    expect(await run({ sources: await repository(), preGetSourcesScript }, {}, ['true'])).toMatchObject({
-      exitCode: 1,
-      log: expect.stringContaining('ERROR: the sources were not fetched'),
-    });
+  it('is the only kind that prepares in its image', () => {
+    const envOf = (some: Partial<CiJob>, level: number = FEATURES['spec.helper']) =>
+      translateJob({ ...JOB, image: IMAGE, sources: { kind: 'uploaded' }, ...some }, {}, level).spec.env;
+    expect(envOf({ preGetSourcesScript })).toEqual({ [BEFORE_IN_IMAGE]: 'true' });
+    expect(envOf({ preGetSourcesScript }, FEATURES['spec.helper'] - 1)).toBeUndefined();
+    expect(envOf({})).toBeUndefined();
   });
 
   it('is fetched by the git of the helper if that of its image fails', async () => {
