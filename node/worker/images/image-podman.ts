@@ -1,6 +1,7 @@
 import { readFile, rename, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import {
   type ImageEngineCall,
@@ -53,6 +54,9 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
   await leftoverLayers.remove();
   const roots = usual === null ? [own] : [own, usual];
+  // Podman prints the id of the image that has `LOADING_IMAGE_NAME` at the end of a load. With two loads at once, that
+  // may be the other image.
+  const loading = new Semaphore(1);
 
   return {
     folders: [folder],
@@ -81,12 +85,14 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const path = join(dirname(folder), LOADING_IMAGE_NAME);
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
-      await leftoverLayers.runPull(async () => {
+      const loadAndName = async (): Promise<void> => {
         const id = (await call(['pull', '--quiet', `oci:${LOADING_IMAGE_NAME}:${name}`], limits)).trim();
         await call(['tag', id, name]);
         // From podman 5 on, the image does not have this name, so a failure is ignored.
         await call(['untag', id, `localhost/${LOADING_IMAGE_NAME}`]).catch(() => undefined);
-      });
+      };
+      const release = await loading.acquire(signal);
+      await leftoverLayers.runPull(loadAndName).finally(release);
     },
     remove: async (id) => void (await call(['image', 'rm', '--force', id])),
     version: () => versionOf(roots),

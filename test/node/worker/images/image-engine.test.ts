@@ -155,6 +155,20 @@ describe('podman', needs('containers'), () => {
     expect(stored()).toEqual({ layers: [], temporary: [] });
   });
 
+  it('keeps images apart that it loads at the same time', async () => {
+    const { engine, images, layer } = await setUp();
+    const where = { temporary: join(images, 'tmp'), signal: pull.signal };
+    const load = async (name: string) => {
+      const blobs = new Map<string, Buffer>();
+      const cluster = clusterWith(`team/${name}:1`, imageOf([layer(name)], blobs), blobs);
+      const image = (await cluster.find(`team/${name}:1`))!;
+      await cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
+      return (await engine.inspect(image.storedAs))?.layers.flatMap((path) => readdirSync(path)).join();
+    };
+    const names = 'a b c d e f g h'.split(' ');
+    expect(await Promise.all(names.map(load))).toEqual(names);
+  });
+
   it('works in a folder with a long path', async () => {
     const { engine, images, layer, stored } = await setUp('forSystem', 'long-'.repeat(30));
     const blobs = new Map<string, Buffer>();
