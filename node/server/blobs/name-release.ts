@@ -84,19 +84,13 @@ export class NameRelease {
   /**
    * Makes room in a project that is at its limit, by deleting names with a total size of `bytes` from it and its
    * subprojects. Deletes nothing if the candidates have fewer bytes.
-   *
-   * If replaced images have to go, they make room down to `FULL_PART` of the limit. Otherwise the project would stay at
-   * its limit, and every write would cost it all its caches.
    * @param spared returns true for the names that must stay
    * @returns whether any name was deleted
    * @throws as `Replica.propose`
    */
   async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
     const candidates = (await this.#candidatesIn(project)).filter(({ name }) => !spared(name));
-    if (bytesOf(candidates) < bytes) return false;
-    const limit = this.#member.replica.state.projects.get(project)?.limits.storageBytes ?? 0;
-    const headroom = bytesOf(divide(candidates).others) < bytes ? limit * (1 - FULL_PART) : 0;
-    return await this.#delete(firstWithBytes(candidates, bytes + headroom));
+    return bytesOf(candidates) >= bytes && (await this.#delete(firstWithBytes(candidates, bytes)));
   }
 
   /**

@@ -72,7 +72,7 @@ export function bytesMissingForJobs(state: ClusterState, project: string): numbe
   return limit === null ? 0 : Math.max(0, storageOf(state, project).files + 1 - limit);
 }
 
-/** Returns the projects whose limit `storage` refuses jobs that these commands submit. */
+/** Returns the projects whose limit `storage` refuses jobs that these commands submit, and that the caller may submit. */
 export function findFullProjects(
   state: ClusterState,
   principal: Principal,
@@ -85,10 +85,15 @@ export function findFullProjects(
     if (command.kind !== 'submit') continue;
     const project = command.spec.project ?? inherited ?? DEFAULT_NAME;
     for (let name: string | null = project; name !== null; name = projectAbove(name)) {
-      if (bytesMissingForJobs(state, name) > 0) full.add(name);
+      if (bytesMissingForJobs(state, name) > 0 && maySubmit(state, principal, project)) full.add(name);
     }
   }
   return full;
+}
+
+function maySubmit(state: ClusterState, principal: Principal, project: string): boolean {
+  const caller = identify(state, principal, state.cluster?.clock ?? 0);
+  return !isRefusal(caller) && mayIn(caller, 'jobs:write', project);
 }
 
 /** The content that a command makes one project keep from eviction. */

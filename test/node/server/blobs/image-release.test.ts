@@ -108,6 +108,14 @@ describe('a replaced image, at a limit,', () => {
     expect(left()).toEqual(['2']);
   });
 
+  it('frees no more than the next job needs, however high the limit is', async () => {
+    const { names, change, limitTo, left } = await withCache();
+    change(changeNames(['file', 'team', 'toolchain'], { bytes: 10_000 }));
+    limitTo(10_060);
+    await names.keepRoom();
+    expect(left()).toEqual(['2']);
+  });
+
   it('gives way after caches in a project with too many entries', async () => {
     const { names, left } = await withCache();
     await names.releaseHalf('team');

@@ -117,6 +117,16 @@ describe('the inputs of a project', () => {
     expect(Array.from(applied.state.names.values(), ({ name }) => name)).toEqual(['toolchain']);
   });
 
+  it('do not give way for a job that the caller may not submit', async () => {
+    const { applied, replica, named, propose } = await setUp(5 * MB);
+    await propose(named('cache', 'old', 'a2'), named('file', 'toolchain', 'b3'));
+    applied.local(TEAM_TOKEN);
+    const job = submit(1, { spec: { project: 'team/web' } });
+    const results = await replica.propose({ kind: 'token', id: 'token:t', token: 't' as TokenId }, [job]);
+    expect(results).toMatchObject([{ code: 'forbidden' }]);
+    expect(applied.state.names.size).toBe(2);
+  });
+
   it('count once and are read once, whatever the number of jobs and trees that share them', async () => {
     const { reads, tree, job, codes } = await setUp(5 * MB);
     const same = Array.from({ length: 100 }, (_, at) => job(1 + at, tree('a3')));
