@@ -91,6 +91,8 @@ export const BEFORE_IN_IMAGE = 'QUORATE_BEFORE_IN_IMAGE';
 export const HELPER_FOLDERS = { image: '/quorate/helper', programs: '/quorate/helper/portable/bin' } as const;
 /** The variable with the folder of these programs. It is set only while `helper.before` runs in the job's image. */
 export const HELPER_PROGRAMS = 'QUORATE_HELPER_PROGRAMS';
+/** The command in that folder that starts the machine's Node.js, given its path and its arguments. */
+export const START_NODE = 'start-node';
 
 /** The name of the folder of `buildsFolder`, both in the work folder and in the root of a sandbox or a container. */
 export const BUILDS_FOLDER = 'builds';

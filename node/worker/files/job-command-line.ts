@@ -3,11 +3,10 @@ import { constants, existsSync, renameSync } from 'node:fs';
 import { chmod, copyFile, cp, link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { errorMessage } from '../../../src/base/errors.ts';
-import { HELPER_PROGRAMS } from '../../../src/jobs/isolation.ts';
+import { HELPER_PROGRAMS, START_NODE } from '../../../src/jobs/isolation.ts';
 import { OPEN_FOLDER_MODE, OWN_FOLDER_MODE, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { readTool } from '../../platform/run-tool.ts';
-import { START_NODE } from '../images/portable-programs.ts';
 
 /**
  * The folder of the installed builds. A single executable runs a file instead of unpacking itself if it is below

@@ -1,7 +1,7 @@
 import { chmod, mkdir, realpath, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { quote } from '../../../src/base/text.ts';
-import { HELPER_FOLDERS } from '../../../src/jobs/isolation.ts';
+import { HELPER_FOLDERS, START_NODE } from '../../../src/jobs/isolation.ts';
 import { OPEN_FOLDER_MODE } from '../../platform/attempts/attempt-layout.ts';
 
 /** The files of the machine that a helper's image has, by their paths on the machine. */
@@ -22,9 +22,6 @@ export interface CopiedProgram {
   /** The dynamic loader. A script or a static program has none. */
   readonly loader: string | undefined;
 }
-
-/** The command in `HELPER_FOLDERS.programs` that starts this machine's Node.js, given its path and its arguments. */
-export const START_NODE = 'start-node';
 
 const { image: IMAGE, programs: PROGRAMS } = HELPER_FOLDERS;
 const PORTABLE = dirname(PROGRAMS);

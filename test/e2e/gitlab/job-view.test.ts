@@ -33,7 +33,7 @@ const TOOLS = {
 exec "$@"
 `,
 };
-/** It needs the programs of the image and of the machine, a home folder and an account. */
+/** A hook that needs the programs of the image and of the machine, a home folder and an account. */
 const HOOK = [
   'log-in',
   'words=(by hook) && git config --global user.name "${words[*]}" && id -un && quorate --version',

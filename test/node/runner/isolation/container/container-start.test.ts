@@ -101,7 +101,17 @@ describe.each(['with', 'without'])('the containers of a job, of a node %s root',
     const devices = `/proc/${runtime}/root${container}/job/rootfs/dev`;
     const replace = 'rename($ARGV[0], "$ARGV[0].moved") && symlink($ARGV[1], $ARGV[0]) or die $!';
     const enter = root === 'with' ? [] : ['--user'];
-    execFileSync('nsenter', ['--target', runtime!, ...enter, '--net', 'perl', '-e', replace, devices, outside]);
+    execFileSync('/usr/bin/nsenter', [
+      '--target',
+      runtime!,
+      ...enter,
+      '--net',
+      'perl',
+      '-e',
+      replace,
+      devices,
+      outside,
+    ]);
     writeFileSync(join(work, 'replaced'), '');
     expect((await shared().ended(key)).end.reason).toContain('its helper has replaced the folder /dev');
     expect(readdirSync(outside)).toEqual([]);
