@@ -1,5 +1,9 @@
 // Until version 0.4, a job had its project in `build` and its file variables in `build.files`, and the work folder was
 // `CI_BUILDS_DIR`. Scripts and caches contain these paths, so links keep them valid.
+//
+// With gitlab-runner, and since version 0.5, `../build` and `$CI_BUILDS_DIR/build` are free for a build outside the
+// sources, and a link would make such a job overwrite or erase its project. So these two links exist only for a job
+// that uses the path for nothing but files of its checkout.
 import { quote } from '../../../../../src/base/text.ts';
 import { BUILDS_FOLDER } from '../../../../../src/jobs/isolation.ts';
 import { type CiJob, FOLDERS } from '../ci-job.ts';
@@ -8,65 +12,75 @@ import { shellFunction } from './shell.ts';
 
 const NAME = FOLDERS.checkout;
 
-/** The paths at which a job may find its project besides `$_seen`, as words of the shell. */
+/** The paths by which a job may name its project besides `$_seen`, as words of the shell. */
 export const OTHER_PROJECT_PATHS = `"$_project" "$_root/${NAME}" "$_builds/${NAME}" "\${_seen%/*}/${NAME}"`;
 
-/** The ways to write the folder above the project. */
-const PARENT = String.raw`(?:\.\.|CI_BUILDS_DIR\}?|%/\*\}|dirname [^)]{0,40}\)|/${BUILDS_FOLDER})"?`;
-const END_OF_NAME = String.raw`(?![\w.-])`;
-/** The characters of one command. The limit keeps the search linear in the length of a script. */
-const ARGUMENTS = String.raw`[^\n;&|]{0,200}?`;
-/** Matches `../build` and its equivalents. */
-const EARLIER_PATH = `${PARENT}/${NAME}${END_OF_NAME}`;
-const CHANGE_TO_PARENT = String.raw`\bcd ${ARGUMENTS}${PARENT}/?[ \t]*(?:&&|;|\n)`;
+/** The ways to write `CI_BUILDS_DIR` and the folder above the project, as patterns for both JavaScript and grep. */
+const BUILDS_SPELLINGS = ['CI_BUILDS_DIR[}]?', `/${BUILDS_FOLDER}`];
+const PARENT_SPELLINGS = ['[.][.]', '%/[*][}]', 'dirname [^)]{0,40}[)]'];
+const END_OF_NAME = '([^A-Za-z0-9_.-]|$)';
+/** Matches the rest of a word of the shell if it is a path without variables, wildcards and `..`. */
+const LITERAL_PATH = /^(?:\/(?!\.\.)[\w.+@-]+)+(?=["']?(?:[\s;&|<>)`]|$))/;
+/** Matches the variables that describe a change, whose text is not part of the job. */
+const DESCRIBES_CHANGE = /^CI_(?:COMMIT|MERGE_REQUEST)_/;
 
-const NAMES_PATH = new RegExp(`${EARLIER_PATH}|${CHANGE_TO_PARENT}${ARGUMENTS}\\b${NAME}${END_OF_NAME}`);
-/** Matches the usual commands that make a folder of that name beside the project, as for a build outside the sources. */
-const CREATES_FOLDER = new RegExp(
-  [
-    String.raw`\bmkdir ${ARGUMENTS}${EARLIER_PATH}`,
-    String.raw`(?:\b(?:clone|worktree add|meson|venv|virtualenv|rm|ln) | -B|--build-?dir)${ARGUMENTS}${EARLIER_PATH}(?!/\w)`,
-    String.raw`\b(?:cp|mv|rsync) ${ARGUMENTS}${EARLIER_PATH}"?[ \t]*(?:$|[;&|])`,
-    String.raw`${CHANGE_TO_PARENT}\s*(?:mkdir|git clone) ${ARGUMENTS}\b${NAME}${END_OF_NAME}`,
-  ].join('|'),
-  'm',
-);
+/**
+ * `_checkout_lacks PATTERN` succeeds if no script or other file of the project contains the pattern. YAML files do not
+ * count, because they define the job itself and the other jobs.
+ */
+const CHECKOUT_LACKS = `_checkout_lacks() {
+  command -v grep >/dev/null && ! (cd "$_project" && grep -rlE "$1" . | grep -qvE '^[.]/[.]git/|[.]ya?ml$')
+}`;
 
 /**
  * Returns the shell function `_link_earlier_paths`. It leaves alone what exists, such as an uploaded checkout that has
  * not been moved yet or a group of that name, so it can run both before and after the sources arrive.
  */
 export function linkEarlierPaths(job: CiJob, contents: ScriptContents): string {
-  const { project } = contents;
   const files = job.variables.filter(({ file }) => file).map(({ key }) => `"$_temp"/${quote(key)}`);
-  const relativeLink = (folder: string): string => {
-    const target = project.path.slice(folder.length + 1);
-    return `_exists ${quote(`${folder}/${NAME}`)} || ln -s ${quote(`./${target}`)} ${quote(`${folder}/${NAME}`)}`;
-  };
   const commands = [
     `_exists ${NAME} || ln -s "$_seen" ${NAME}`,
-    ...foldersWithLink(job, contents).map(relativeLink),
+    ...linksInBuildsFolder(job, contents),
     `_exists "$_files/gitlab_runner_env" || ln -s "$GITLAB_ENV" ${files.join(' ')} "$_files"`,
   ];
-  return `${shellFunction('_link_earlier_paths', commands)} 2>/dev/null`;
+  return `${CHECKOUT_LACKS}\n${shellFunction('_link_earlier_paths', commands)} 2>/dev/null`;
+}
+
+/** Returns the commands that create `$CI_BUILDS_DIR/build` and `../build`. The two are one for a project without group. */
+function linksInBuildsFolder(job: CiJob, { settings, names, project }: ScriptContents): readonly string[] {
+  if (settings.clonePath !== null) return [];
+  const commands = [...job.preGetSourcesScript, ...job.postGetSourcesScript, ...job.steps.flat(), ...job.afterScript];
+  const values = [...names].filter(({ key }) => !DESCRIBES_CHANGE.test(key)).map(({ value }) => value);
+  const text = [...commands, ...values].join('\n');
+
+  const linkIn = (folder: string, spellings: readonly string[]): readonly string[] => {
+    const path = `(${spellings.join('|')})"?/${NAME}`;
+    const files = filesBelow(path, text);
+    if (files.length === 0) return [];
+    const link = quote(`${folder}/${NAME}`);
+    const conditions = [
+      `! _exists ${link}`,
+      ...files.map((file) => `[ -f "$_project"${quote(file)} ]`),
+      `_checkout_lacks ${quote(path + END_OF_NAME)}`,
+    ];
+    return [`if ${conditions.join(' && ')}; then ln -s ${quote(`.${project.path.slice(folder.length)}`)} ${link}; fi`];
+  };
+
+  const parent = project.path.slice(0, project.path.lastIndexOf('/'));
+  if (parent === BUILDS_FOLDER) return linkIn(parent, [...BUILDS_SPELLINGS, ...PARENT_SPELLINGS]);
+  return [...linkIn(BUILDS_FOLDER, BUILDS_SPELLINGS), ...linkIn(parent, PARENT_SPELLINGS)];
 }
 
 /**
- * Returns the folders in `CI_BUILDS_DIR` that get a link to the project, relative to the work folder. With
- * gitlab-runner, and since version 0.5, the name is free for a folder of the job, and a link would make the job write
- * into its project instead. Many projects build in `../build`, so that link exists only for a job that names it.
+ * Returns the literal paths that follow the mentions of a folder in a text, each with its leading slash. The result is
+ * empty if any mention has none.
  */
-function foldersWithLink(job: CiJob, { settings, names, project }: ScriptContents): readonly string[] {
-  if (settings.clonePath !== null) return [];
-  const commands = [...job.preGetSourcesScript, ...job.postGetSourcesScript, ...job.steps.flat(), ...job.afterScript];
-  const keys = new Set([...names].filter(({ value }) => NAMES_PATH.test(value)).map(({ key }) => key));
-  const withPath = (reference: string, key: string): string => (keys.has(key) ? `../${NAME}` : reference);
-  const script = commands.join('\n').replaceAll(/\$\{?(\w+)\}?/g, withPath);
-  if (CREATES_FOLDER.test(script)) return [];
-
-  const paths = [...job.caches, ...job.artifacts.values()].flatMap((files) => [...files.paths, ...files.exclude]);
-  const isNamed = keys.size > 0 || [script, ...paths].some((text) => NAMES_PATH.test(text));
-  const parent = project.path.slice(0, project.path.lastIndexOf('/'));
-  const folders = [...new Set([BUILDS_FOLDER, parent])];
-  return isNamed ? folders : folders.filter((folder) => folder !== parent);
+function filesBelow(folderPattern: string, text: string): readonly string[] {
+  const files = new Set<string>();
+  for (const mention of text.matchAll(new RegExp(`${folderPattern}(?=${END_OF_NAME})`, 'g'))) {
+    const file = LITERAL_PATH.exec(text.slice(mention.index + mention[0].length))?.[0];
+    if (file === undefined) return [];
+    files.add(file);
+  }
+  return [...files];
 }

@@ -39,6 +39,7 @@ _move() {
 /**
  * `_braces COMMAND PATTERN` runs the command for each alternative of the pattern. `_relative PATTERN` sets `_path` to
  * the pattern within the project, with a slash after each name, and fails if it is empty or leads out of the project.
+ * A pattern below an earlier path of the project needs no link, as long as nothing else is at that path.
  */
 const PATTERNS = `_braces() {
   _head=\${2%%\\}*}
@@ -61,7 +62,7 @@ _relative() {
   done
   for _base in "$_seen" ${OTHER_PROJECT_PATHS}; do
     case $_path in "$_base"/*) ;; *) continue ;; esac
-    [ "$_base" -ef "$_project" ] || continue
+    if _exists "$_base"; then [ "$_base" -ef "$_project" ]; else [ "$_path" != "$_base/" ]; fi || continue
     _path=\${_path#"$_base"/}
     return 0
   done

@@ -8,8 +8,12 @@ import { projectFolder } from '../../../../../support/workloads/project-folder.t
 import { JOB } from '../../ci-job.ts';
 
 /** Runs a job whose uploaded project has the file `file`. The variable `WORK` has the path of its work folder. */
-async function run(commands: readonly string[], some: Partial<CiJob> = {}) {
-  const { path } = await projectFolder({ 'build/file': '', 'build/make-folder': 'mkdir ../build' });
+async function run(commands: readonly string[], some: Partial<CiJob> = {}, script = '') {
+  const { path } = await projectFolder({
+    'build/file': 'source',
+    'build/ci/script': script,
+    'build/.gitlab-ci.yml': 'other: { script: mkdir ../build }',
+  });
   const { spec } = translateJob({ ...JOB, sources: { kind: 'uploaded' }, steps: [commands], ...some }, {}, 4);
   const env = { PATH: process.env['PATH'], WORK: path };
   const { status, stdout } = spawnSync('sh', ['-s'], { cwd: path, env, input: spec.stdin, encoding: 'utf8' });
@@ -26,13 +30,27 @@ describe('the paths of version 0.4', () => {
     await run(['ls "$WORK/build/file" "$CI_BUILDS_DIR/build/file" ../build/file'], { projectPath });
   });
 
-  it.each(['cd .. && ls build/file', 'ls "$(dirname "$PWD")/build/file"', 'ls "${CI_PROJECT_DIR%/*}/build/file"'])(
-    'work in %s',
-    async (command) => void (await run([command])),
-  );
+  it.each([
+    'ls "../build/ci/script"; (ls ../build/file)',
+    'ls "$(dirname "$PWD")/build/file"',
+    'ls "${CI_PROJECT_DIR%/*}/build/file"',
+  ])('work in %s', async (command) => void (await run([command])));
 
   it('work in a variable', async () => {
-    await run(['ls "$SOURCES/file"'], { variables: [{ key: 'SOURCES', value: '../build' }] });
+    await run(['ls "$A" "$B"'], {
+      variables: [
+        { key: 'A', value: '../build/file' },
+        { key: 'B', value: '$CI_BUILDS_DIR/build/file' },
+      ],
+    });
+  });
+
+  it('do not depend on the message of the commit', async () => {
+    await run(['ls ../build/file'], { variables: [{ key: 'CI_COMMIT_MESSAGE', value: 'Use ../build' }] });
+  });
+
+  it('can be restored by the job', async () => {
+    await run(['ln -s "$CI_PROJECT_DIR" ../build', 'mkdir ../build/out', 'test -d out']);
   });
 
   it('lead to the files of variables', async () => {
@@ -47,24 +65,51 @@ describe('the paths of version 0.4', () => {
   });
 
   it('do not change the real path, or the folder above the project of a job that does not name them', async () => {
-    await run(['test "$(pwd -P)" = "$CI_BUILDS_DIR/group/app"', 'test "$(ls ..)" = "app\napp.tmp"', 'sh make-folder']);
+    await run([
+      'test "$(pwd -P)" = "$CI_BUILDS_DIR/group/app"',
+      'test "$(ls ..)" = "app\napp.tmp"',
+      'test "$(ls ../..)" = group',
+    ]);
   });
 
   it('leave the folder of a group that is named build as it is', async () => {
     await run(['ls "$CI_BUILDS_DIR/build/app/file" ../build/file', 'test ! -e build'], { projectPath: 'build/app' });
   });
 
-  it.each([
-    'mkdir ../build',
-    'mkdir -p "$CI_BUILDS_DIR/build/debug" ../build',
-    'mkdir "$OUT"',
-    'cd .. && mkdir build && cd app',
-    'git init -q ../other && git clone -q ../other ../build',
-    'mkdir a && cp -r a ../build',
-  ])('give way to the folder that a job creates with %s', async (command) => {
-    const variables = [{ key: 'OUT', value: '$CI_PROJECT_DIR/../build' }];
-    const commands = [command, 'test ! -e ../build/file', 'touch ../build/outside kept'];
-    const { kept } = await run(commands, { variables, ...keeping(['../build/file', 'kept']) });
+  it('select neither a folder of the job nor the whole project as artifacts', async () => {
+    const paths = ['../build/file', '$CI_BUILDS_DIR/build/', 'kept'];
+    const { kept } = await run(['mkdir ../build', 'touch ../build/file kept'], keeping(paths));
     expect(kept()).toEqual(['kept']);
   });
+});
+
+describe.each(['../build', '$CI_BUILDS_DIR/build'])('a job that builds in %s keeps its project', (folder) => {
+  const build = (path: string): string => `mkdir -p ${path}; rm -rf ${path}/*; echo built >${path}/file`;
+  const isIntact = 'test "$(cat file)" = source';
+  /** A script whose text does not show the folder. */
+  const hidden = `name=build; ${build(folder.replace(/build$/, '$name'))}`;
+
+  it('if a variable of the shell has the path', async () => {
+    await run([`B=${folder}`, build('$B'), `ls ${folder}/file`, isIntact]);
+  });
+
+  it('if a variable of the job has the path', async () => {
+    const variables = [{ key: 'OUT', value: folder }];
+    await run(['sh ci/script', `ls ${folder}/file`, isIntact], { variables }, build('$OUT'));
+  });
+
+  it('if only a script has the path', async () => {
+    await run(['sh ci/script', isIntact], {}, build(folder));
+  });
+
+  it('if a script builds a file with the name of a source file', async () => {
+    await run(['sh ci/script', `grep built ${folder}/file`, isIntact], {}, build(folder));
+  });
+
+  it.each(['', '/', '/ci', '/missing', '/file*', '/file"$X"', '/../app/file'])(
+    'if it names "%s" there',
+    async (rest) => {
+      await run([`: ${folder}/file ${folder}${rest}`, 'sh ci/script', isIntact], {}, hidden);
+    },
+  );
 });
