@@ -35,15 +35,17 @@ If the image has no \`/bin/sh\`, and on workers of version 0.5, hooks run in the
 
 ### Earlier paths
 
-Until version 0.4, the project was in a folder named \`build\`. Links keep its paths valid, also in the \`paths\` of artifacts and caches:
+Until version 0.4, the project was in a folder named \`build\`. In every image and sandbox, \`/quorate/work/build\` still leads to it.
 
-| path | leads to the project |
-| - | - |
-| \`/quorate/work/build\` | in every image and sandbox |
-| \`$CI_BUILDS_DIR/build\` | unless the project's top-level group is named \`build\` |
-| \`../build\` | if the job's commands, variables or \`paths\` contain this path |
+\`../build\` and \`$CI_BUILDS_DIR/build\` are free for a build outside the sources, which would overwrite the project if they led there. So each of them leads to the project only if:
 
-The last two links are absent if the job sets \`GIT_CLONE_PATH\`, or if its commands create such a folder, as with \`mkdir ../build\`. Scripts in the repository are not examined for this.
+- the job's commands or variables name it, and always with the literal path of a file of the checkout, as in \`sh ../build/ci/run.sh\`;
+- no file of the checkout names it, apart from YAML files;
+- nothing else is at that path, and the job does not set \`GIT_CLONE_PATH\`.
+
+Other uses do not reach the project, such as \`cd ../build\`, \`mkdir ../build/out\`, \`ls ../build/*.c\`, or the path in a script of the repository. To restore them, begin the job with \`ln -s "$CI_PROJECT_DIR" ../build\`, or likewise for \`$CI_BUILDS_DIR/build\`.
+
+In the \`paths\` of artifacts and caches, a pattern below one of these paths, such as \`../build/out\`, selects files of the project unless the job has created that folder.
 
 ## Variables that a runner reads
 
