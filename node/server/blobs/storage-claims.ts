@@ -72,7 +72,7 @@ export function bytesMissingForJobs(state: ClusterState, project: string): numbe
   return limit === null ? 0 : Math.max(0, storageOf(state, project).files + 1 - limit);
 }
 
-/** Returns the projects whose limit `storage` refuses jobs that these commands submit, and that the caller may submit. */
+/** Returns the projects whose limit `storage` refuses jobs that these commands queue with the caller's permission. */
 export function findFullProjects(
   state: ClusterState,
   principal: Principal,
@@ -82,18 +82,28 @@ export function findFullProjects(
   const inherited = parent === null ? undefined : state.jobs.get(parent)?.plan.project;
   const full = new Set<string>();
   for (const command of commands) {
-    if (command.kind !== 'submit') continue;
-    const project = command.spec.project ?? inherited ?? DEFAULT_NAME;
+    const spec = specQueuedBy(state, command);
+    if (spec === undefined) continue;
+    const project = spec.project ?? inherited ?? DEFAULT_NAME;
     for (let name: string | null = project; name !== null; name = projectAbove(name)) {
-      if (bytesMissingForJobs(state, name) > 0 && maySubmit(state, principal, project)) full.add(name);
+      if (bytesMissingForJobs(state, name) > 0 && mayQueueIn(state, principal, project)) full.add(name);
     }
   }
   return full;
 }
 
-function maySubmit(state: ClusterState, principal: Principal, project: string): boolean {
+/** Returns the spec of the job that a command queues, if it queues one. */
+function specQueuedBy({ schedules }: ClusterState, command: Command): Pick<JobSpec, 'project'> | undefined {
+  if (command.kind === 'submit') return command.spec;
+  if (command.kind === 'retry') return command.record.spec;
+  const isFiring = command.kind === 'fireSchedule' || command.kind === 'triggerSchedule';
+  return isFiring ? schedules.find(command)?.spec : undefined;
+}
+
+function mayQueueIn(state: ClusterState, principal: Principal, project: string): boolean {
   const caller = identify(state, principal, state.cluster?.clock ?? 0);
-  return !isRefusal(caller) && mayIn(caller, 'jobs:write', project);
+  if (isRefusal(caller)) return false;
+  return caller.kind === 'job' ? project === caller.job.plan.project : mayIn(caller, 'jobs:write', project);
 }
 
 /** The content that a command makes one project keep from eviction. */

@@ -12,9 +12,11 @@ import type { TokenId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
+import type { FinalJob } from '../../../../src/jobs/job.ts';
 import type { Command, CommandResult } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import {
+  cancel,
   changeNames,
   createSchedule,
   createToken,
@@ -115,6 +117,19 @@ describe('the inputs of a project', () => {
     await propose(named('cache', 'old', 'a2'), named('file', 'toolchain', 'b3'));
     expect(await codes(submit(1, { spec: { project: 'team/web' } }))).toEqual([true]);
     expect(Array.from(applied.state.names.values(), ({ name }) => name)).toEqual(['toolchain']);
+  });
+
+  it.each(['retry', 'triggerSchedule'] as const)('are not needed for a %s to make room either', async (kind) => {
+    const { applied, named, propose, codes } = await setUp(5 * MB);
+    const spec = { command: ['true'], project: 'team/web' };
+    applied.local(createSchedule('nightly', { spec }), submit(1, { spec }), cancel(1));
+    const record = applied.job(1) as FinalJob;
+    await propose(named('cache', 'old', 'a2'), named('file', 'toolchain', 'b3'));
+    const command: Command =
+      kind === 'retry'
+        ? { kind, job: record.id, record }
+        : { kind, name: 'nightly', project: 'team/web', job: jobId(2) };
+    expect(await codes(command)).toEqual([true]);
   });
 
   it('do not give way for a job that the caller may not submit', async () => {
