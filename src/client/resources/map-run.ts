@@ -190,9 +190,11 @@ export class MapRun<Item> {
     const lines = [...this.#late];
     for (const [id, line] of this.#mapping.running) {
       const cancelled = cancelledJobs.get(id);
-      // The retention of the job has passed.
-      if (cancelled === undefined) throw expiry;
-      if (cancelled.attempt > 0 && startsAtMostOnce(line)) {
+      if (cancelled === undefined) {
+        // The retention of the job has passed, so it is unknown whether the job has started.
+        if (startsAtMostOnce(line) || hasFailedFast(finished)) throw expiry;
+        lines.push(line);
+      } else if (cancelled.attempt > 0 && startsAtMostOnce(line)) {
         this.#mapping.failAfterResults(expiry);
         this.#mapping.ended(cancelled);
       } else lines.push({ ...line, cancelled });

@@ -100,9 +100,9 @@ export class Mapping<Item> {
     return signal.aborted || this.#state === 'stopped' ? [] : this.#unsent.splice(0, most);
   }
 
-  /** Queues lines for submission to the next group, in the order of their items. Their cancelled jobs are forgotten. */
+  /** Queues lines for submission to the next group, in the order of their items. The jobs of the old group are forgotten. */
   requeue(lines: readonly MapLine<Item>[]): void {
-    for (const { cancelled } of lines) if (cancelled !== undefined) this.#running.delete(cancelled.id);
+    this.#running.clear();
     this.#endedEarly.clear();
     this.#unsent = [...lines, ...this.#unsent].toSorted((a, b) => a.index - b.index);
     if (this.#state === 'submitted' && lines.length > 0) this.#state = 'submitting';

@@ -234,9 +234,21 @@ describe('a map whose default lease expires', () => {
     expect(groups).toHaveLength(1);
   });
 
-  it('fails if the result of a job is no longer known', async () => {
+  it('runs an item again whose job has passed its retention', async () => {
     const { map, groupWith } = await setUp();
-    const results = map(['a', 'b']);
+    const results = map(['a', 'b'], { order: 'items' });
+    const first = await groupWith(0, 2);
+    first.jobs.pop();
+    first.expire();
+    const second = await groupWith(1, 2);
+    second.end('a');
+    second.end('b');
+    expect(await results).toEqual(['a succeeded', 'b succeeded']);
+  });
+
+  it('fails if it is no longer known whether a job that starts at most once has started', async () => {
+    const { map, groupWith } = await setUp();
+    const results = map(['a', 'b'], {}, { retry: 'never' });
     const first = await groupWith(0, 2);
     first.jobs.pop();
     first.expire();
