@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import BrokenExecutor, CancelledError, InvalidStateError
 from contextlib import closing, suppress
 from functools import partial
+from http import HTTPStatus
 from typing import Any, Literal, cast
 
 from ._channel import Channel
@@ -45,6 +46,8 @@ IDLE_SECONDS = 0.5
 STARTED_STATES = ("assigned", "running")
 # Each pickled call has a copy of its function and arguments, and a program can make them faster than they are sent.
 UNSENT_BYTES = 64 * 1024 * 1024
+# The cluster recognises a repeated batch for a day. This time leaves a margin.
+IDEMPOTENCY_SECONDS = 23 * 60 * 60
 REPLACED_MODULES_WARNING = (
     "job %s has run other code than your program has for %s, because a module that is installed on the runner or "
     "among the job's inputs takes precedence over one that was sent"
@@ -317,10 +320,14 @@ class Dispatcher:
             else:
                 sent.append(call)
                 specs.append({**spec, "group": term.group["id"]})
-        for call, line in zip(sent, self._client.jobs.submit_all(specs)):
+        sent_at = time.time()
+        lines = self._client.jobs.submit_all(specs)
+        # If the machine was suspended during the request, its repetition may be refused although the first try ran.
+        may_repeat = not self._packer.starts_once or time.time() - sent_at < IDEMPOTENCY_SECONDS
+        for call, line in zip(sent, lines):
             if "error" not in line:
                 self._on_submitted(call, line["id"])
-            elif line["error"]["code"] in EXPIRY_CODES and self._has_expired(term):
+            elif line["error"]["code"] in EXPIRY_CODES and self._has_expired(term) and may_repeat:
                 late.append(call)
             else:
                 refused.append((call, ApiError(line["error"])))
@@ -523,17 +530,26 @@ class Dispatcher:
             elif result is not None and (state == "succeeded" or result.failure is not None):
                 self._deliver(call, job, result)
             else:
-                self._conclude_without_result(call, self._client.jobs.get(job))
+                self._conclude_without_result(call, job, state)
         except BaseException as error:
             self._settle(call, None, error)
 
-    def _conclude_without_result(self, call: Call, job: Job) -> None:
-        if job["state"] == "cancelled" and job["reason"] == EXPIRY_REASON:
-            self._on_expired(self._groups.current)
-            if self._lease == "default" and not (job["attempts"] and self._packer.starts_once):
-                self._submit_again(call)
-                return
-        self._settle(call, None, job_error(self._client, job))
+    def _conclude_without_result(self, call: Call, id: str, state: str) -> None:
+        may_repeat = self._lease == "default" and not self._packer.starts_once
+        try:
+            job = self._client.jobs.get(id)
+        except ApiError as error:
+            # The program may have been suspended for longer than the retention of a job that the expiry has cancelled.
+            is_purged = error.status == HTTPStatus.NOT_FOUND and state in ("cancelled", "purged")
+            if not (is_purged and may_repeat and self._has_expired(self._groups.current)):
+                raise
+            self._submit_again(call)
+            return
+        has_expired = job["state"] == "cancelled" and job["reason"] == EXPIRY_REASON
+        if has_expired and (may_repeat or (self._lease == "default" and not job["attempts"])):
+            self._submit_again(call)
+        else:
+            self._settle(call, None, job_error(self._client, job))
 
     def _deliver(self, call: Call, job: str, result: Result) -> None:
         """Settles a call with the value or exception in its result."""

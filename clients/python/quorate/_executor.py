@@ -4,6 +4,7 @@ import atexit
 import concurrent.futures
 import copy
 import dataclasses
+import functools
 import itertools
 import os
 import pickle
@@ -23,7 +24,7 @@ from ._lease import Default, create_with_lease
 from ._packing import Packer
 from ._pickling import pickle_call
 from ._reuse import Reuse, allows_reuse
-from ._runtime import Runtimes
+from ._runtime import Runtime, Runtimes
 from ._succession import Succession
 from ._task import Sharing
 from .types import Group, GroupSpec, JobSpec
@@ -114,9 +115,9 @@ class Executor(concurrent.futures.Executor):
 
         Blocks while many bytes of earlier calls are unsent. Raises PicklingError if the call cannot be serialized.
         """
-        return self._submit(fn, args, kwargs)
+        return self._submit(fn, args, kwargs, self._runtimes.current())
 
-    def _submit(self, fn: object, args: object, kwargs: object) -> Call:
+    def _submit(self, fn: object, args: object, kwargs: object, runtime: Runtime) -> Call:
         if self._pid != os.getpid():
             raise RuntimeError("an executor does not work in a forked process; create another one there")
         name = _name_of(fn)
@@ -125,7 +126,7 @@ class Executor(concurrent.futures.Executor):
             pickled = pickle_call(fn, args, kwargs)
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
-        return self._dispatcher.add(name, pickled, self._runtimes.current())
+        return self._dispatcher.add(name, pickled, runtime)
 
     def map(
         self,
@@ -149,7 +150,9 @@ class Executor(concurrent.futures.Executor):
             return [fn(*args) for args in chunk]
 
         run_chunk.__name__ = _name_of(fn)
-        calls = (self._submit(run_chunk, [chunk], {}) for chunk in chunks)
+        # Looking for changed code takes a system call for each file that is not imported, so a map does it only once.
+        runtime = functools.cache(self._runtimes.current)
+        calls = (self._submit(run_chunk, [chunk], {}, runtime()) for chunk in chunks)
 
         ahead: deque[Call] = deque()
 

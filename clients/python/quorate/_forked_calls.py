@@ -21,8 +21,8 @@ from ._leftovers import IdentityWatch, PrivateState, has_started_processes
 from ._pipes import Pipes
 from ._task import Result, Task
 
-# These signals may be sent to all processes of the job. The call handles them, and its parent must not die first.
-JOB_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2)
+# Any signal may be sent to all processes of the job. The call handles it, and its parent must not die first.
+JOB_SIGNALS = frozenset(signal.Signals) - {signal.SIGCHLD}
 
 
 class ForkedCalls:

@@ -8,6 +8,7 @@ import resource
 import signal
 import stat
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 from ._task import Task
@@ -49,6 +50,8 @@ class PrivateState:
 
     def _read(self) -> dict[str, object]:
         state = _kernel_state() if self._is_isolated else {}
+        # All processes of the job share this mode of the standard streams.
+        state["blocking"] = [os.get_blocking(descriptor) for descriptor in (0, 1, 2)]
         unseen = list(self._roots)
         while unseen:
             path = unseen.pop()
@@ -58,7 +61,8 @@ class PrivateState:
                 unseen.extend(child for child in _children(path) if child not in self._mounts)
             # The times of a folder change with a temporary file, and those of a pipe or a device with each use.
             has_content = stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode)
-            version = (status.st_size, status.st_mtime_ns, status.st_ctime_ns) if has_content else None
+            times = (status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+            version = times if has_content else _extended_attributes(path)
             if not (is_folder and path.endswith("/__pycache__")):
                 state[path] = (status.st_mode, status.st_ino, status.st_uid, status.st_gid, version)
             if len(state) + len(unseen) > STATE_ENTRIES:
@@ -73,6 +77,13 @@ def _children(folder: str) -> Iterator[str]:
         is_bytecode = base == "__pycache__" and name.endswith(".pyc")
         if not (is_bytecode and os.path.exists(os.path.join(parent, name.partition(".")[0] + ".py"))):
             yield os.path.join(folder, name)
+
+
+def _extended_attributes(path: str) -> list[str]:
+    # Not every system and file system has them.
+    with suppress(OSError, AttributeError):
+        return os.listxattr(path)
+    return []
 
 
 def _mounts() -> dict[str, bool]:

@@ -6,10 +6,12 @@ import importlib.util
 import logging
 import os
 import re
+import struct
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
+from types import CodeType, FunctionType
 from typing import NamedTuple
 
 MODULE_BYTES = 16 * 1024 * 1024
@@ -22,6 +24,7 @@ IMPORT_LINE = re.compile(rb"^[^#\n]*import[^#\n]*", re.MULTILINE)
 FROM_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*from[ \t]+([\w.]+)[ \t]+import\b", re.MULTILINE)
 IMPORT_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*import[ \t]+([\w., \t]+)", re.MULTILINE)
 IMPORT_CALL = re.compile(r"""(?:import_module|__import__)\([ \t]*["']([\w.]+)""")
+BYTECODE_HEADER = struct.Struct("<4xIII")
 
 log = logging.getLogger("quorate")
 
@@ -31,15 +34,14 @@ class TooLargeError(Exception):
 
 
 class Version(NamedTuple):
-    """Changes whenever the program would run other code of a module.
+    """The state of a module and its file at the time at which the file was read."""
 
-    An imported module keeps its code until it is reloaded, which gives it a new spec. Any other module would be
-    imported from its file as that is now.
-    """
-
+    stamp: object
+    """What `stat` has shown of the file."""
     spec: object
-    """The spec of the imported module. Keeping it ensures that no later spec gets the same id."""
-    key: object
+    """The spec of the imported module, which a reload replaces, or None if the module was not imported."""
+    code: list[CodeType]
+    """The code of the functions and methods of the imported module."""
 
 
 class Source(NamedTuple):
@@ -119,26 +121,67 @@ class LocalModules:
 
 
 def _read_source(folder: Path, path: Path) -> Source:
-    module = ".".join(path.relative_to(folder).with_suffix("").parts).removesuffix(".__init__")
+    name = ".".join(path.relative_to(folder).with_suffix("").parts).removesuffix(".__init__")
+    module = sys.modules.get(name)
     # The version comes first, so that a change during the read is noticed later.
-    version = _version_of(module, path)
+    version = Version(_stamp_of(path), getattr(module, "__spec__", None), _code_of(module))
     content = path.read_bytes()
-    return Source(path, module, version, content, _imported_by(content))
+    if _was_edited_after_import(module, path):
+        log.warning("%s has changed since it was imported, so calls run other code than this program; reload it", path)
+    return Source(path, name, version, content, _imported_by(content))
 
 
 def _is_current(source: Source) -> bool:
-    return _version_of(source.module, source.path).key == source.version.key
+    """Returns whether the program would run the code that was read. An imported module outlasts edits of its file."""
+    module = sys.modules.get(source.module)
+    if getattr(module, "__spec__", None) is not source.version.spec:
+        return False
+    if _stamp_of(source.path) == source.version.stamp:
+        return True
+    # IPython's autoreload applies an edit by replacing the code of functions, without a reload.
+    return source.version.spec is not None and _code_of(module) == source.version.code
 
 
-def _version_of(module: str, path: Path) -> Version:
-    spec = getattr(sys.modules.get(module), "__spec__", None)
-    if spec is not None:
-        return Version(spec, id(spec))
+def _stamp_of(path: Path) -> object:
     try:
         status = os.stat(path)
     except OSError:
-        return Version(None, None)
-    return Version(None, (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def _code_of(module: object) -> list[CodeType]:
+    """Returns the code that the functions and classes of a module have now. It runs none of the module's own code."""
+    code = []
+    seen = set()
+    unseen = list(getattr(module, "__dict__", {}).values())
+    while unseen:
+        value = unseen.pop()
+        kind = type(value)
+        if id(value) in seen:
+            continue
+        seen.add(id(value))
+        if kind is FunctionType:
+            code.append(value.__code__)
+            unseen.append(getattr(value, "__wrapped__", None))
+        elif kind in (staticmethod, classmethod):
+            unseen.append(value.__func__)
+        elif kind is property:
+            unseen.extend([value.fget, value.fset])
+        elif issubclass(kind, type) and vars(value).get("__module__") == getattr(module, "__name__", None):
+            unseen.extend(vars(value).values())
+    return code
+
+
+def _was_edited_after_import(module: object, path: Path) -> bool:
+    """Compares a file with the time and size that the import has noted in the header of its bytecode (PEP 552)."""
+    try:
+        with open(getattr(getattr(module, "__spec__", None), "cached", None) or "", "rb") as bytecode:
+            flags, seconds, size = BYTECODE_HEADER.unpack(bytecode.read(BYTECODE_HEADER.size))
+        status = path.stat()
+    except (OSError, struct.error):
+        return False
+    return not flags and not sys.dont_write_bytecode and (seconds, size) != (int(status.st_mtime), status.st_size)
 
 
 def _main_script() -> Path | None:

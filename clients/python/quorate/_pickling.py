@@ -10,7 +10,7 @@ import pickle
 import sys
 import typing
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
@@ -126,33 +126,68 @@ def _globals_in(code: CodeType) -> Iterator[str]:
             yield from _globals_in(constant)
 
 
+class SentClasses:
+    """The job's copies of `PickledCall.classes`, and the pickler of a result that may refer to them.
+
+    A class that returns with its code overwrites the attributes of the program's own class, whose methods then use
+    stale global variables. So a result refers to a class by its position, unless the call has changed the data of that
+    class, on which the returned objects may depend.
+    """
+
+    def __init__(self, classes: Sequence[type] = ()) -> None:
+        self._classes = classes
+        self._positions = {id(one): position for position, one in enumerate(classes)}
+        self._initial_data = [self._data_of(one) for one in classes]
+
+    def pickle_result(self, value: object) -> bytes:
+        unchanged = {
+            id(one): position
+            for position, one in enumerate(self._classes)
+            if self._data_of(one) in (self._initial_data[position], None)
+        }
+        # `persistent_id` is called for every object, which takes longer than pickling a number.
+        return _dumps_with_references(value, unchanged) if unchanged else dumps(value)
+
+    def _data_of(self, owner: type) -> bytes | None:
+        """Returns the pickled attributes that are not methods or Python's own, or None if they cannot be pickled."""
+        attributes = {
+            name: value
+            for name, value in vars(owner).items()
+            if not name.startswith(("__", "_abc_")) and not hasattr(type(value), "__get__")
+        }
+        try:
+            return _dumps_with_references(attributes, self._positions)
+        except Exception:
+            return None
+
+
+class _ReferringPickler(Pickler):
+    def __init__(self, file: io.BytesIO, positions: Mapping[int, int]) -> None:
+        super().__init__(file)
+        self._positions = positions
+
+    def persistent_id(self, value: object) -> int | None:
+        return self._positions.get(id(value))
+
+
+def _dumps_with_references(value: object, positions: Mapping[int, int]) -> bytes:
+    """`positions` has the position that stands for a class, by the id of that class."""
+    data = io.BytesIO()
+    _ReferringPickler(data, positions).dump(value)
+    return data.getvalue()
+
+
 class LoadedCall(NamedTuple):
     function: Any
     args: Any
     kwargs: Any
-    classes: Sequence[type]
-    """The job's copies of `PickledCall.classes`."""
+    classes: SentClasses
 
 
 def unpickle_call(data: bytes) -> LoadedCall:
     unpickler = pickle.Unpickler(io.BytesIO(data))
     function, args, kwargs = unpickler.load()
-    return LoadedCall(function, args, kwargs, unpickler.load())
-
-
-class _ResultPickler(Pickler):
-    """Refers to each class that came with the call by its position.
-
-    If such a class returned with its code, cloudpickle would overwrite the attributes of the program's own class. The
-    methods would then use stale global variables, and later calls would see what this one has changed.
-    """
-
-    def __init__(self, file: io.BytesIO, classes: Sequence[type]) -> None:
-        super().__init__(file)
-        self._positions = {id(one): position for position, one in enumerate(classes)}
-
-    def persistent_id(self, value: object) -> int | None:
-        return self._positions.get(id(value))
+    return LoadedCall(function, args, kwargs, SentClasses(unpickler.load()))
 
 
 class _ResultUnpickler(pickle.Unpickler):
@@ -162,15 +197,6 @@ class _ResultUnpickler(pickle.Unpickler):
 
     def persistent_load(self, position: int) -> type:
         return self._classes[position]
-
-
-def pickle_result(value: object, classes: Sequence[type]) -> bytes:
-    # `persistent_id` is called for every object, which takes longer than pickling a number.
-    if not classes:
-        return dumps(value)
-    data = io.BytesIO()
-    _ResultPickler(data, classes).dump(value)
-    return data.getvalue()
 
 
 def unpickle_result(data: bytes, classes: Sequence[type]) -> Any:

@@ -17,7 +17,10 @@ from ._modules import LocalModules
 from ._task import MODULE_FOLDER, RUNTIME_FILE
 from ._trees import Blob, blob_of
 
-STRING_OR_COMMENT = re.compile(rb"""(?P<string>(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote))|#[^\n]*""", re.DOTALL)
+STRING_OR_COMMENT = re.compile(
+    rb"""(?P<indent>^ *)?(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote)|(?P<comment>#[^\n]*)""",
+    re.MULTILINE | re.DOTALL,
+)
 
 
 class Runtime:
@@ -69,16 +72,20 @@ def _packages() -> bytes:
     files = {"__main__.py": (resources.files("quorate") / "_job_main.py").read_bytes()}
     for package in ("quorate", "cloudpickle"):
         sources = (file for file in resources.files(package).iterdir() if file.name.endswith(".py"))
-        files.update((f"{package}/{file.name}", _without_comments(file.read_bytes())) for file in sources)
-    # The descriptions of the API's fields are most of the generated module, and Python discards them anyway.
-    files["quorate/types.py"] = re.sub(rb'(?m)^    """.*"""\r?\n', b"", files["quorate/types.py"])
+        files.update((f"{package}/{file.name}", _shortened(package, file.read_bytes())) for file in sources)
     # These files are not compressed one by one, because `Runtime.inline` gains more by compressing them together.
     return _extended(b"", files, zipfile.ZIP_STORED)
 
 
-def _without_comments(source: bytes) -> bytes:
-    """Removes a sixth of the compressed size, and keeps the numbers of the lines."""
-    return STRING_OR_COMMENT.sub(rb"\g<string>", source)
+def _shortened(package: str, source: bytes) -> bytes:
+    """Removes the comments, and empties the docstrings of this package. The numbers of the lines stay the same."""
+
+    def shorten(match: re.Match[bytes]) -> bytes:
+        if package == "quorate" and match["quote"] == b'"""' and match["indent"] is not None:
+            return match["indent"] + match["quote"] + b"\n" * match[0].count(b"\n") + match["quote"]
+        return b"" if match["comment"] else match[0]
+
+    return STRING_OR_COMMENT.sub(shorten, source)
 
 
 def _with_modules(sources: Mapping[str, bytes]) -> Runtime:

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Literal, NamedTuple, NoReturn
 
-from ._pickling import pickle_result, unpickle_call
+from ._pickling import SentClasses, unpickle_call
 
 RUNTIME_FILE = ".quorate-runtime.zip"
 MODULE_FOLDER = "modules"
@@ -97,20 +97,20 @@ class Task:
 def run_call(data: bytes) -> tuple[str | None, bytes]:
     """Returns None and the pickled value of a call, or a traceback and the pickled exception."""
     note = None
-    classes: Sequence[type] = ()
+    classes = SentClasses()
     try:
         function, args, kwargs, classes = unpickle_call(data)
         note = ""
         value = function(*args, **kwargs)
         note = "The function returned a value that cannot be serialized.\n"
-        return None, pickle_result(value, classes)
+        return None, classes.pickle_result(value)
     except BaseException as error:
         if note is None:
             note = f"{sys.executable} could not load the call. {advice_on_loading(error)}\n"
         frames = error.__traceback__.tb_next if error.__traceback__ else None
         text = "".join(traceback.format_exception(type(error), error, frames)) + note
         with suppress(Exception):
-            return text, pickle_result(error, classes)
+            return text, classes.pickle_result(error)
         return text, b""
 
 

@@ -82,7 +82,6 @@ def same(*args: object, **kwargs: object) -> object:
 
 
 def create_item() -> Item:
-    Item.created += 1
     return Item(2)
 
 
@@ -103,7 +102,9 @@ def values(executor: Executor) -> Iterable[object]:
 
 def classes(executor: Executor) -> Iterable[object]:
     global RATE
-    item = executor.submit(create_item).result()
+    future = executor.submit(create_item)
+    Item.created = 1
+    item = future.result()
     RATE = 3
     yield type(item) is Item, item.price(), Item(1).price(), Item.created, len(SUBCLASSES)
     yield executor.submit(Color, 1).result() is Color.RED

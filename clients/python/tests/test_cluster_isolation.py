@@ -100,6 +100,12 @@ def test_a_call_sees_no_file_of_another(tmp_path: Path, isolation: Any, paths: l
         assert not any(executor.map(leave_file, sorted(paths * 2)))
 
 
+def test_a_call_gets_blocking_streams() -> None:
+    with Executor(1, spec=SMALL) as executor:
+        executor.submit(os.set_blocking, 1, False)
+        assert executor.submit(os.get_blocking, 1).result()
+
+
 def test_a_call_meets_no_process_of_another() -> None:
     def start_daemon() -> int:
         return int(subprocess.check_output("sleep 600 >/dev/null 2>&1 & echo $!", shell=True))

@@ -37,6 +37,7 @@ class FakeCluster:
         self.cancelled: queue.Queue[str] = queue.Queue()
         self.on_cancel: Callable[[str], None] = lambda _: None
         self.job: dict[str, object] = {}
+        self.starts_once = False
         self.listed: list[dict[str, str]] = []
         self.results: dict[str, Result] = {}
         self.read_jobs: list[str] = []

@@ -86,6 +86,10 @@ importlib.reload(first)
 step("reload")
 importlib.reload(first)
 step("reload without edit")
+write("first.py", "def later():\\n    import lazy; return 1")
+step("second edit")
+first.later.__code__ = compile(pathlib.Path("first.py").read_text(), "first.py", "exec").co_consts[0]
+step("autoreload")
 write("lazy.py", "# edited")
 step("edit before import")
 write("second.py", "")
@@ -103,10 +107,27 @@ def test_follows_the_code_that_the_program_would_run(tmp_path: Path) -> None:
         "edit same",
         "reload new",
         "reload without edit same",
+        "second edit same",
+        "autoreload new",
         "edit before import new",
         "late import new",
         "removal same",
     ]
+
+
+def test_warns_about_a_module_that_was_edited_before_it_was_read(tmp_path: Path) -> None:
+    for name in ("edited.py", "kept.py"):
+        (tmp_path / name).write_text("VALUE = 1")
+    code = f"""
+import pathlib, sys
+sys.path.append({str(Path(quorate.__file__).parents[1])!r})
+from quorate._runtime import Runtimes
+sys.dont_write_bytecode = False
+import edited, kept
+pathlib.Path("edited.py").write_text("VALUE = 22")
+Runtimes().current()"""
+    done = subprocess.run([sys.executable, "-Bc", code], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert [line.partition(" has changed")[0] for line in done.stderr.splitlines()] == [str(tmp_path / "edited.py")]
 
 
 def test_finds_the_modules_in_each_form_of_import() -> None:

@@ -17,7 +17,7 @@ from conftest import FakeNode, response
 from quorate import ApiError, Client, RemoteError
 from quorate._future import Call
 from quorate._packing import Packer, load_result
-from quorate._pickling import PickledCall, pickle_call
+from quorate._pickling import PickledCall, pickle_call, unpickle_result
 from quorate._runtime import Runtime, bare_runtime
 from quorate._task import Result, run_call
 
@@ -73,14 +73,22 @@ def test_a_call_that_was_uploaded_is_packed_again_without_its_data(node: FakeNod
     assert packer.pack(Client(node.url), [call]) == first
 
 
+def code_of(source: bytes) -> str:
+    tree = ast.parse(source)
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            node.value.value = "docstring"
+    return ast.dump(tree)
+
+
 def test_the_runtime_has_the_same_code_as_the_packages() -> None:
     source = bare_runtime().blob.source
     assert isinstance(source, bytes)
     with zipfile.ZipFile(io.BytesIO(source)) as archive:
-        for name in set(archive.namelist()) - {"__main__.py", "quorate/types.py"}:
+        for name in set(archive.namelist()) - {"__main__.py"}:
             package, file = name.split("/")
             original = (resources.files(package) / file).read_bytes()
-            assert ast.dump(ast.parse(archive.read(name))) == ast.dump(ast.parse(original)), name
+            assert code_of(archive.read(name)) == code_of(original), name
 
 
 def test_a_refused_upload_fails_only_the_large_calls(node: FakeNode, packer: Packer) -> None:
@@ -171,6 +179,21 @@ def test_returns_an_object_with_cached_methods() -> None:
         return Square()
 
     assert pickle.loads(run_call(pickle_call(create, (), {}).data)[1]).area == 9
+
+
+def test_a_class_returns_with_its_code_only_if_the_call_has_changed_its_data() -> None:
+    class Model:
+        weight = 0
+
+    def fit(weight: int) -> Model:
+        Model.weight = weight
+        return Model()
+
+    call = pickle_call(fit, [0], {})
+    assert b"weight" not in run_call(call.data)[1]
+    _, data = run_call(pickle_call(fit, [42], {}).data)
+    Model.weight = 0
+    assert unpickle_result(data, call.classes).weight == 42
 
 
 def test_sends_only_the_name_of_a_cached_function_in_a_module() -> None:

@@ -16,13 +16,12 @@ from quorate._lease import EXPIRY_REASON, KeepAlive
 
 
 def refusal(code: str) -> ApiError:
-    return ApiError({"type": "", "title": "", "status": 409, "code": code, "detail": ""})
+    return ApiError({"type": "", "title": "", "status": 404 if code == "notFound" else 409, "code": code, "detail": ""})
 
 
 class LeasedCluster(FakeCluster):
     def __init__(self, lease: LeaseKind) -> None:
         self.created = 0
-        self.starts_once = False
         self.code: str | None = None
         """The error code with which the current group refuses renewals and submissions."""
         self.keep_alives: queue.Queue[KeepAlive | None] = queue.Queue()
@@ -43,6 +42,11 @@ class LeasedCluster(FakeCluster):
             return super().submit_all(specs)
         return [{"error": refusal(self.code).problem} for _ in specs]
 
+    def get(self, id: str) -> dict[str, object]:
+        if not self.job:
+            raise refusal("notFound")
+        return self.job
+
     def logs(self, *_: object, **__: object) -> list[object]:
         return []
 
@@ -56,7 +60,7 @@ class LeasedCluster(FakeCluster):
         self.job = {"id": "job", **view, "attempts": [{}] * attempts}
         for call in calls:
             self.report("job", call.name, "cancelled")
-        self.report("group", "group", "finished")
+        self.close("group")
 
     def submitted(self, count: int) -> list[str]:
         names: list[str] = []
@@ -146,6 +150,30 @@ def test_a_call_that_starts_at_most_once_is_submitted_again_if_it_had_no_attempt
     cluster.starts_once = True
     cluster.expire(cluster.start("a"), attempts=0)
     assert cluster.submitted(1) == ["a"]
+
+
+def test_a_call_that_starts_at_most_once_is_not_repeated_after_its_key_has_expired(
+    start: Start, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_dispatcher, "IDEMPOTENCY_SECONDS", -1)
+    cluster = start("default")
+    cluster.starts_once = True
+    cluster.expire()
+    with pytest.raises(ApiError, match="leaseExpired"):
+        cluster.add("a").result(60)
+
+
+@pytest.mark.parametrize("has_expired", [True, False])
+def test_a_call_whose_job_was_purged_runs_again_only_after_an_expiry(start: Start, has_expired: bool) -> None:
+    cluster = start("default")
+    call = cluster.start("a")
+    cluster.code = "leaseExpired" if has_expired else None
+    cluster.report("job", "a", "cancelled")
+    if has_expired:
+        cluster.close("group")
+        assert cluster.submitted(1) == ["a"]
+    else:
+        assert isinstance(call.exception(60), ApiError)
 
 
 def test_a_group_whose_lease_is_held_is_not_replaced(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
