@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import logging
+import os
 import re
 import subprocess
 from collections.abc import Iterable
@@ -13,6 +14,8 @@ ENV_FILE = re.compile(r"\.env(\..+|rc)?|.+\.env")
 # git is started once for each file, because each may be in another repository.
 CHECKED_FILES = 100
 GIT_SECONDS = 10
+# git sets these variables for its hooks, where they would override the repository of each file.
+LOCATION_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE")
 
 log = logging.getLogger("quorate")
 
@@ -26,8 +29,9 @@ def warn_about_env_files(files: Iterable[Path]) -> None:
 def _is_ignored_by_git(file: Path) -> bool:
     # A repository's configuration can name any program as its monitor, which git would start.
     command = ["git", "-c", "core.fsmonitor=", "check-ignore", "--quiet", "--", f"./{file.name}"]
+    env = {name: value for name, value in os.environ.items() if name not in LOCATION_VARIABLES}
     try:
-        done = subprocess.run(command, cwd=file.parent, input=b"", capture_output=True, timeout=GIT_SECONDS)
+        done = subprocess.run(command, cwd=file.parent, env=env, input=b"", capture_output=True, timeout=GIT_SECONDS)
     except (OSError, subprocess.TimeoutExpired):
         # The upload does not need git.
         return False

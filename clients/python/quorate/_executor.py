@@ -81,7 +81,7 @@ class Executor(concurrent.futures.Executor):
         self._pid = os.getpid()
         self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
         # Without a lease, the calls are meant to outlive this program, so none may wait here.
-        may_reuse = (reuse is None or reuse) and lease is not None and allows_reuse(spec)
+        may_reuse = (reuse is None or reuse) and lease is not None and allows_reuse(spec, sharing)
         self.group: str
         """The id of the group that has the executor's latest jobs."""
         # The threads of the dispatcher must not keep the executor alive, because it shuts down when it is collected.

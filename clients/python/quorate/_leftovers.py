@@ -49,7 +49,7 @@ class PrivateState:
             return False
 
     def _read(self) -> dict[str, object]:
-        state = _kernel_state() if self._is_isolated else {}
+        state = _ipc_objects() if self._is_isolated else {}
         # All processes of the job share this mode of the standard streams.
         state["blocking"] = [os.get_blocking(descriptor) for descriptor in (0, 1, 2)]
         unseen = list(self._roots)
@@ -97,11 +97,8 @@ def _mounts() -> dict[str, bool]:
     return mounts
 
 
-def _kernel_state() -> dict[str, object]:
-    state: dict[str, object] = {path: _content(path) for path in IPC_LISTS if os.path.exists(path)}
-    # A closed connection in the state TIME_WAIT keeps a later call from listening on its port.
-    state["TIME_WAIT"] = re.findall(rb" tw (\d+)", _content("/proc/net/sockstat"))
-    return state
+def _ipc_objects() -> dict[str, object]:
+    return {path: _content(path) for path in IPC_LISTS if os.path.exists(path)}
 
 
 def _content(path: str) -> bytes:

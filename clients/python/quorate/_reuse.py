@@ -8,6 +8,7 @@ from collections import OrderedDict
 
 from ._files import SMALL_BLOB_BYTES
 from ._future import Call, WarmJob
+from ._task import Sharing
 from .types import JobSpec
 
 # A program with few calls would gain little, so each of them keeps its own job.
@@ -33,8 +34,11 @@ SHAREABLE_FIELDS = frozenset(
 )
 
 
-def allows_reuse(spec: JobSpec) -> bool:
+def allows_reuse(spec: JobSpec, sharing: Sharing) -> bool:
     """Returns whether several calls may share a job with this spec."""
+    # The job's own processes would count against the limit, and leave a call fewer than it has in a job of its own.
+    if sharing == "job" and "processes" in (spec.get("limits") or {}):
+        return False
     fields = {name for name, value in spec.items() if (name, value) != ("retry", "never")}
     return fields <= SHAREABLE_FIELDS and not spec.get("inputs", {}).get("writable")
 

@@ -181,7 +181,9 @@ def test_a_large_call_neither_overtakes_nor_is_overtaken(cluster: WarmCluster) -
 
 
 def test_fields_that_apply_to_a_whole_job_prevent_reuse() -> None:
-    assert allows_reuse({"resources": {"cpu": 2}, "retry": "never", "inputs": {"rootDigest": ""}})
-    assert not allows_reuse({"timeout": "1m"})
-    assert not allows_reuse({"retry": {"max": 1}})
-    assert not allows_reuse({"inputs": {"writable": True}})
+    assert allows_reuse({"resources": {"cpu": 2}, "retry": "never", "inputs": {"rootDigest": ""}}, "job")
+    assert not allows_reuse({"timeout": "1m"}, "job")
+    assert not allows_reuse({"retry": {"max": 1}}, "job")
+    assert not allows_reuse({"inputs": {"writable": True}}, "job")
+    assert not allows_reuse({"limits": {"processes": 4}}, "job")
+    assert allows_reuse({"limits": {"processes": 4}}, "interpreter")
