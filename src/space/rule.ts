@@ -10,7 +10,7 @@ import type { SpaceKind } from './kinds.ts';
  * - `arriving`: stored or used just now, so its copies may be unfinished, or the end of its job not committed.
  *
  * Replaced images may still be deployed by their digest, however old they are. As far as they fit into the share of
- * their project, they are `last` in line.
+ * their project, they are `last` of the old content, and give way only to protect the two youngest ages.
  */
 export type Age = 'expired' | 'usual' | 'recent' | 'arriving' | 'last';
 
@@ -38,65 +38,52 @@ export interface Pressure {
    */
   readonly least: number;
   readonly capacityBytes: number;
-  /** The part of the store that lasting content and unfinished work leave for the content that gives way. */
-  readonly roomBytes: number;
+  /** The part of the store that lasting content takes. */
+  readonly lastingBytes: number;
   /** The limit `storage` in bytes, for each project that has one. */
   readonly quotas: ReadonlyMap<string, number>;
 }
 
 /** The fraction of a store up to which recent content is protected. Without a cap, uploads could displace all else. */
 const RECENT_PART = 1 / 2;
-/**
- * The fraction of `roomBytes` up to which the content that is `last` is protected. Without a cap, a team that always
- * pushes to one tag would end up with a store in which each new file displaces the previous one.
- */
-const LAST_PART = 7 / 8;
 
 /**
  * Chooses what gives way next. The losses may add up to less than the pressure asks for: the caller then subtracts them
  * from the holdings and asks again.
- * @returns the loss of the largest holding first; none if nothing is left but the choice of `chooseLastLosses`
+ * @returns the loss of the largest holding first; none if nothing can give way
  */
 export function chooseLosses<Held extends SpaceHolding>(
   holdings: readonly Held[],
-  { bytes, least, capacityBytes, roomBytes, quotas }: Pressure,
+  { bytes, least, capacityBytes, lastingBytes, quotas }: Pressure,
 ): readonly SpaceLoss<Held>[] {
   const ofAge = (age: Age): readonly Held[] => holdings.filter((holding) => holding.age === age && holding.bytes > 0);
   const usual = ofAge('usual');
   const recent = ofAge('recent');
   const arriving = ofAge('arriving');
-  const last = ofAge('last');
+  const newBytes = sumOf(recent) + sumOf(arriving);
+  // Replaced images are not deleted for a write that would be refused all the same.
+  const last = sumOf(ofAge('last')) + newBytes < least ? [] : ofAge('last');
   const protectedBytes = Math.floor(capacityBytes * RECENT_PART);
+  // New content displaces replaced images only until it has its part of the space that lasting content leaves.
+  const newExcess = newBytes - Math.floor((capacityBytes - lastingBytes) * RECENT_PART);
+  const newLoss = last.length > 0 ? Math.min(least, newExcess) : least;
   const endFlood = (newer: readonly Held[], allowed: number, older: readonly Held[]): readonly SpaceLoss<Held>[] =>
     divideLoss(newer, Math.min(bytes, sumOf(newer) - allowed)).map((loss) => passToOlder(loss, older));
   const steps = [
     () => divideLoss(ofAge('expired'), bytes),
     () => lossesOverQuota(usual, quotas, bytes),
-    () => divideLoss(last, Math.min(bytes, sumOf(last) - Math.ceil(roomBytes * LAST_PART))),
     () => endFlood(arriving, protectedBytes, [...usual, ...recent]),
     () => endFlood(recent, protectedBytes - sumOf(arriving), usual),
     () => divideLoss(usual, bytes),
-    () => divideLoss(recent, least),
-    () => divideLoss(arriving, least),
+    () => divideLoss(recent, newLoss),
+    () => divideLoss(arriving, newLoss),
+    () => divideLoss(last, least),
   ];
   for (const step of steps) {
     const losses = step();
     if (losses.length > 0) return losses.toSorted((a, b) => b.holding.bytes - a.holding.bytes);
   }
   return [];
-}
-
-/**
- * Chooses what gives way when nothing else can, so that a write would be refused. Chooses nothing if the write would be
- * refused all the same.
- * @param least the number of bytes that must be freed now
- */
-export function chooseLastLosses<Held extends SpaceHolding>(
-  holdings: readonly Held[],
-  least: number,
-): readonly SpaceLoss<Held>[] {
-  const last = holdings.filter(({ age, bytes }) => age === 'last' && bytes > 0);
-  return sumOf(last) < least ? [] : divideLoss(last, least);
 }
 
 /** Divides a loss among holdings. The projects that hold most lose first, and within a project the largest kinds. */

@@ -1,6 +1,6 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { isNameKind, type NameKind, type SpaceUsage } from '../../../src/space/kinds.ts';
-import { chooseLastLosses, chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
+import { chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
@@ -63,24 +63,24 @@ export class Eviction {
    * Evicts blobs to end a shortage. Calls must not overlap.
    * @returns the number of bytes freed, which is less than requested if the remaining blobs must stay
    */
-  async free({ bytes, least, isOnDisk = false }: Shortage): Promise<number> {
-    const { index, capacityBytes, quotas, now } = this.#dependencies;
+  async free({ bytes, least }: Shortage): Promise<number> {
+    const { capacityBytes, quotas, now } = this.#dependencies;
     if (now() < this.#pausedUntil) return 0;
     await this.releaseCrowding();
-    const storeBytes = isOnDisk ? index.bytes : capacityBytes();
     let freed = 0;
     let survey = await this.#surveyor.available();
-    // An earlier survey may lack what can give way by now, so only a new one can show that nothing is left.
+    // An earlier survey may lack what can give way by now, so only a new one can show that a put must be refused,
+    // or that replaced images are next.
     let isNew = this.#surveyor.isQuick;
     while (survey !== null && freed < bytes) {
-      let losses = chooseLosses(holdingsToOffer(survey), {
+      const chosen = chooseLosses(holdingsToOffer(survey), {
         bytes: bytes - freed,
         least: least - freed,
         capacityBytes: capacityBytes(),
-        roomBytes: Math.max(0, storeBytes - keptBytesOf(survey)),
+        lastingBytes: sumOfBytes(survey.usage.parts.filter(({ kind }) => kind === 'lasting')),
         quotas: quotas(),
       });
-      if (losses.length === 0 && isNew) losses = chooseLastLosses(survey.holdings, least - freed);
+      const losses = isNew ? chosen : chosen.filter(({ holding }) => holding.age !== 'last');
       freed += await this.#applyLosses(survey, losses, bytes - freed);
       isNew &&= !survey.hasReleasedNames;
       const isExhausted = losses.length === 0;
@@ -189,11 +189,6 @@ export class Eviction {
  */
 function holdingsToOffer({ holdings, hasReleasedNames }: Survey): readonly SurveyedHolding[] {
   return hasReleasedNames ? holdings.filter(({ age }) => age === 'expired' || age === 'usual') : holdings;
-}
-
-/** Returns the size of the content that never gives way. */
-function keptBytesOf({ usage }: Survey): number {
-  return sumOfBytes(usage.parts.filter(({ kind }) => kind === 'work' || kind === 'lasting'));
 }
 
 function sumOfBytes(parts: readonly { readonly bytes: number }[]): number {

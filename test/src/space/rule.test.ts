@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BLOB_KINDS, NAME_KINDS, type SpaceKind } from '../../../src/space/kinds.ts';
-import { type Age, chooseLastLosses, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
+import { type Age, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
 
 /** @param holdings the bytes by `PROJECT KIND [AGE]` @returns the losses in the same form */
 function losses(holdings: Record<string, number>, bytes: number, some: Partial<Pressure> = {}) {
@@ -9,7 +9,7 @@ function losses(holdings: Record<string, number>, bytes: number, some: Partial<P
     const [project = '', kind, age = 'usual'] = key.split(' ');
     return { key, project, kind: kind as SpaceKind, age: age as Age, bytes: size };
   });
-  const pressure = { bytes, least: bytes, capacityBytes: 1000, roomBytes: 800, quotas: new Map(), ...some };
+  const pressure = { bytes, least: bytes, capacityBytes: 1000, lastingBytes: 0, quotas: new Map(), ...some };
   const chosen = chooseLosses(held, pressure);
   return Object.fromEntries(chosen.map((loss) => [loss.holding.key, loss.bytes]));
 }
@@ -57,20 +57,28 @@ it('lets a flood of uploads take only half of the store, at the cost of its own 
   expect(losses({ ...holdings, 'a buildCache': 5 }, 30)).toEqual({ 'a buildCache': 5 });
 });
 
-it('spares replaced images, even at the cost of what is just arriving', () => {
-  expect(losses({ 'a replacedImages last': 700, 'b outputs arriving': 10 }, 30)).toEqual({ 'b outputs arriving': 10 });
-  expect(losses({ 'a replacedImages last': 700 }, 30)).toEqual({});
+it('takes replaced images after all other old content, and only as much as is needed now', () => {
+  expect(losses({ 'a replacedImages last': 990, 'b outputs': 10 }, 30)).toEqual({ 'b outputs': 10 });
+  expect(losses({ 'a replacedImages last': 990 }, 30, { least: 5 })).toEqual({ 'a replacedImages last': 5 });
+  expect(losses({ 'a replacedImages last': 990 }, 30, { least: 0 })).toEqual({});
 });
 
-it('takes the replaced images that leave other content less than an eighth of the room', () => {
-  expect(losses({ 'a replacedImages last': 720, 'b outputs': 80 }, 30)).toEqual({ 'a replacedImages last': 20 });
+it.each(['recent', 'arriving'])('takes replaced images before %s content within half of the store', (age) => {
+  const outputs = `b outputs ${age}`;
+  expect(losses({ 'a replacedImages last': 500, [outputs]: 500 }, 30)).toEqual({ 'a replacedImages last': 30 });
+  expect(losses({ 'a replacedImages last': 490, [outputs]: 510 }, 30)).toEqual({ [outputs]: 10 });
 });
 
-it('takes replaced images in the end, but only if that makes enough room', () => {
-  const holding = { project: 'a', kind: 'replacedImages', age: 'last', bytes: 50 } as const;
-  expect(chooseLastLosses([holding], 30)).toEqual([{ holding, bytes: 30 }]);
-  expect(chooseLastLosses([holding], 0)).toEqual([]);
-  expect(chooseLastLosses([holding], 51)).toEqual([]);
+it('lets new content displace replaced images only from half of the space that lasting content leaves', () => {
+  const beside = (images: number, outputs: number) =>
+    losses({ 'a replacedImages last': images, 'b outputs recent': outputs }, 30, { lastingBytes: 400 });
+  expect(beside(300, 300)).toEqual({ 'a replacedImages last': 30 });
+  expect(beside(290, 310)).toEqual({ 'b outputs recent': 10 });
+});
+
+it('spares replaced images if the write would be refused all the same', () => {
+  expect(losses({ 'a replacedImages last': 50 }, 51)).toEqual({});
+  expect(losses({ 'a replacedImages last': 50, 'b logs recent': 1 }, 51)).toEqual({ 'a replacedImages last': 50 });
 });
 
 it('always finds a loss while there is one, and never takes more than is held or wanted', () => {
@@ -89,7 +97,7 @@ it('always finds a loss while there is one, and never takes more than is held or
         bytes,
         least: bytes,
         capacityBytes: 400,
-        roomBytes: 400,
+        lastingBytes: 100,
         quotas: new Map([['a', quota]]),
       });
       expect(chosen.length > 0).toBe(held.some((one) => one.bytes > 0));

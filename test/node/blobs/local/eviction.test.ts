@@ -254,10 +254,32 @@ describe('replaced images', () => {
     return { ...store, releaseNames };
   }
 
-  it('stay while anything else can give way', async () => {
-    const { free, releaseNames } = withImages('output:b upload:b');
+  it('stay while other old content can give way', async () => {
+    const { free, releaseNames } = withImages('output:b cached:b');
     expect(await free(2)).toEqual([4, 5]);
     expect(releaseNames).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    ['small', {}],
+    ['large', { quickSurveyBlobs: 1 }],
+  ])('that fill a %s store give way to an upload of several files, up to half of it', async (_, limits) => {
+    const { eviction, add, free, gone } = withImages('', 4, limits);
+    await eviction.usage();
+    for (let files = 0; files < 2; files += 1) {
+      await free(1);
+      add('upload:b');
+    }
+    expect(gone()).toEqual([0, 1]);
+  });
+
+  it('stay if new content has more than half of the space that lasting content leaves', async () => {
+    const { state, free } = withImages('upload:b upload:b upload:b');
+    state.parts = [
+      { project: 'a', use: 'replacedImages', bytes: SIZE },
+      { project: 'a', use: 'names', bytes: 3 * SIZE },
+    ];
+    expect(await free(1)).toEqual([4]);
   });
 
   it('give way for a write that would otherwise be refused', async () => {
@@ -275,14 +297,6 @@ describe('replaced images', () => {
     const { free, releaseNames } = withImages('output:b', 2);
     expect(await free(1)).toEqual([0]);
     expect(releaseNames).toHaveBeenNthCalledWith(1, 'a', 'replacedImages', 1 / 4);
-  });
-
-  it('are measured against the stored bytes when the disk is full before the capacity', async () => {
-    const { eviction, blobs, gone } = withImages('output output output output');
-    for (const at of [5, 6, 7]) blobs.delete(at);
-    blobs.set(4, { ...blobs.get(4)!, size: 1 });
-    await eviction.free({ bytes: 1, least: 1, isOnDisk: true });
-    expect(gone()).toEqual([0, 5, 6, 7]);
   });
 });
 
