@@ -145,8 +145,9 @@ export class Surveyor {
       }
       after = page.last;
     } while (after !== null && counted < most);
-    const parts = after === null ? partsOnThisNode(needed.parts(), neededBytes) : [];
-    const ofNames = parts.flatMap(holdingsOfNames);
+    const ofCluster = after === null ? needed.parts() : [];
+    const parts = partsOnThisNode(ofCluster, neededBytes);
+    const ofNames = [...parts.flatMap(usualHoldingsOf), ...ofCluster.flatMap(lastHoldingsOf)];
     const usage = { ...start, parts: usageOf([...holdings.values()], parts) };
     return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0, hasReleasedNames: false };
   }
@@ -166,16 +167,20 @@ function partsOnThisNode(parts: readonly BytesByPurpose[], neededBytes: number):
   return parts.map((part) => ({ ...part, bytes: Math.ceil(part.bytes * factor) }));
 }
 
-/** Returns the holdings that a need consists of, or none if its content never gives way. */
-function holdingsOfNames({ project, use, bytes, partAboveShare = 0 }: BytesByPurpose): readonly SurveyedHolding[] {
+/** Returns the part of a need that gives way like any other content, if there is one. */
+function usualHoldingsOf({ project, use, bytes, partAboveShare = 0 }: BytesByPurpose): readonly SurveyedHolding[] {
   if (!isNameKind(use)) return [];
-  const usual: SurveyedHolding = { project, kind: use, age: 'usual', bytes, from: 0 };
-  if (use !== 'replacedImages') return [usual];
-  const aboveShare = Math.ceil(bytes * partAboveShare);
-  return [
-    { ...usual, bytes: aboveShare },
-    { ...usual, age: 'last', bytes: bytes - aboveShare },
-  ];
+  const part = use === 'replacedImages' ? partAboveShare : 1;
+  return [{ project, kind: use, age: 'usual', bytes: Math.ceil(bytes * part), from: 0 }];
+}
+
+/**
+ * Returns the replaced images that fit into their project's share. They count with their size in the whole cluster,
+ * because the estimate for this node is too low if projects share layers, and a write would be refused although it fits.
+ */
+function lastHoldingsOf({ project, use, bytes, partAboveShare = 0 }: BytesByPurpose): readonly SurveyedHolding[] {
+  if (use !== 'replacedImages') return [];
+  return [{ project, kind: use, age: 'last', bytes: Math.floor(bytes * (1 - partAboveShare)), from: 0 }];
 }
 
 function usageOf(holdings: readonly SpaceHolding[], needed: readonly BytesByPurpose[]): SpaceUsage['parts'] {

@@ -286,6 +286,12 @@ describe('replaced images', () => {
     expect(await withImages('output:b').free(2)).toEqual([0, 4]);
   });
 
+  it('give way although a layer that many projects share makes their part look small', async () => {
+    const { state, free } = withImages('');
+    state.parts = [...state.parts, { project: 'b', use: 'names', bytes: 100 * SIZE }];
+    expect(await free(1)).toEqual([0]);
+  });
+
   it('stay if a large store has received other content since its last survey', async () => {
     const { eviction, add, free } = withImages('output:b', 4, { quickSurveyBlobs: 1, surveyPart: 1 });
     await eviction.usage();
