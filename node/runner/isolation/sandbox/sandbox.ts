@@ -44,6 +44,10 @@ const NETWORK = 5;
 const TMP = '/tmp';
 /** How bwrap reports the exit code for a program that does not exist. */
 const NOT_FOUND = '{ "exit-code": 127 }';
+/** The start of a sandbox needs fewer processes than this. With a lower limit, a failed fork is not the machine's fault. */
+const START_PROCESSES_MAX = 16;
+/** Matches the messages of bwrap and of shells for a fork that the kernel has refused. */
+const FAILED_FORK = /\bfork\b|Resource temporarily unavailable/;
 const OWN_MOUNTS = splitArguments('/usr/bin/unshare --mount --propagation slave --');
 
 /**
@@ -91,7 +95,8 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
         if (found.kind === 'notFound') return commandNotFound(name);
         return found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null;
       };
-      const program = { command, env, cwd, stdin, before, network, options, whyNotFound };
+      const processLimit = assignment.limits?.processes ?? null;
+      const program = { command, env, cwd, stdin, before, network, options, processLimit, whyNotFound };
       const ready = prepareBwrap({ ...dependencies, account }, program, layout);
       const trapped = mount.length > 0 && renames.kind === 'byTrap' ? startedBy(renames.trap, ready) : ready;
       return withInputOverlay(trapped, assignment, layout, renames);
@@ -149,6 +154,8 @@ interface Sandboxed {
   readonly network: JobNetwork;
   /** Further arguments of bwrap. */
   readonly options: readonly string[];
+  /** The job's limit on processes and threads, or null if it has none. */
+  readonly processLimit: number | null;
   /** Returns the explanation for the exit code of a program that was not found, or null if there is none. */
   readonly whyNotFound: () => string | AttemptEnd | null;
 }
@@ -165,7 +172,7 @@ export function prepareBwrap(
     openOwner,
     account,
   }: Omit<SandboxDependencies, 'renames'> & { readonly account: SandboxAccount },
-  { command, env, cwd, stdin, before, network, options, whyNotFound }: Sandboxed,
+  { command, env, cwd, stdin, before, network, options, processLimit, whyNotFound }: Sandboxed,
   { outputs }: { readonly outputs: string },
 ): ReadyPreparation {
   const stdout = NETWORK + network.files.length;
@@ -210,6 +217,8 @@ export function prepareBwrap(
       enterSandbox({ executable, seccomp, account, openOwner }, { command, env: { ...env, ...more }, cwd }, first),
     failure() {
       const output = errors.read();
+      if (processLimit !== null && processLimit < START_PROCESSES_MAX && FAILED_FORK.test(output))
+        return `its limit of ${processLimit} processes is too low to start a sandbox`;
       const problem = output.includes(NO_NETWORK) ? network.problem() : null;
       if (problem !== null) return machineUnable(`this machine could not create its network: ${problem}`);
       return failureIn(output) ?? (output.includes(NOT_FOUND) ? whyNotFound() : null);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { prepareBwrap } from '../../../../../node/runner/isolation/sandbox/sandbox.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../../../../node/runner/system/memory-file.ts';
 
-function prepareWith(makeMemoryFile: MakeMemoryFile) {
+function prepareWith(makeMemoryFile: MakeMemoryFile, processLimit: number | null = null) {
   const nothing = () => undefined;
   const enter = (all: readonly string[]) => all;
   const start = <Result>(launch: () => Result) => launch();
@@ -20,6 +20,7 @@ function prepareWith(makeMemoryFile: MakeMemoryFile) {
     },
     {
       ...program,
+      processLimit,
       whyNotFound: () => 'it is hidden',
       network: { ...network, problem: () => null, startInside: () => null, end: nothing },
     },
@@ -31,8 +32,8 @@ function fileWith(text: string): MemoryFile {
   return { path: '/dev/null', read: () => text, close: () => undefined };
 }
 
-function failureWith(output: string) {
-  return prepareWith(() => fileWith(output)).failure?.();
+function failureWith(output: string, processLimit: number | null = null) {
+  return prepareWith(() => fileWith(output), processLimit).failure?.();
 }
 
 it('blames the machine for a sandbox that could not be created, and the job for what its program did', () => {
@@ -42,6 +43,16 @@ it('blames the machine for a sandbox that could not be created, and the job for 
   expect(failureWith('{ "child-pid": 7 }\nbwrap: execvp x: Argument list too long\n')).toContain('too long');
   expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 1 }\n')).toBe(null);
   expect(failureWith('{ "child-pid": 7 }\n{ "exit-code": 127 }\n')).toBe('it is hidden');
+});
+
+it.each([
+  "bwrap: Can't fork for pid 1: Resource temporarily unavailable\n",
+  'bwrap: Creating new namespace failed: Resource temporarily unavailable\n',
+  '/bin/sh: 7: Cannot fork\n',
+])('blames a low limit on processes, and otherwise the machine, for %j', (output) => {
+  expect(failureWith(output, 2)).toBe('its limit of 2 processes is too low to start a sandbox');
+  expect(failureWith(output, 1000)).toMatchObject({ causedBy: 'machine' });
+  expect(failureWith(output)).toMatchObject({ causedBy: 'machine' });
 });
 
 it('leaves no file open when some cannot be created', () => {
