@@ -27,7 +27,7 @@ No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#mach
 
 ### Hooks
 
-Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`. If the user of the image cannot write its home folder, hooks get a temporary one.
+Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`, but precede the applets of BusyBox. They are not at absolute paths such as \`/bin/bash\`. If the user of the image cannot write its home folder, hooks get a temporary one.
 
 The order is: hooks, checkout, caches and artifacts, services, entrypoint. So a hook cannot use a service or the variables that the entrypoint sets, and its background processes end with the checkout. Put such commands into \`before_script\`.
 
@@ -41,7 +41,8 @@ Until version 0.4, the project was in a folder named \`build\`. In every image a
 
 - the job's commands or variables name it, and always with the literal path of a file of the checkout, as in \`sh ../build/ci/run.sh\`;
 - no file of the checkout names it, apart from YAML files;
-- nothing else is at that path, and the job does not set \`GIT_CLONE_PATH\`.
+- the first command that names it runs nothing else before, and nothing is at that path when that command starts;
+- the job does not set \`GIT_CLONE_PATH\`.
 
 Other uses do not reach the project, such as \`cd ../build\`, \`mkdir ../build/out\`, \`ls ../build/*.c\`, or the path in a script of the repository. To restore them, begin the job with \`ln -s "$CI_PROJECT_DIR" ../build\`, or likewise for \`$CI_BUILDS_DIR/build\`.
 

@@ -13,8 +13,21 @@ export const BORROW_PROGRAMS = `if [ "\${${HELPER_PROGRAMS}-}" ]; then
   mkdir -p "$HOME" 2>/dev/null && [ -w "$HOME" ] || export HOME="$_temp"
 fi`;
 
-/** The command that moves the helper's programs to the end of the PATH, also if the job's variables have replaced it. */
-export const PREFER_IMAGE_PROGRAMS = '[ -z "$_borrowed" ] || PATH=${PATH#"$_borrowed":}:$_borrowed';
+/**
+ * The commands that move the helper's programs to the end of the PATH, also if the job's variables have replaced it.
+ * They stay ahead of BusyBox's applets, which lack options that hooks have used in the helper.
+ */
+export const PREFER_IMAGE_PROGRAMS = `if [ "$_borrowed" ]; then
+  PATH=\${PATH#"$_borrowed":}:$_borrowed _applets=
+  for _program in "$_borrowed"/*; do
+    _name=\${_program##*/}
+    if [ "/bin/$_name" -ef /bin/busybox ] || [ "/usr/bin/$_name" -ef /bin/busybox ]; then _applets="$_applets $_program"; fi
+  done
+  if [ "$_applets" ]; then
+    "$_borrowed/mkdir" -p "$_files/.programs" && "$_borrowed/ln" -sf $_applets "$_files/.programs"
+    PATH=$_files/.programs:$PATH
+  fi
+fi`;
 
 /** A command that succeeds if the helper itself has git, whether or not the job's image does. */
 export const HELPER_HAS_GIT = '"${_borrowed:+$_borrowed/}git" --version >/dev/null 2>&1';

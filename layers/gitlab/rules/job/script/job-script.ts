@@ -7,7 +7,7 @@ import type { Variables } from '../variables.ts';
 import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
 import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
-import { linkEarlierPaths } from './earlier-paths.ts';
+import { linkEarlierPaths, linksInBuildsFolder } from './earlier-paths.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
 import { archiveAll, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
 import { completeSources, getSources } from './get-sources.ts';
@@ -47,6 +47,7 @@ export CI_RUNNER_EXECUTABLE_ARCH="$_system$_arch"`;
  * called in a condition, where the shell would ignore their failures.
  */
 export function jobScript(job: CiJob, contents: ScriptContents): string {
+  const links = linksInBuildsFolder(job, contents);
   const { variables, settings, caches, containers } = contents;
   return wholeScript([
     'exec 2>&1',
@@ -61,15 +62,15 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     TIMER_FUNCTIONS,
     defineVariables(variables, Object.keys(job.identities)),
     ...listMasked(job, variables),
-    linkEarlierPaths(job, contents),
+    linkEarlierPaths(job),
     shellFunction('_start', start(job, contents)),
     shellFunction('_get_sources', [...touchInputs(job, contents), ...getSources(job, contents)]),
     shellFunction('_restore', restoreAll(job, contents)),
     shellFunction('_steps', [
       ...completeSources(job, settings),
       '_continues || return',
-      ...runSteps(job, settings),
-      ...runAfterScript(job, settings),
+      ...runSteps(job, settings, links),
+      ...runAfterScript(job, settings, links),
     ]),
     shellFunction('_archive', archiveAll(job, contents)),
     containers.hasHelper ? stagesWithHelper(job, contents) : ALL_STAGES,

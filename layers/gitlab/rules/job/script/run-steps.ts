@@ -2,6 +2,7 @@
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { CiJobSettings } from '../settings.ts';
+import type { LinksBeforeCommands } from './earlier-paths.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
 /** The number of seconds that a step may take to end after TERM. */
@@ -52,8 +53,8 @@ _stop_timer() {
   return 1
 }`;
 
-export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
-  const commands = steps.map((step) => `if _continues; then\n${runStep(step, settings)}\n_fail "$_code"\nfi`);
+export function runSteps({ steps }: CiJob, settings: CiJobSettings, links: LinksBeforeCommands): readonly string[] {
+  const commands = steps.map((step) => `if _continues; then\n${runStep(step, settings, links)}\n_fail "$_code"\nfi`);
   const { scriptTimeoutMs: timeoutMs } = settings;
   const timed =
     timeoutMs === null
@@ -79,7 +80,11 @@ fi`,
  * Returns the commands that run `after_script`. They skip it at the timeout of the job, for which the cluster also
  * sends TERM, because gitlab-runner runs nothing after a timeout.
  */
-export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJobSettings): readonly string[] {
+export function runAfterScript(
+  { afterScript, timeoutMs }: CiJob,
+  settings: CiJobSettings,
+  links: LinksBeforeCommands,
+): readonly string[] {
   if (afterScript.length === 0) return [];
   const lastSecond = Math.floor(timeoutMs / 1000) - 1;
   const onFailure = settings.ignoresAfterScriptErrors
@@ -92,14 +97,15 @@ export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJo
   return
 fi`,
     startTimer(settings.afterScriptTimeoutMs),
-    runStep(afterScript, settings),
+    runStep(afterScript, settings, links),
     `_stop_timer || { echo 'after_script ran longer than RUNNER_AFTER_SCRIPT_TIMEOUT'; _code=${SCRIPT_TIMED_OUT}; }`,
     `[ "$_code" = 0 ] || ${onFailure}`,
   ];
 }
 
-function runStep(commands: readonly string[], settings: CiJobSettings): string {
-  const lines = [...(settings.traces ? ['set -x'] : []), ...shownCommands(commands, settings)];
+function runStep(commands: readonly string[], settings: CiJobSettings, links: LinksBeforeCommands): string {
+  const shown = commands.flatMap((command) => [...(links.get(command) ?? []), ...shownCommands([command], settings)]);
+  const lines = [...(settings.traces ? ['set -x'] : []), ...shown];
   return `_run "$CI_PROJECT_DIR" ${quoteWithRegistry(lines.join('\n'))}`;
 }
 

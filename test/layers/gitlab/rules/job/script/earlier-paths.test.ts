@@ -106,6 +106,14 @@ describe.each(['../build', '$CI_BUILDS_DIR/build'])('a job that builds in %s kee
     await run(['sh ci/script', `grep built ${folder}/file`, isIntact], {}, build(folder));
   });
 
+  it('if an earlier command has made the folder under any spelling', async () => {
+    await run(['sh ci/script', `grep built ${folder}/file`, isIntact], {}, hidden);
+  });
+
+  it('if the same command makes the folder first', async () => {
+    await run([`sh ci/script && grep built ${folder}/file`, isIntact], {}, hidden);
+  });
+
   it.each(['', '/', '/ci', '/missing', '/file*', '/file"$X"', '/../app/file'])(
     'if it names "%s" there',
     async (rest) => {
