@@ -37,6 +37,8 @@ exec "$@"
 const HOOK = [
   'log-in',
   'words=(by hook) && git config --global user.name "${words[*]}" && id -un && quorate --version',
+  // The applet of BusyBox lacks this option.
+  'rm --force /tmp/nothing',
   'echo FROM_HOOK=set >>"$GITLAB_ENV"',
 ];
 const HOOKED_SERVICE = { name: TOOLS_IMAGE, command: ['sh', '-c', 'echo "service started" >/builds/service'] };

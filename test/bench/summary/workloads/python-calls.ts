@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { QUORATE } from '../../../support/nodes/program.ts';
 import type { Setting, Workload } from '../workload.ts';
 
 const run = promisify(execFile);
@@ -9,6 +10,15 @@ const SCRIPT = join(import.meta.dirname, 'python_calls.py');
 
 async function canImport(module: string): Promise<boolean> {
   return run('python3', ['-c', `import ${module}`]).then(Boolean, () => false);
+}
+
+/** Returns the folder of the Python client of the measured version. This version's program is a bundle elsewhere. */
+function clientOf({ program }: Setting): string {
+  const checkout =
+    program === QUORATE
+      ? join(import.meta.dirname, '../../../..')
+      : program.replace(/(\/bundle)?\/scripts\/quorate$/, '');
+  return join(checkout, 'clients/python');
 }
 
 async function secondsWith(executor: string, { scaled, folder }: Setting, env = process.env): Promise<number> {
@@ -29,7 +39,7 @@ export const pythonCalls: Workload = {
     const cluster = await setting.startCluster(1);
     const env = {
       ...process.env,
-      PYTHONPATH: join(dirname(setting.program), '../clients/python'),
+      PYTHONPATH: clientOf(setting),
       QUORATE_URL: (await cluster.urls()).join(','),
       QUORATE_TOKEN: await cluster.adminToken(),
     };
