@@ -8,6 +8,7 @@ import type { Grant } from '../../../../../src/access/grants.ts';
 import { makeWorkerCredential } from '../../../../../src/access/worker-credential.ts';
 import type { NodeId, TokenId } from '../../../../../src/base/ids.ts';
 import type { Command } from '../../../../../src/state/index.ts';
+import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { amounts, createToken, I1, LOCAL, R1, register, TestReplica } from '../../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../../src/machine-builders.ts';
 
@@ -41,7 +42,7 @@ it('says what workers of an earlier version prevent', () => {
     { kind: 'registerWorker', runner, incarnation: I1, total: amounts(), labels: { 'quorate.level': '4' } },
   );
   expect(workerWarnings(state)[0]?.detail).toContain('1 worker, so the level does not rise by itself');
-  replica.system({ kind: 'raiseLevel', level: 5 });
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
   expect(workerWarnings(state)[0]?.detail).toContain('1 worker, so jobs with newer fields do not run there');
 });
 
