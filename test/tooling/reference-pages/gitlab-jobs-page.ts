@@ -35,18 +35,14 @@ If the image has no \`/bin/sh\`, and on workers of version 0.5, hooks run in the
 
 ### Earlier paths
 
-Until version 0.4, the project was in a folder named \`build\`. In every image and sandbox, \`/quorate/work/build\` still leads to it.
+Until version 0.4, the project was in a folder named \`build\`. In every image and sandbox, \`/quorate/work/build\` still leads to it. That is also \`~/build\` in a sandbox, so do not use that folder for anything else.
 
-\`../build\` and \`$CI_BUILDS_DIR/build\` are free for a build outside the sources, which would overwrite the project if they led there. So each of them leads to the project only if:
+\`../build\` and \`$CI_BUILDS_DIR/build\` are free for a build outside the sources, which would overwrite the project if they led there. So such a path becomes a link to the project only just before a line of \`script\` that would otherwise fail the job:
 
-- the job's commands or variables name it, and always with the literal path of a file of the checkout, as in \`sh ../build/ci/run.sh\`;
-- no file of the checkout names it, apart from YAML files;
-- the first command that names it runs nothing else before, and nothing is at that path when that command starts;
-- the job does not set \`GIT_CLONE_PATH\`.
+- The line is a single command. It starts a file below that path, or passes it as the first argument to \`ls\`, \`cat\`, \`sh\`, \`bash\`, \`source\` or \`.\`, as in \`sh ../build/ci/run.sh\`.
+- The checkout has that file, and nothing exists at the path.
 
-Other uses do not reach the project, such as \`cd ../build\`, \`mkdir ../build/out\`, \`ls ../build/*.c\`, or the path in a script of the repository. To restore them, begin the job with \`ln -s "$CI_PROJECT_DIR" ../build\`, or likewise for \`$CI_BUILDS_DIR/build\`.
-
-In the \`paths\` of artifacts and caches, a pattern below one of these paths, such as \`../build/out\`, selects files of the project unless the job has created that folder.
+For other uses, such as \`cd ../build\` or the path in a script of the repository, begin the job with \`ln -s "$CI_PROJECT_DIR" ../build\`, or likewise for \`$CI_BUILDS_DIR/build\`. In the \`paths\` of artifacts and caches, use paths within the project.
 
 ## Variables that a runner reads
 

@@ -1,6 +1,5 @@
 // These shell functions handle the files of a job. Many images have neither find nor tar, so the functions need only a
 // POSIX shell with cp, mv, rm, rmdir and mkdir. That shell has no local variables, so recursion passes arguments.
-import { OTHER_PROJECT_PATHS } from './earlier-paths.ts';
 
 /** A number of paths that fits into the arguments of a program on every system. */
 const FILES_PER_COPY = 100;
@@ -39,7 +38,6 @@ _move() {
 /**
  * `_braces COMMAND PATTERN` runs the command for each alternative of the pattern. `_relative PATTERN` sets `_path` to
  * the pattern within the project, with a slash after each name, and fails if it is empty or leads out of the project.
- * A pattern below an earlier path of the project needs no link, as long as nothing else is at that path.
  */
 const PATTERNS = `_braces() {
   _head=\${2%%\\}*}
@@ -60,13 +58,7 @@ _relative() {
     _name=\${_rest%%/*} _rest=\${_rest#*/}
     case $_name in '' | .) ;; ..) _path=\${_path%/*/}/ ;; *) _path=$_path$_name/ ;; esac
   done
-  for _base in "$_seen" ${OTHER_PROJECT_PATHS}; do
-    case $_path in "$_base"/*) ;; *) continue ;; esac
-    if _exists "$_base"; then [ "$_base" -ef "$_project" ]; else [ "$_path" != "$_base/" ]; fi || continue
-    _path=\${_path#"$_base"/}
-    return 0
-  done
-  return 1
+  case $_path in "$_seen"/*) _path=\${_path#"$_seen"/} ;; *) return 1 ;; esac
 }`;
 
 /**

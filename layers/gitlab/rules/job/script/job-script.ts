@@ -7,7 +7,7 @@ import type { Variables } from '../variables.ts';
 import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
 import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
-import { linkEarlierPaths, linksInBuildsFolder } from './earlier-paths.ts';
+import { linkEarlierPaths } from './earlier-paths.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
 import { archiveAll, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
 import { completeSources, getSources } from './get-sources.ts';
@@ -47,7 +47,6 @@ export CI_RUNNER_EXECUTABLE_ARCH="$_system$_arch"`;
  * called in a condition, where the shell would ignore their failures.
  */
 export function jobScript(job: CiJob, contents: ScriptContents): string {
-  const links = linksInBuildsFolder(job, contents);
   const { variables, settings, caches, containers } = contents;
   return wholeScript([
     'exec 2>&1',
@@ -69,8 +68,8 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     shellFunction('_steps', [
       ...completeSources(job, settings),
       '_continues || return',
-      ...runSteps(job, settings, links),
-      ...runAfterScript(job, settings, links),
+      ...runSteps(job, settings),
+      ...runAfterScript(job, settings),
     ]),
     shellFunction('_archive', archiveAll(job, contents)),
     containers.hasHelper ? stagesWithHelper(job, contents) : ALL_STAGES,

@@ -2,7 +2,7 @@
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { CiJobSettings } from '../settings.ts';
-import type { LinksBeforeCommands } from './earlier-paths.ts';
+import { linkForCommand } from './earlier-paths.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
 /** The number of seconds that a step may take to end after TERM. */
@@ -53,8 +53,14 @@ _stop_timer() {
   return 1
 }`;
 
-export function runSteps({ steps }: CiJob, settings: CiJobSettings, links: LinksBeforeCommands): readonly string[] {
-  const commands = steps.map((step) => `if _continues; then\n${runStep(step, settings, links)}\n_fail "$_code"\nfi`);
+export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
+  const withLink = (command: string): readonly string[] => [
+    ...linkForCommand(command),
+    ...shownCommands([command], settings),
+  ];
+  const commands = steps.map(
+    (step) => `if _continues; then\n${runStep(step.flatMap(withLink), settings)}\n_fail "$_code"\nfi`,
+  );
   const { scriptTimeoutMs: timeoutMs } = settings;
   const timed =
     timeoutMs === null
@@ -80,11 +86,7 @@ fi`,
  * Returns the commands that run `after_script`. They skip it at the timeout of the job, for which the cluster also
  * sends TERM, because gitlab-runner runs nothing after a timeout.
  */
-export function runAfterScript(
-  { afterScript, timeoutMs }: CiJob,
-  settings: CiJobSettings,
-  links: LinksBeforeCommands,
-): readonly string[] {
+export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJobSettings): readonly string[] {
   if (afterScript.length === 0) return [];
   const lastSecond = Math.floor(timeoutMs / 1000) - 1;
   const onFailure = settings.ignoresAfterScriptErrors
@@ -97,15 +99,14 @@ export function runAfterScript(
   return
 fi`,
     startTimer(settings.afterScriptTimeoutMs),
-    runStep(afterScript, settings, links),
+    runStep(shownCommands(afterScript, settings), settings),
     `_stop_timer || { echo 'after_script ran longer than RUNNER_AFTER_SCRIPT_TIMEOUT'; _code=${SCRIPT_TIMED_OUT}; }`,
     `[ "$_code" = 0 ] || ${onFailure}`,
   ];
 }
 
-function runStep(commands: readonly string[], settings: CiJobSettings, links: LinksBeforeCommands): string {
-  const shown = commands.flatMap((command) => [...(links.get(command) ?? []), ...shownCommands([command], settings)]);
-  const lines = [...(settings.traces ? ['set -x'] : []), ...shown];
+function runStep(commands: readonly string[], { traces }: CiJobSettings): string {
+  const lines = [...(traces ? ['set -x'] : []), ...commands];
   return `_run "$CI_PROJECT_DIR" ${quoteWithRegistry(lines.join('\n'))}`;
 }
 

@@ -7,46 +7,33 @@ import { translateJob } from '../../../../../../layers/gitlab/rules/translate-jo
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 import { JOB } from '../../ci-job.ts';
 
-/** Runs a job whose uploaded project has the file `file`. The variable `WORK` has the path of its work folder. */
-async function run(commands: readonly string[], some: Partial<CiJob> = {}, script = '') {
-  const { path } = await projectFolder({
-    'build/file': 'source',
-    'build/ci/script': script,
-    'build/.gitlab-ci.yml': 'other: { script: mkdir ../build }',
-  });
+/** Runs a job whose uploaded project has the file `file`. Its work folder is its home, as for any plain process. */
+async function start(commands: readonly string[], some: Partial<CiJob> = {}, script = '') {
+  const { path } = await projectFolder({ 'build/file': 'source', 'build/ci/script': script });
   const { spec } = translateJob({ ...JOB, sources: { kind: 'uploaded' }, steps: [commands], ...some }, {}, 4);
-  const env = { PATH: process.env['PATH'], WORK: path };
-  const { status, stdout } = spawnSync('sh', ['-s'], { cwd: path, env, input: spec.stdin, encoding: 'utf8' });
-  expect(status, stdout).toBe(0);
-  return { kept: () => readdirSync(join(path, 'artifacts')).toSorted() };
+  const env = { PATH: process.env['PATH'], HOME: path };
+  return { path, ...spawnSync('sh', ['-s'], { cwd: path, env, input: spec.stdin, encoding: 'utf8' }) };
 }
 
-function keeping(paths: readonly string[], exclude: readonly string[] = []): Partial<CiJob> {
-  return { artifacts: new Map([['artifacts', { paths, exclude, untracked: false, when: 'always' }]]) };
+async function run(...args: Parameters<typeof start>): Promise<string> {
+  const { path, status, stdout } = await start(...args);
+  expect(status, stdout).toBe(0);
+  return path;
 }
 
 describe('the paths of version 0.4', () => {
   it.each(['app', 'group/app', 'group/inner/app', 'group/build'])('lead to the project %s', async (projectPath) => {
-    await run(['ls "$WORK/build/file" "$CI_BUILDS_DIR/build/file" ../build/file'], { projectPath });
+    await run(['ls "$CI_BUILDS_DIR/build/file"', 'ls ../build/file'], { projectPath });
   });
 
   it.each([
-    'ls "../build/ci/script"; (ls ../build/file)',
-    'ls "$(dirname "$PWD")/build/file"',
-    'ls "${CI_PROJECT_DIR%/*}/build/file"',
+    'cat "../build/file" file',
+    'sh ${CI_BUILDS_DIR}/build/ci/script argument',
+    '. $CI_PROJECT_DIR/../build/ci/script',
   ])('work in %s', async (command) => void (await run([command])));
 
-  it('work in a variable', async () => {
-    await run(['ls "$A" "$B"'], {
-      variables: [
-        { key: 'A', value: '../build/file' },
-        { key: 'B', value: '$CI_BUILDS_DIR/build/file' },
-      ],
-    });
-  });
-
-  it('do not depend on the message of the commit', async () => {
-    await run(['ls ../build/file'], { variables: [{ key: 'CI_COMMIT_MESSAGE', value: 'Use ../build' }] });
+  it('work in any way after the first read', async () => {
+    await run(['ls ../build/file', 'mkdir ../build/out', 'test -d out']);
   });
 
   it('can be restored by the job', async () => {
@@ -55,13 +42,7 @@ describe('the paths of version 0.4', () => {
 
   it('lead to the files of variables', async () => {
     const variables = [{ key: 'KEY', value: 'text', file: true }] as const;
-    await run(['grep text "$WORK/build.files/KEY"'], { variables });
-  });
-
-  it('select and exclude artifacts', async () => {
-    const paths = ['$WORK/build/a*', '$CI_BUILDS_DIR/build/b', '../build/c'];
-    const { kept } = await run(['touch a a.key b c'], keeping(paths, ['$WORK/build/a.key']));
-    expect(kept()).toEqual(['a', 'b', 'c']);
+    await run(['grep text "$HOME/build.files/KEY"'], { variables });
   });
 
   it('do not change the real path, or the folder above the project of a job that does not name them', async () => {
@@ -73,51 +54,34 @@ describe('the paths of version 0.4', () => {
   });
 
   it('leave the folder of a group that is named build as it is', async () => {
-    await run(['ls "$CI_BUILDS_DIR/build/app/file" ../build/file', 'test ! -e build'], { projectPath: 'build/app' });
+    await run(['ls "$CI_BUILDS_DIR/build/app/file"', 'ls ../build/file', 'test ! -e build'], {
+      projectPath: 'build/app',
+    });
   });
 
-  it('select neither a folder of the job nor the whole project as artifacts', async () => {
-    const paths = ['../build/file', '$CI_BUILDS_DIR/build/', 'kept'];
-    const { kept } = await run(['mkdir ../build', 'touch ../build/file kept'], keeping(paths));
-    expect(kept()).toEqual(['kept']);
+  it('do not lead to the project from another folder', async () => {
+    expect((await start(['cd ci', 'ls ../build/file'])).status).not.toBe(0);
   });
 });
 
-describe.each(['../build', '$CI_BUILDS_DIR/build'])('a job that builds in %s keeps its project', (folder) => {
-  const build = (path: string): string => `mkdir -p ${path}; rm -rf ${path}/*; echo built >${path}/file`;
+describe.each(['../build', '$CI_BUILDS_DIR/build', '$HOME/build'])('a job that builds in %s', (folder) => {
+  const build = `mkdir -p ${folder}; rm -rf ${folder}/*; echo built >${folder}/file`;
   const isIntact = 'test "$(cat file)" = source';
-  /** A script whose text does not show the folder. */
-  const hidden = `name=build; ${build(folder.replace(/build$/, '$name'))}`;
 
-  it('if a variable of the shell has the path', async () => {
-    await run([`B=${folder}`, build('$B'), `ls ${folder}/file`, isIntact]);
+  it.each([
+    ['a script makes the folder', ['sh ci/script', `cat ${folder}/file`]],
+    ['the same line makes the folder', [`sh ci/script && cat ${folder}/file`]],
+    ['a program makes the file that it is given', [`sh ci/script ${folder}/file`]],
+    ['it looks for the file first', [`ls ${folder}/file || sh ci/script`]],
+    ['it ignores failures', ['set +e', `ls ${folder}/file`, 'sh ci/script']],
+    ['it writes the file first', [`install -D ci/script ${folder}/file`]],
+  ])('keeps its project if %s', async (_, commands) => {
+    await run([...commands, isIntact], {}, build);
   });
 
-  it('if a variable of the job has the path', async () => {
-    const variables = [{ key: 'OUT', value: folder }];
-    await run(['sh ci/script', `ls ${folder}/file`, isIntact], { variables }, build('$OUT'));
+  it('does not store its sources as artifacts if that folder is missing', async () => {
+    const kept = { paths: [`${folder}/*`, 'out'], exclude: [], untracked: false, when: 'always' } as const;
+    const path = await run(['touch out'], { artifacts: new Map([['artifacts', kept]]) });
+    expect(readdirSync(join(path, 'artifacts'))).toEqual(['out']);
   });
-
-  it('if only a script has the path', async () => {
-    await run(['sh ci/script', isIntact], {}, build(folder));
-  });
-
-  it('if a script builds a file with the name of a source file', async () => {
-    await run(['sh ci/script', `grep built ${folder}/file`, isIntact], {}, build(folder));
-  });
-
-  it('if an earlier command has made the folder under any spelling', async () => {
-    await run(['sh ci/script', `grep built ${folder}/file`, isIntact], {}, hidden);
-  });
-
-  it('if the same command makes the folder first', async () => {
-    await run([`sh ci/script && grep built ${folder}/file`, isIntact], {}, hidden);
-  });
-
-  it.each(['', '/', '/ci', '/missing', '/file*', '/file"$X"', '/../app/file'])(
-    'if it names "%s" there',
-    async (rest) => {
-      await run([`: ${folder}/file ${folder}${rest}`, 'sh ci/script', isIntact], {}, hidden);
-    },
-  );
 });
