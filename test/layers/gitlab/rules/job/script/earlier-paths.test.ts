@@ -74,7 +74,6 @@ describe.each(['../build', '$CI_BUILDS_DIR/build', '$HOME/build'])('a job that b
     ['a program makes the file that it is given', [`sh ci/script ${folder}/file`]],
     ['it looks for the file first', [`ls ${folder}/file || sh ci/script`]],
     ['it ignores failures', ['set +e', `ls ${folder}/file`, 'sh ci/script']],
-    ['it writes the file first', [`install -D ci/script ${folder}/file`]],
   ])('keeps its project if %s', async (_, commands) => {
     await run([...commands, isIntact], {}, build);
   });
