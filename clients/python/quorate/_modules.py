@@ -11,7 +11,6 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
-from types import CodeType, FunctionType
 from typing import NamedTuple
 
 MODULE_BYTES = 16 * 1024 * 1024
@@ -24,6 +23,8 @@ IMPORT_LINE = re.compile(rb"^[^#\n]*import[^#\n]*", re.MULTILINE)
 FROM_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*from[ \t]+([\w.]+)[ \t]+import\b", re.MULTILINE)
 IMPORT_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*import[ \t]+([\w., \t]+)", re.MULTILINE)
 IMPORT_CALL = re.compile(r"""(?:import_module|__import__)\([ \t]*["']([\w.]+)""")
+# This extension applies edits to imported modules without giving them new specs.
+AUTORELOAD = "IPython.extensions.autoreload"
 BYTECODE_HEADER = struct.Struct("<4xIII")
 
 log = logging.getLogger("quorate")
@@ -33,15 +34,12 @@ class TooLargeError(Exception):
     pass
 
 
-class Version(NamedTuple):
-    """The state of a module and its file at the time at which the file was read."""
+class Stamp(NamedTuple):
+    """Changes with each edit of a file."""
 
-    stamp: object
-    """What `stat` has shown of the file."""
-    spec: object
-    """The spec of the imported module, which a reload replaces, or None if the module was not imported."""
-    code: list[CodeType]
-    """The code of the functions and methods of the imported module."""
+    size: int
+    modified_ns: int
+    changed_ns: int
 
 
 class Source(NamedTuple):
@@ -49,15 +47,27 @@ class Source(NamedTuple):
 
     path: Path
     module: str
-    version: Version
+    stamp: Stamp | None
+    spec: object
+    """The spec that the module had, which a reload replaces, or None if the module was not imported."""
     content: bytes
     imports: set[str]
+
+    @property
+    def has_new_spec(self) -> bool:
+        return _spec_of(self.module) is not self.spec
+
+    @property
+    def was_edited(self) -> bool:
+        return _stamp_of(self.path) != self.stamp
 
 
 class LocalModules:
     """The modules beside the main script that the program has imported, or that it has a statement to import.
 
-    Such a statement counts in the script and in each of these modules. An instance is not thread-safe.
+    Such a statement counts in the script and in each of these modules. An edit alone changes nothing, so that a series
+    of calls does not mix two versions: a file is read again only when the program has loaded code. An instance is not
+    thread-safe.
     """
 
     def __init__(self) -> None:
@@ -76,13 +86,41 @@ class LocalModules:
     def sources(self) -> Mapping[str, bytes]:
         """Returns the sources by their relative paths. The result is the same object if nothing has changed."""
         imported = list(sys.modules.copy())
-        if self._folder is not None and (imported != self._imported or not all(map(_is_current, self._files.values()))):
+        outdated = self._outdated()
+        if self._folder is not None and (outdated or imported != self._imported):
+            for source in outdated:
+                del self._files[source.path]
             self._files = {source.path: source for source in self._search(self._folder, imported)}
             self._sources = {
                 path.relative_to(self._folder).as_posix(): one.content for path, one in self._files.items()
             }
             self._imported = imported
         return self._sources
+
+    def _outdated(self) -> list[Source]:
+        """Returns the sources that have to be read again."""
+        has_reloaded = any(source.spec is not None and source.has_new_spec for source in self._files.values())
+        for source in self._files.values():
+            version = _loaded_version(source.module) if source.has_new_spec else None
+            if version is not None and version == _version_of(source.stamp):
+                # The program has loaded the very version that was read, although the file may have changed since.
+                self._files[source.path] = source._replace(spec=_spec_of(source.module))
+        loaded = [source for source in self._files.values() if source.has_new_spec]
+        others = (source for source in self._files.values() if not source.has_new_spec)
+        if AUTORELOAD in sys.modules:
+            return [*loaded, *(source for source in others if source.was_edited)]
+        # The program cannot reload a module that only its calls import, so any reload counts for that module too.
+        edited = [source for source in others if source.spec is None and source.was_edited]
+        if has_reloaded:
+            return [*loaded, *edited]
+        for source in edited:
+            self._warn(f"{source.path} has changed, but calls run its earlier code until you create a new executor")
+        return loaded
+
+    def _warn(self, message: str) -> None:
+        if message not in self._reported:
+            self._reported.add(message)
+            log.warning("%s", message)
 
     def _search(self, folder: Path, imported: list[str]) -> Iterator[Source]:
         try:
@@ -101,9 +139,8 @@ class LocalModules:
                     yield source
 
     def _read_module(self, folder: Path, name: str, room: int) -> list[Source]:
-        # A file that the program has imported is kept, even if it has been edited or removed since.
-        kept = {path: one for path, one in self._files.items() if one.module.partition(".")[0] == name}
-        sources = {path: one for path, one in kept.items() if _is_current(one)}
+        # A file that was read is kept, even if it has been edited or removed since.
+        sources = {path: one for path, one in self._files.items() if one.module.partition(".")[0] == name}
         room -= sum(len(source.content) for source in sources.values())
         try:
             for path in _files_of(folder, name):
@@ -111,77 +148,51 @@ class LocalModules:
                     room -= path.stat().st_size
                     if room < 0:
                         raise TooLargeError(f"the modules have more than {MODULE_BYTES} bytes")
-                    sources[path] = _read_source(folder, path)
+                    sources[path] = self._read_source(folder, path)
         except (OSError, TooLargeError) as error:
-            if name not in self._reported:
-                self._reported.add(name)
-                log.warning("the module %s is not sent with the calls: %s", name, error)
+            self._warn(f"the module {name} is not sent with the calls: {error}")
             return []
         return list(sources.values())
 
-
-def _read_source(folder: Path, path: Path) -> Source:
-    name = ".".join(path.relative_to(folder).with_suffix("").parts).removesuffix(".__init__")
-    module = sys.modules.get(name)
-    # The version comes first, so that a change during the read is noticed later.
-    version = Version(_stamp_of(path), getattr(module, "__spec__", None), _code_of(module))
-    content = path.read_bytes()
-    if _was_edited_after_import(module, path):
-        log.warning("%s has changed since it was imported, so calls run other code than this program; reload it", path)
-    return Source(path, name, version, content, _imported_by(content))
-
-
-def _is_current(source: Source) -> bool:
-    """Returns whether the program would run the code that was read. An imported module outlasts edits of its file."""
-    module = sys.modules.get(source.module)
-    if getattr(module, "__spec__", None) is not source.version.spec:
-        return False
-    if _stamp_of(source.path) == source.version.stamp:
-        return True
-    # IPython's autoreload applies an edit by replacing the code of functions, without a reload.
-    return source.version.spec is not None and _code_of(module) == source.version.code
+    def _read_source(self, folder: Path, path: Path) -> Source:
+        module = ".".join(path.relative_to(folder).with_suffix("").parts).removesuffix(".__init__")
+        # The stamp comes first, so that a change during the read is noticed later.
+        stamp = _stamp_of(path)
+        content = path.read_bytes()
+        if _loaded_version(module) not in (None, _version_of(stamp)) and AUTORELOAD not in sys.modules:
+            self._warn(
+                f"{path} has changed since it was imported, so calls run other code than this program; reload it"
+            )
+        return Source(path, module, stamp, _spec_of(module), content, _imported_by(content))
 
 
-def _stamp_of(path: Path) -> object:
+def _spec_of(module: str) -> object:
+    return getattr(sys.modules.get(module), "__spec__", None)
+
+
+def _stamp_of(path: Path) -> Stamp | None:
     try:
         status = os.stat(path)
     except OSError:
         return None
-    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+    return Stamp(status.st_size, status.st_mtime_ns, status.st_ctime_ns)
 
 
-def _code_of(module: object) -> list[CodeType]:
-    """Returns the code that the functions and classes of a module have now. It runs none of the module's own code."""
-    code = []
-    seen = set()
-    unseen = list(getattr(module, "__dict__", {}).values())
-    while unseen:
-        value = unseen.pop()
-        kind = type(value)
-        if id(value) in seen:
-            continue
-        seen.add(id(value))
-        if kind is FunctionType:
-            code.append(value.__code__)
-            unseen.append(getattr(value, "__wrapped__", None))
-        elif kind in (staticmethod, classmethod):
-            unseen.append(value.__func__)
-        elif kind is property:
-            unseen.extend([value.fget, value.fset])
-        elif issubclass(kind, type) and vars(value).get("__module__") == getattr(module, "__name__", None):
-            unseen.extend(vars(value).values())
-    return code
+def _version_of(stamp: Stamp | None) -> tuple[int, int] | None:
+    """Returns the time in seconds and the size, by which Python identifies a version of a source."""
+    return None if stamp is None else (stamp.modified_ns // 1_000_000_000, stamp.size)
 
 
-def _was_edited_after_import(module: object, path: Path) -> bool:
-    """Compares a file with the time and size that the import has noted in the header of its bytecode (PEP 552)."""
+def _loaded_version(module: str) -> tuple[int, int] | None:
+    """Returns the version that the import has noted in the header of the bytecode (PEP 552), or None if it has not."""
+    if sys.dont_write_bytecode:
+        return None
     try:
-        with open(getattr(getattr(module, "__spec__", None), "cached", None) or "", "rb") as bytecode:
+        with open(getattr(_spec_of(module), "cached", None) or "", "rb") as bytecode:
             flags, seconds, size = BYTECODE_HEADER.unpack(bytecode.read(BYTECODE_HEADER.size))
-        status = path.stat()
     except (OSError, struct.error):
-        return False
-    return not flags and not sys.dont_write_bytecode and (seconds, size) != (int(status.st_mtime), status.st_size)
+        return None
+    return None if flags else (seconds, size)
 
 
 def _main_script() -> Path | None:

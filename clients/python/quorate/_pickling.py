@@ -130,35 +130,29 @@ class SentClasses:
     """The job's copies of `PickledCall.classes`, and the pickler of a result that may refer to them.
 
     A class that returns with its code overwrites the attributes of the program's own class, whose methods then use
-    stale global variables. So a result refers to a class by its position, unless the call has changed the data of that
-    class, on which the returned objects may depend.
+    stale global variables. So a result refers to the classes by their positions, unless the call has changed one of
+    them. The returned objects may depend on that change, even if they belong to another class.
     """
 
     def __init__(self, classes: Sequence[type] = ()) -> None:
         self._classes = classes
         self._positions = {id(one): position for position, one in enumerate(classes)}
-        self._initial_data = [self._data_of(one) for one in classes]
+        self._initial = [self._state_of(one) for one in classes]
 
     def pickle_result(self, value: object) -> bytes:
-        unchanged = {
-            id(one): position
-            for position, one in enumerate(self._classes)
-            if self._data_of(one) in (self._initial_data[position], None)
-        }
         # `persistent_id` is called for every object, which takes longer than pickling a number.
-        return _dumps_with_references(value, unchanged) if unchanged else dumps(value)
+        if not self._classes or [self._state_of(one) for one in self._classes] != self._initial:
+            return dumps(value)
+        return _dumps_with_references(value, self._positions)
 
-    def _data_of(self, owner: type) -> bytes | None:
-        """Returns the pickled attributes that are not methods or Python's own, or None if they cannot be pickled."""
-        attributes = {
-            name: value
-            for name, value in vars(owner).items()
-            if not name.startswith(("__", "_abc_")) and not hasattr(type(value), "__get__")
-        }
+    def _state_of(self, owner: type) -> object:
+        """Returns a value that changes with the methods and the data of a class."""
+        methods = {name: value for name, value in vars(owner).items() if hasattr(type(value), "__get__")}
+        names = (name for name in vars(owner) if name not in methods and not name.startswith(("__", "_abc_")))
         try:
-            return _dumps_with_references(attributes, self._positions)
+            return methods, _dumps_with_references({name: vars(owner)[name] for name in names}, self._positions)
         except Exception:
-            return None
+            return methods, None
 
 
 class _ReferringPickler(Pickler):

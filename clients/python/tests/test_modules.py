@@ -86,32 +86,35 @@ importlib.reload(first)
 step("reload")
 importlib.reload(first)
 step("reload without edit")
-write("first.py", "def later():\\n    import lazy; return 1")
-step("second edit")
-first.later.__code__ = compile(pathlib.Path("first.py").read_text(), "first.py", "exec").co_consts[0]
-step("autoreload")
 write("lazy.py", "# edited")
-step("edit before import")
+step("edit of what only calls import")
+importlib.reload(first)
+step("reload of another module")
 write("second.py", "")
 import second
 step("late import")
 os.remove("second.py")
 import fractions
 step("removal")
+sys.modules["IPython.extensions.autoreload"] = sys
+write("first.py", "# edited again")
+step("autoreload")
 """
 
 
-def test_follows_the_code_that_the_program_would_run(tmp_path: Path) -> None:
-    assert subprocess.check_output([sys.executable, "-Bc", CHANGES], cwd=tmp_path, text=True).splitlines() == [
+@pytest.mark.parametrize("writes_bytecode", [True, False])
+def test_follows_the_code_that_the_program_would_run(tmp_path: Path, writes_bytecode: bool) -> None:
+    code = CHANGES.replace("def write(", f"sys.dont_write_bytecode = {not writes_bytecode}\ndef write(")
+    assert subprocess.check_output([sys.executable, "-Bc", code], cwd=tmp_path, text=True).splitlines() == [
         "other import same",
         "edit same",
         "reload new",
         "reload without edit same",
-        "second edit same",
-        "autoreload new",
-        "edit before import new",
+        "edit of what only calls import same",
+        "reload of another module new",
         "late import new",
         "removal same",
+        "autoreload new",
     ]
 
 

@@ -185,9 +185,12 @@ def test_a_class_returns_with_its_code_only_if_the_call_has_changed_its_data() -
     class Model:
         weight = 0
 
+    class Derived(Model):
+        pass
+
     def fit(weight: int) -> Model:
         Model.weight = weight
-        return Model()
+        return Derived()
 
     call = pickle_call(fit, [0], {})
     assert b"weight" not in run_call(call.data)[1]
