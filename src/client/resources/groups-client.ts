@@ -116,7 +116,7 @@ export class GroupsClient {
     options: MapOptions = {},
   ): AsyncGenerator<MappedJob<Item>, void> {
     const own = pickOptions(options, MAP_OPTIONS);
-    this.#calls.ignoreOptions(options, own);
+    refuseUnknownOptions(options, own);
     const dependencies = { ...this.#others, groups: this, retryForMs: this.#calls.reconnectMs };
     const work = (stop: AbortSignal) => {
       const signal = options.signal === undefined ? stop : AbortSignal.any([options.signal, stop]);

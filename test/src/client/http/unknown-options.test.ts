@@ -71,18 +71,19 @@ describe('an option that a method does not know', () => {
     expect((await observe(use, options)).warnings).toEqual([]);
   });
 
-  it('is not sent as a field of the group of a map', async () => {
+  it('is refused by a map, as in every version, unless it is common', async () => {
     const bodies: unknown[] = [];
     const fetch: typeof globalThis.fetch = async (url, init) => {
       bodies.push(await new Request(url, init).json());
       return Response.json({ code: 'forbidden', status: 403, detail: 'no' }, { status: 403 });
     };
-    const options = { name: 'tests', lease: null, timeoutMs: 5, consistency: 'stale', verbose: true };
-    const onWarning = vi.fn();
-    const results = new QuorateClient({ urls, fetch, onWarning }).groups.map([], () => SPEC, options);
+    const options = { name: 'tests', lease: null, timeoutMs: 5, consistency: 'stale' };
+    const { groups } = new QuorateClient({ urls, fetch });
+    const results = groups.map([], () => SPEC, options);
     await expect(results.next()).rejects.toMatchObject({ status: 403 });
     expect(bodies).toEqual([{ name: 'tests' }]);
-    expect(onWarning.mock.calls).toEqual([['Quorate ignores the unknown option verbose']]);
+    const misspelled = { ...options, maxRuning: 1 };
+    expect(() => groups.map([], () => SPEC, misspelled)).toThrow('there is no option maxRuning');
   });
 });
 
