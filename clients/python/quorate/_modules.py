@@ -82,6 +82,7 @@ class LocalModules:
         self._files: dict[Path, Source] = {}
         self._sources: Mapping[str, bytes] = {}
         self._reported: set[str] = set()
+        self._previous_cell: object = None
 
     def sources(self) -> Mapping[str, bytes]:
         """Returns the sources by their relative paths. The result is the same object if nothing has changed."""
@@ -99,23 +100,29 @@ class LocalModules:
 
     def _outdated(self) -> list[Source]:
         """Returns the sources that have to be read again."""
-        has_reloaded = any(source.spec is not None and source.has_new_spec for source in self._files.values())
         for source in self._files.values():
-            version = _loaded_version(source.module) if source.has_new_spec else None
+            version = _loaded_version(source.module) if source.spec is None else None
             if version is not None and version == _version_of(source.stamp):
-                # The program has loaded the very version that was read, although the file may have changed since.
+                # The program has imported the very version that was read, although the file may have changed since.
                 self._files[source.path] = source._replace(spec=_spec_of(source.module))
         loaded = [source for source in self._files.values() if source.has_new_spec]
         others = (source for source in self._files.values() if not source.has_new_spec)
-        if AUTORELOAD in sys.modules:
+        if self._has_autoreloaded():
             return [*loaded, *(source for source in others if source.was_edited)]
         # The program cannot reload a module that only its calls import, so any reload counts for that module too.
         edited = [source for source in others if source.spec is None and source.was_edited]
-        if has_reloaded:
+        if any(source.spec is not None for source in loaded):
             return [*loaded, *edited]
         for source in edited:
             self._warn(f"{source.path} has changed, but calls run its earlier code until you create a new executor")
         return loaded
+
+    def _has_autoreloaded(self) -> bool:
+        """Returns whether IPython may have applied edits since the last check, as it does before each cell."""
+        shell = sys.modules["IPython"].get_ipython() if AUTORELOAD in sys.modules else None
+        previous_cell = self._previous_cell
+        self._previous_cell = getattr(shell, "last_execution_result", None)
+        return self._previous_cell is not previous_cell
 
     def _warn(self, message: str) -> None:
         if message not in self._reported:

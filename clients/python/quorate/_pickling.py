@@ -131,7 +131,7 @@ class SentClasses:
 
     A class that returns with its code overwrites the attributes of the program's own class, whose methods then use
     stale global variables. So a result refers to the classes by their positions, unless the call has changed one of
-    them. The returned objects may depend on that change, even if they belong to another class.
+    them or a variable that it uses. The returned objects may depend on that change, even if they belong to another class.
     """
 
     def __init__(self, classes: Sequence[type] = ()) -> None:
@@ -143,16 +143,19 @@ class SentClasses:
         # `persistent_id` is called for every object, which takes longer than pickling a number.
         if not self._classes or [self._state_of(one) for one in self._classes] != self._initial:
             return dumps(value)
-        return _dumps_with_references(value, self._positions)
+        return _ReferringPickler.dumps(value, self._positions)
 
-    def _state_of(self, owner: type) -> object:
-        """Returns a value that changes with the methods and the data of a class."""
-        methods = {name: value for name, value in vars(owner).items() if hasattr(type(value), "__get__")}
-        names = (name for name in vars(owner) if name not in methods and not name.startswith(("__", "_abc_")))
+    def _state_of(self, owner: type) -> bytes | None:
+        """Returns the pickled data and methods of a class, with the global variables that the methods use."""
+        attributes = {
+            name: value
+            for name, value in vars(owner).items()
+            if isinstance(value, FunctionType) or not name.startswith(("__", "_abc_"))
+        }
         try:
-            return methods, _dumps_with_references({name: vars(owner)[name] for name in names}, self._positions)
+            return _StatePickler.dumps(attributes, self._positions)
         except Exception:
-            return methods, None
+            return None
 
 
 class _ReferringPickler(Pickler):
@@ -163,12 +166,19 @@ class _ReferringPickler(Pickler):
     def persistent_id(self, value: object) -> int | None:
         return self._positions.get(id(value))
 
+    @classmethod
+    def dumps(cls, value: object, positions: Mapping[int, int]) -> bytes:
+        """`positions` has the position that stands for a class, by the id of that class."""
+        data = io.BytesIO()
+        cls(data, positions).dump(value)
+        return data.getvalue()
 
-def _dumps_with_references(value: object, positions: Mapping[int, int]) -> bytes:
-    """`positions` has the position that stands for a class, by the id of that class."""
-    data = io.BytesIO()
-    _ReferringPickler(data, positions).dump(value)
-    return data.getvalue()
+
+class _StatePickler(_ReferringPickler):
+    """Writes pickles that are only compared. Code counts by its id, because `marshal` varies with reference counts."""
+
+    def persistent_id(self, value: object) -> int | None:
+        return id(value) if isinstance(value, CodeType) else super().persistent_id(value)
 
 
 class LoadedCall(NamedTuple):

@@ -60,7 +60,7 @@ def test_sends_only_the_sources_that_a_program_imports(
 
 
 CHANGES = f"""
-import importlib, os, pathlib, sys
+import importlib, os, pathlib, sys, types
 sys.path.append({str(Path(quorate.__file__).parents[1])!r})
 from quorate._runtime import Runtimes
 
@@ -96,8 +96,11 @@ step("late import")
 os.remove("second.py")
 import fractions
 step("removal")
-sys.modules["IPython.extensions.autoreload"] = sys
+shell = types.SimpleNamespace(last_execution_result=None)
+sys.modules["IPython"] = sys.modules["IPython.extensions.autoreload"] = types.SimpleNamespace(get_ipython=lambda: shell)
 write("first.py", "# edited again")
+step("edit during a cell")
+shell.last_execution_result = object()
 step("autoreload")
 """
 
@@ -114,6 +117,7 @@ def test_follows_the_code_that_the_program_would_run(tmp_path: Path, writes_byte
         "reload of another module new",
         "late import new",
         "removal same",
+        "edit during a cell same",
         "autoreload new",
     ]
 

@@ -199,6 +199,17 @@ def test_a_class_returns_with_its_code_only_if_the_call_has_changed_its_data() -
     assert unpickle_result(data, call.classes).weight == 42
 
 
+def test_a_returned_object_has_the_global_variables_that_its_call_has_set() -> None:
+    names: dict[str, Any] = {}
+    script = (
+        "rate = 1\nclass Item:\n  def price(self): return rate\ndef work():\n  global rate\n  rate = 2\n  return Item()"
+    )
+    exec(script, names)
+    names["Item"].__module__ = "__main__"
+    call = pickle_call(names["work"], (), {})
+    assert b"price" in run_call(call.data)[1]
+
+
 def test_sends_only_the_name_of_a_cached_function_in_a_module() -> None:
     assert pickle.loads(pickle_call(bare_runtime, (), {}).data)[0] is bare_runtime
 
