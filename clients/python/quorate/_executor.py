@@ -15,6 +15,7 @@ import weakref
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
+from enum import Enum
 from typing import Any, TypeVar
 
 from ._client import Client
@@ -42,6 +43,12 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_dispatchers.clear)
 
 
+class DefaultReuse(Enum):
+    """Stands for the argument `reuse` if the caller has left it out."""
+
+    FORK = "fork"
+
+
 class Executor(concurrent.futures.Executor):
     """Runs calls as the jobs of a group. If the group's lease expires, later calls run in a new group.
 
@@ -61,7 +68,7 @@ class Executor(concurrent.futures.Executor):
         python: str | None = None,
         lease: str | Default | None = Default.LEASE,
         client: Client | None = None,
-        reuse: bool | None = None,
+        reuse: bool | DefaultReuse = DefaultReuse.FORK,
     ) -> None:
         if max_workers is not None and max_workers <= 0:
             raise ValueError("max_workers must be greater than 0")
@@ -71,7 +78,7 @@ class Executor(concurrent.futures.Executor):
                 raise ValueError(f"the spec of an executor must not have the field {name}")
         client = client or Client()
         self._runtimes = Runtimes()
-        sharing: Sharing = "job" if reuse is None else "interpreter"
+        sharing: Sharing = "job" if reuse is DefaultReuse.FORK else "interpreter"
         packer = Packer(client, spec, python, self._runtimes.current(), sharing)
         request: GroupSpec = {"name": spec.get("name", "python")}
         if "project" in spec:
@@ -81,7 +88,7 @@ class Executor(concurrent.futures.Executor):
         self._pid = os.getpid()
         self._count_workers: Callable[[], int] = lambda: max_workers or packer.capacity(client) or ASSUMED_CAPACITY
         # Without a lease, the calls are meant to outlive this program, so none may wait here.
-        may_reuse = (reuse is None or reuse) and lease is not None and allows_reuse(spec, sharing)
+        may_reuse = reuse and lease is not None and allows_reuse(spec, sharing)
         self.group: str
         """The id of the group that has the executor's latest jobs."""
         # The threads of the dispatcher must not keep the executor alive, because it shuts down when it is collected.

@@ -18,7 +18,7 @@ from importlib.machinery import ExtensionFileLoader
 from typing import NoReturn
 
 from ._leftovers import IdentityWatch, PrivateState, has_started_processes
-from ._pipes import Pipes
+from ._pipes import RESULT_BYTES, Pipes
 from ._task import Result, Task
 
 # Any signal may be sent to all processes of the job. The call handles it, and its parent must not die first.
@@ -52,6 +52,8 @@ class ForkedCalls:
         exit_code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
         if exit_code != 0 or not self._is_clean[0] or signal.sigpending():
             _exit_with(exit_code)
+        if os.path.getsize(self._task.result_path) > RESULT_BYTES:
+            _exit_with(0)
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         with open(self._task.result_path, "rb") as file:
             result = Result.decode(file.read())

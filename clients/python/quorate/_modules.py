@@ -148,7 +148,8 @@ class LocalModules:
     def _read_module(self, folder: Path, name: str, room: int) -> list[Source]:
         # A file that was read is kept, even if it has been edited or removed since.
         sources = {path: one for path, one in self._files.items() if one.module.partition(".")[0] == name}
-        room -= sum(len(source.content) for source in sources.values())
+        kept = list(sources.values())
+        room -= sum(len(source.content) for source in kept)
         try:
             for path in _files_of(folder, name):
                 if path not in sources:
@@ -157,8 +158,8 @@ class LocalModules:
                         raise TooLargeError(f"the modules have more than {MODULE_BYTES} bytes")
                     sources[path] = self._read_source(folder, path)
         except (OSError, TooLargeError) as error:
-            self._warn(f"the module {name} is not sent with the calls: {error}")
-            return []
+            self._warn(f"the module {name} is not sent with the calls{' in its new state' if kept else ''}: {error}")
+            return kept
         return list(sources.values())
 
     def _read_source(self, folder: Path, path: Path) -> Source:
@@ -174,7 +175,11 @@ class LocalModules:
 
 
 def _spec_of(module: str) -> object:
-    return getattr(sys.modules.get(module), "__spec__", None)
+    try:
+        # An ordinary lookup would run a module of `importlib.util.LazyLoader`.
+        return object.__getattribute__(sys.modules.get(module), "__spec__")
+    except AttributeError:
+        return None
 
 
 def _stamp_of(path: Path) -> Stamp | None:

@@ -165,9 +165,9 @@ class Packer:
         if self._inherits_runtime:
             yield ""
             return
-        if call.runtime.blob.size < INLINE_RUNTIME_BYTES:
-            yield call.runtime.inline
-        yield bare_runtime().inline
+        for runtime in (call.runtime, call.runtime.subset, bare_runtime()):
+            if runtime is not None and runtime.blob.size < INLINE_RUNTIME_BYTES:
+                yield runtime.inline
 
     def _spec_with_stdin(self, call: Call, runtime: str, data: bytes) -> JobSpec:
         options = json.dumps({"threads": self._threads, "sharing": "nothing" if call.warm is None else self._sharing})

@@ -9,6 +9,8 @@ import struct
 PIPE_FOLDER = "quorate-calls"
 LENGTH = struct.Struct(">Q")
 PIPE_BYTES = 64 * 1024
+# A larger result is stored instead, because its copies on the way would count against the job's memory.
+RESULT_BYTES = 4 * 1024 * 1024
 SILENT_SECONDS = 3.0
 
 

@@ -26,8 +26,10 @@ STRING_OR_COMMENT = re.compile(
 class Runtime:
     """One version of the archive. Equal sources give equal bytes, so it is uploaded once."""
 
-    def __init__(self, archive: bytes) -> None:
+    def __init__(self, archive: bytes, subset: Runtime | None = None) -> None:
         self._archive = archive
+        self.subset = subset
+        """The executor's first runtime if this one only adds modules to it. It may fit where this one does not."""
 
     @functools.cached_property
     def blob(self) -> Blob:
@@ -50,15 +52,23 @@ class Runtimes:
         # A signal handler may submit a call during a submission.
         self._lock = threading.RLock()
         self._sources: Mapping[str, bytes] = {}
+        self._first: tuple[Runtime, Mapping[str, bytes]] | None = None
 
     def current(self) -> Runtime:
         """Returns the same object for as long as the code stays the same."""
         with self._lock:
             sources = self._sources if self._modules is None else self._modules.sources()
             if sources is not self._sources and sources != self._sources:
-                self._current = _with_modules(sources)
+                self._current = Runtime(_with_modules(sources), self._subset_of(sources))
             self._sources = sources
+            self._first = self._first or (self._current, sources)
             return self._current
+
+    def _subset_of(self, sources: Mapping[str, bytes]) -> Runtime | None:
+        if self._first is None:
+            return None
+        runtime, first_sources = self._first
+        return runtime if first_sources.items() <= sources.items() else None
 
 
 @functools.cache
@@ -88,11 +98,11 @@ def _shortened(package: str, source: bytes) -> bytes:
     return STRING_OR_COMMENT.sub(shorten, source)
 
 
-def _with_modules(sources: Mapping[str, bytes]) -> Runtime:
+def _with_modules(sources: Mapping[str, bytes]) -> bytes:
     files = {f"{MODULE_FOLDER}/{path}": source for path, source in sources.items()}
     # Python finds a package without `__init__.py` only if its folder has an entry.
     folders = {f"{folder}/": b"" for path in files for folder in PurePosixPath(path).parents if folder.name}
-    return Runtime(_extended(_packages(), {**files, **folders}, zipfile.ZIP_DEFLATED))
+    return _extended(_packages(), {**files, **folders}, zipfile.ZIP_DEFLATED)
 
 
 def _extended(start: bytes, files: Mapping[str, bytes], compression: int) -> bytes:

@@ -7,7 +7,7 @@ import time
 
 from ._forked_calls import ForkedCalls
 from ._leftovers import UnknownStateError
-from ._pipes import Pipes
+from ._pipes import RESULT_BYTES, Pipes
 from ._task import Result, Sharing, Task
 
 # A warm job ends after this time, so that the scheduler can give its processors to another queue or project.
@@ -26,7 +26,8 @@ def run_calls(task: Task, call: bytes, sharing: Sharing) -> None:
     number = 0
     while call:
         result = calls.run(call, number)
-        if result.failure is not None or time.monotonic() >= ends or not calls.allows_another():
+        is_last = result.failure is not None or len(result.data) > RESULT_BYTES or time.monotonic() >= ends
+        if is_last or not calls.allows_another():
             task.finish(result)
         try:
             call = calls.pipes.exchange(b"".join(result.encode()))

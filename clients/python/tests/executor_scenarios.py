@@ -42,8 +42,8 @@ def create() -> Executor:
     if sys.argv[1] == "standard":
         return ProcessPoolExecutor(1, multiprocessing.get_context("fork"))
     quorate._reuse.FEW_CALLS = 0
-    reuse = {"default": None, "reuse": True, "jobs": False}[sys.argv[1]]
-    return quorate.Executor(1, spec={"resources": {"cpu": 0.1}}, reuse=reuse)
+    options: dict[str, Any] = {} if sys.argv[1] == "default" else {"reuse": sys.argv[1] == "reuse"}
+    return quorate.Executor(1, spec={"resources": {"cpu": 0.1}}, **options)
 
 
 def outcome(action: Callable[..., object], *args: object, **kwargs: object) -> str:
@@ -97,7 +97,7 @@ def values(executor: Executor) -> Iterable[object]:
     first, second = executor.submit(tuple, [shared, shared]).result()
     yield first is second
     yield executor.submit(list.append, shared, 2).result(), shared
-    yield len(executor.submit(bytes, 3_000_000).result())
+    yield len(executor.submit(bytes, 5_000_000).result())
 
 
 def classes(executor: Executor) -> Iterable[object]:

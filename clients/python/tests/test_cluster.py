@@ -282,11 +282,11 @@ def test_a_call_knows_its_share_of_the_processors(executor: Executor) -> None:
         assert [one.submit(os.getenv, "OMP_NUM_THREADS").result() for one in (executor, other)] == ["1", "3"]
 
 
-@pytest.fixture(params=[None, True], ids=["default", "reuse"])
+@pytest.fixture(params=[{}, {"reuse": True}], ids=["default", "reuse"])
 def serial(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> Iterator[Executor]:
     monkeypatch.setattr(_reuse, "FEW_CALLS", 0)
     monkeypatch.setattr(_reuse, "PAUSE_SECONDS", 0)
-    with Executor(1, spec=SMALL, reuse=request.param) as executor:
+    with Executor(1, spec=SMALL, **request.param) as executor:
         yield executor
 
 

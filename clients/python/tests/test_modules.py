@@ -122,6 +122,27 @@ def test_follows_the_code_that_the_program_would_run(tmp_path: Path, writes_byte
     ]
 
 
+def test_neither_runs_a_lazy_module_nor_drops_a_package_that_has_grown(tmp_path: Path) -> None:
+    (tmp_path / "package").mkdir()
+    (tmp_path / "package/__init__.py").touch()
+    (tmp_path / "package/lazy.py").write_text("raise ImportError")
+    code = f"""
+import importlib.util, pathlib, sys
+sys.path.append({str(Path(quorate.__file__).parents[1])!r})
+from quorate import _modules
+spec = importlib.util.find_spec("package.lazy")
+spec.loader = importlib.util.LazyLoader(spec.loader)
+sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+spec.loader.exec_module(sys.modules[spec.name])
+modules = _modules.LocalModules()
+modules.sources()
+_modules.PACKAGE_ENTRIES = 1
+import fractions
+print(*sorted(modules.sources()))"""
+    output = subprocess.check_output([sys.executable, "-Bc", code], cwd=tmp_path, text=True)
+    assert output.split() == ["package/__init__.py", "package/lazy.py"]
+
+
 def test_warns_about_a_module_that_was_edited_before_it_was_read(tmp_path: Path) -> None:
     for name in ("edited.py", "kept.py"):
         (tmp_path / name).write_text("VALUE = 1")

@@ -65,6 +65,14 @@ def test_each_call_gets_the_code_of_its_submission(node: FakeNode, packer: Packe
     assert {early, late} < set(json.loads(node.received[-1].body)["names"])
 
 
+def test_a_token_that_cannot_upload_keeps_the_modules_that_fitted(node: FakeNode) -> None:
+    node.responses = [response({"code": "forbidden", "detail": "no"}, 403)]
+    first = Runtime(b"first modules")
+    packer = Packer(Client(node.url), {}, None, first, "job")
+    specs: Any = packer.pack(Client(node.url), [call_of(b"call", Runtime(LARGE, first))])
+    assert specs[0]["stdin"].splitlines()[0] == first.inline
+
+
 def test_a_call_that_was_uploaded_is_packed_again_without_its_data(node: FakeNode, packer: Packer) -> None:
     node.responses = [NONE_MISSING, NONE_MISSING]
     call = call_of(LARGE)
