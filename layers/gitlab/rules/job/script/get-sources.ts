@@ -19,7 +19,7 @@ const CONFIG = '"$_temp/.gitconfig"';
 const CREDENTIAL_HELPER = `!f() { [ "$1" != get ] || { read -r p <"$${GIT_PASSWORD_VARIABLE}"; printf 'password=%s\\n' "$p"; }; }; f`;
 
 /** A file that exists if the repository has files in Git LFS that could not be fetched with it. */
-const LACKS_LFS = '"$_files/.lacks-lfs"';
+export const LACKS_LFS = '"$_files/.lacks-lfs"';
 const HAS_LFS = 'git lfs version >/dev/null 2>&1';
 /**
  * The options that enable the filter of Git LFS for one command. Without the filter, `git lfs pull` leaves the pointers

@@ -6,6 +6,7 @@ import { type CiJob, hasHooks } from '../ci-job.ts';
 import { secretLocationOf } from '../stored-values.ts';
 import { wordOf } from './define-variables.ts';
 import { variablesInPaths } from './file-stages.ts';
+import { LACKS_LFS } from './get-sources.ts';
 import { BORROW_PROGRAMS, HELPER_HAS_GIT } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, SHELL, shellFunction } from './shell.ts';
@@ -45,11 +46,15 @@ const NOT_STARTED = `the script did not run, because the image's entrypoint did 
 /** The error if the retry that the helper has left to the script never ran. The helper's failure then stands. */
 const NOT_FETCHED = `ERROR: the sources were not fetched, because the image's entrypoint did not start the script`;
 
-/** The commands by which the job's container does what the helper has left to it. */
+/**
+ * The commands by which the job's container does what the helper has left to it. A retry that leaves pointers of Git LFS
+ * does not count, because the helper may have failed to fetch exactly these files.
+ */
 const PREPARE_IN_IMAGE = `case $_left in
   all) _get_sources; _restore ;;
   retry)
     if command -v git >/dev/null; then echo 'Retrying with the git of the image'; _get_sources; else _fail "$_failure"; fi
+    [ ! -e ${LACKS_LFS} ] || _fail "$_failure"
     _restore
 esac`;
 

@@ -14,6 +14,7 @@ const IMAGE = { name: 'image', entrypoint: null, user: null };
 /** Like git-lfs, it reports success without replacing any pointer if git has no filter for it. */
 const GIT_LFS = `#!/bin/sh
 [ "$1" = pull ] && git config filter.lfs.clean >/dev/null || exit 0
+[ -z "$LFS_IS_DOWN" ] || exit 2
 echo contents >large.bin`;
 
 function linkPrograms(folder: string, names: readonly string[]): void {
@@ -95,6 +96,15 @@ describe('a job with a helper', () => {
       exitCode: 128,
       log: expect.stringContaining('ERROR: the sources were not fetched'),
     });
+  });
+
+  it('does not run on pointers after the helper has failed to get its files in Git LFS', async () => {
+    const git = execFileSync('sh', ['-c', 'command -v git'], { encoding: 'utf8' }).trim();
+    const image = await smallImage({ git: `[ "$1" != lfs ] && exec ${git} "$@"` });
+    const job = { sources: await repository(), variables: [{ key: 'LFS_IS_DOWN', value: 'yes' }], steps: [['true']] };
+    const { exitCode, log } = await run(job, image);
+    expect(log).toContain('Retrying with the git of the image');
+    expect(exitCode, log).toBe(2);
   });
 
   it('says so if its entrypoint does not start its script', async () => {
