@@ -28,7 +28,6 @@ from ._future import Call, WarmJob
 from ._jobs import BATCH_JOBS, FINAL_STATES
 from ._lease import EXPIRY_CODES, EXPIRY_REASON, KeepAlive, renew_until
 from ._packing import Packer, job_error, load_result, read_result
-from ._pickling import PickledCall
 from ._reuse import Reuse
 from ._runtime import Runtime
 from ._succession import Succession, Term
@@ -103,8 +102,8 @@ class Dispatcher:
             with self._changed:
                 self._changed.wait_for(lambda: self._unsent_bytes < UNSENT_BYTES or not self._unsent)
 
-    def add(self, name: str, pickled: PickledCall, runtime: Runtime) -> Call:
-        call = Call(name, pickled, runtime, self._withdraw)
+    def add(self, name: str, data: bytes, runtime: Runtime) -> Call:
+        call = Call(name, data, runtime, self._withdraw)
         call.add_done_callback(lambda done: self._on_done(cast(Call, done)))
         with self._changed:
             if self._broken is not None:
@@ -559,7 +558,7 @@ class Dispatcher:
         if replaced:
             log.warning(REPLACED_MODULES_WARNING, job, ", ".join(replaced))
         try:
-            value, failure = load_result(job, result, call.classes)
+            value, failure = load_result(job, result)
         except BaseException as error:
             value, failure = None, error
         self._settle(call, value, failure)

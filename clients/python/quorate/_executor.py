@@ -130,10 +130,10 @@ class Executor(concurrent.futures.Executor):
         name = _name_of(fn)
         self._dispatcher.wait_for_room()
         try:
-            pickled = pickle_call(fn, args, kwargs)
+            data = pickle_call(fn, args, kwargs)
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
-        return self._dispatcher.add(name, pickled, runtime)
+        return self._dispatcher.add(name, data, runtime)
 
     def map(
         self,

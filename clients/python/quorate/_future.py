@@ -6,7 +6,6 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any
 
-from ._pickling import PickledCall
 from ._runtime import Runtime
 
 
@@ -25,11 +24,10 @@ class WarmJob:
 class Call(Future[Any]):
     """The future of one call. `withdraw` returns whether it has kept that call from starting."""
 
-    def __init__(self, name: str, pickled: PickledCall, runtime: Runtime, withdraw: Callable[[Call], bool]) -> None:
+    def __init__(self, name: str, data: bytes, runtime: Runtime, withdraw: Callable[[Call], bool]) -> None:
         super().__init__()
         self.name = name
-        self.data = pickled.data
-        self.classes = pickled.classes
+        self.data = data
         self.runtime = runtime
         """The program's code at the time of the submission."""
         self.uploaded: str | None = None

@@ -50,7 +50,8 @@ class Rule(NamedTuple):
 class IgnoreRules:
     """A pattern also excludes the names that it matches as a pattern of `fnmatch`, as it did in version 0.5.0.
 
-    That keeps the meaning of `#*#` and `!draft`, which git reads as a comment and a negation.
+    That keeps the meaning of `#*#` and `!draft`, which git reads as a comment and a negation. `!*` has only that
+    meaning, because git's would upload everything that earlier patterns leave out.
     """
 
     def __init__(self, patterns: Iterable[str]) -> None:
@@ -79,7 +80,9 @@ def _rule_of(text: str) -> Rule:
     start = "" if "/" in pattern else WILDCARDS["folders"]
     # In git, `./name` matches nothing. It can only mean `/name`, and ignoring it would upload that file.
     pattern = re.sub(r"\A\.?/", "", pattern)
-    paths = NOTHING if text.startswith("#") else start + "".join(map(_translate, TOKEN.finditer(pattern)))
+    paths = (
+        NOTHING if text.startswith("#") or text == "!*" else start + "".join(map(_translate, TOKEN.finditer(pattern)))
+    )
     return Rule(_names_of(text), re.compile(paths, re.DOTALL), text.startswith("!"), needs_folder)
 
 

@@ -8,6 +8,8 @@ import os
 import re
 import struct
 import sys
+import threading
+import weakref
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -82,7 +84,7 @@ class LocalModules:
         self._files: dict[Path, Source] = {}
         self._sources: Mapping[str, bytes] = {}
         self._reported: set[str] = set()
-        self._previous_cell: object = None
+        self._cell_began: threading.Event | None = None
 
     def sources(self) -> Mapping[str, bytes]:
         """Returns the sources by their relative paths. The result is the same object if nothing has changed."""
@@ -120,9 +122,21 @@ class LocalModules:
     def _has_autoreloaded(self) -> bool:
         """Returns whether IPython may have applied edits since the last check, as it does before each cell."""
         shell = sys.modules["IPython"].get_ipython() if AUTORELOAD in sys.modules else None
-        previous_cell = self._previous_cell
-        self._previous_cell = getattr(shell, "last_execution_result", None)
-        return self._previous_cell is not previous_cell
+        if shell is None:
+            return False
+        if self._cell_began is None:
+            began = self._cell_began = threading.Event()
+            began.set()
+
+            def on_cell(*_: object) -> None:
+                began.set()
+
+            shell.events.register("pre_run_cell", on_cell)
+            weakref.finalize(self, shell.events.unregister, "pre_run_cell", on_cell)
+        has_begun = self._cell_began.is_set()
+        if has_begun:
+            self._cell_began.clear()
+        return has_begun
 
     def _warn(self, message: str) -> None:
         if message not in self._reported:

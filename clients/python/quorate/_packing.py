@@ -6,8 +6,9 @@ import base64
 import itertools
 import json
 import os
+import pickle
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -15,7 +16,6 @@ from ._client import Client
 from ._errors import ApiError, JobError, QuorateError, RemoteError
 from ._files import SMALL_BLOB_BYTES, store
 from ._future import Call
-from ._pickling import unpickle_result
 from ._runtime import Runtime, bare_runtime
 from ._task import CALL_FOLDER, RESULT_FILE, RUNTIME_FILE, Result, Sharing
 from ._transport import json_bytes
@@ -187,13 +187,13 @@ def read_result(client: Client, id: str, state: str) -> Result | None:
     return Result.decode(encoded) if encoded else None
 
 
-def load_result(id: str, result: Result, classes: Sequence[type]) -> tuple[Any, BaseException | None]:
+def load_result(id: str, result: Result) -> tuple[Any, BaseException | None]:
     """Returns the value or the exception of a call. The result is unpickled, so `id` must be a job of this executor."""
     if result.failure is None:
-        return unpickle_result(result.data, classes), None
+        return pickle.loads(result.data), None
     text = f"in job {id}\n{result.failure.rstrip()}"
     with suppress(Exception):
-        error = unpickle_result(result.data, classes)
+        error = pickle.loads(result.data)
         # `Future.result` returns None instead of raising an exception that is false.
         if isinstance(error, BaseException) and error:
             error.__cause__ = RemoteError(text)

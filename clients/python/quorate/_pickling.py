@@ -10,9 +10,9 @@ import pickle
 import sys
 import typing
 import weakref
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from types import CodeType, FunctionType
-from typing import Any, NamedTuple
+from typing import Any
 
 import cloudpickle
 
@@ -67,30 +67,21 @@ def dumps(value: object) -> bytes:
     return data.getvalue()
 
 
-class PickledCall(NamedTuple):
-    data: bytes
-    classes: Sequence[type] = ()
-    """The classes that were sent with their code, because the runner cannot import them."""
-
-
 class _CallPickler(Pickler):
-    """Notes the functions and classes that it sends with their code."""
+    """Notes the functions that it sends with their code."""
 
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
         self.functions: list[FunctionType] = []
-        self.classes: list[type] = []
 
     def reducer_override(self, value: Any) -> Any:
         reduced = super().reducer_override(value)
         if reduced is not NotImplemented and isinstance(value, FunctionType):
             self.functions.append(value)
-        if reduced is not NotImplemented and isinstance(value, type):
-            self.classes.append(value)
         return reduced
 
 
-def pickle_call(function: object, args: object, kwargs: object) -> PickledCall:
+def pickle_call(function: object, args: object, kwargs: object) -> bytes:
     data = io.BytesIO()
     pickler = _CallPickler(data)
     try:
@@ -99,9 +90,7 @@ def pickle_call(function: object, args: object, kwargs: object) -> PickledCall:
         for user in reversed(pickler.functions):
             _check_globals(user, error)
         raise
-    # The second pickle only refers to objects of the first, because the pickler remembers them.
-    pickler.dump(pickler.classes)
-    return PickledCall(data.getvalue(), pickler.classes)
+    return data.getvalue()
 
 
 def _check_globals(function: FunctionType, failure: Exception) -> None:
@@ -124,84 +113,3 @@ def _globals_in(code: CodeType) -> Iterator[str]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from _globals_in(constant)
-
-
-class SentClasses:
-    """The job's copies of `PickledCall.classes`, and the pickler of a result that may refer to them.
-
-    A class that returns with its code overwrites the attributes of the program's own class, whose methods then use
-    stale global variables. So a result refers to the classes by their positions, unless the call has changed one of
-    them or a variable that it uses. The returned objects may depend on that change, even if they belong to another class.
-    """
-
-    def __init__(self, classes: Sequence[type] = ()) -> None:
-        self._classes = classes
-        self._positions = {id(one): position for position, one in enumerate(classes)}
-        self._initial = [self._state_of(one) for one in classes]
-
-    def pickle_result(self, value: object) -> bytes:
-        # `persistent_id` is called for every object, which takes longer than pickling a number.
-        if not self._classes or [self._state_of(one) for one in self._classes] != self._initial:
-            return dumps(value)
-        return _ReferringPickler.dumps(value, self._positions)
-
-    def _state_of(self, owner: type) -> bytes | None:
-        """Returns the pickled data and methods of a class, with the global variables that the methods use."""
-        attributes = {
-            name: value
-            for name, value in vars(owner).items()
-            if isinstance(value, FunctionType) or not name.startswith(("__", "_abc_"))
-        }
-        try:
-            return _StatePickler.dumps(attributes, self._positions)
-        except Exception:
-            return None
-
-
-class _ReferringPickler(Pickler):
-    def __init__(self, file: io.BytesIO, positions: Mapping[int, int]) -> None:
-        super().__init__(file)
-        self._positions = positions
-
-    def persistent_id(self, value: object) -> int | None:
-        return self._positions.get(id(value))
-
-    @classmethod
-    def dumps(cls, value: object, positions: Mapping[int, int]) -> bytes:
-        """`positions` has the position that stands for a class, by the id of that class."""
-        data = io.BytesIO()
-        cls(data, positions).dump(value)
-        return data.getvalue()
-
-
-class _StatePickler(_ReferringPickler):
-    """Writes pickles that are only compared. Code counts by its id, because `marshal` varies with reference counts."""
-
-    def persistent_id(self, value: object) -> int | None:
-        return id(value) if isinstance(value, CodeType) else super().persistent_id(value)
-
-
-class LoadedCall(NamedTuple):
-    function: Any
-    args: Any
-    kwargs: Any
-    classes: SentClasses
-
-
-def unpickle_call(data: bytes) -> LoadedCall:
-    unpickler = pickle.Unpickler(io.BytesIO(data))
-    function, args, kwargs = unpickler.load()
-    return LoadedCall(function, args, kwargs, SentClasses(unpickler.load()))
-
-
-class _ResultUnpickler(pickle.Unpickler):
-    def __init__(self, data: bytes, classes: Sequence[type]) -> None:
-        super().__init__(io.BytesIO(data))
-        self._classes = classes
-
-    def persistent_load(self, position: int) -> type:
-        return self._classes[position]
-
-
-def unpickle_result(data: bytes, classes: Sequence[type]) -> Any:
-    return _ResultUnpickler(data, classes).load()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import pickle
 import sys
 import traceback
 import zipimport
@@ -14,7 +15,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Literal, NamedTuple, NoReturn
 
-from ._pickling import SentClasses, unpickle_call
+from ._pickling import dumps
 
 RUNTIME_FILE = ".quorate-runtime.zip"
 MODULE_FOLDER = "modules"
@@ -97,20 +98,19 @@ class Task:
 def run_call(data: bytes) -> tuple[str | None, bytes]:
     """Returns None and the pickled value of a call, or a traceback and the pickled exception."""
     note = None
-    classes = SentClasses()
     try:
-        function, args, kwargs, classes = unpickle_call(data)
+        function, args, kwargs = pickle.loads(data)
         note = ""
         value = function(*args, **kwargs)
         note = "The function returned a value that cannot be serialized.\n"
-        return None, classes.pickle_result(value)
+        return None, dumps(value)
     except BaseException as error:
         if note is None:
             note = f"{sys.executable} could not load the call. {advice_on_loading(error)}\n"
         frames = error.__traceback__.tb_next if error.__traceback__ else None
         text = "".join(traceback.format_exception(type(error), error, frames)) + note
         with suppress(Exception):
-            return text, classes.pickle_result(error)
+            return text, dumps(error)
         return text, b""
 
 

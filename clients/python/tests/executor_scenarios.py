@@ -33,8 +33,7 @@ from typing import Any
 import quorate
 
 HERE = Path(__file__).resolve().parent
-RATE = 1
-SUBCLASSES: list[type] = []
+RATE = 3
 
 
 def create() -> Executor:
@@ -59,15 +58,9 @@ class Color(enum.Enum):
     RED = 1
 
 
-class Base:
-    def __init_subclass__(cls) -> None:
-        SUBCLASSES.append(cls)
-
-
 @dataclasses.dataclass
-class Item(Base):
+class Item:
     amount: int
-    created = 0
 
     def price(self) -> int:
         return self.amount * RATE
@@ -79,10 +72,6 @@ class OwnError(Exception):
 
 def same(*args: object, **kwargs: object) -> object:
     return args, kwargs
-
-
-def create_item() -> Item:
-    return Item(2)
 
 
 def fail(error: BaseException) -> None:
@@ -101,12 +90,8 @@ def values(executor: Executor) -> Iterable[object]:
 
 
 def classes(executor: Executor) -> Iterable[object]:
-    global RATE
-    future = executor.submit(create_item)
-    Item.created = 1
-    item = future.result()
-    RATE = 3
-    yield type(item) is Item, item.price(), Item(1).price(), Item.created, len(SUBCLASSES)
+    item = executor.submit(Item, 2).result()
+    yield type(item) is Item, item.price()
     yield executor.submit(Color, 1).result() is Color.RED
 
 

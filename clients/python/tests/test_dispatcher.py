@@ -17,7 +17,6 @@ from quorate import ApiError, Event, UnreachableError, _dispatcher
 from quorate._dispatcher import Dispatcher, LeaseKind
 from quorate._executor import _join
 from quorate._future import Call
-from quorate._pickling import PickledCall
 from quorate._reuse import Reuse
 from quorate._runtime import Runtime
 from quorate._succession import Succession
@@ -50,7 +49,7 @@ class FakeCluster:
         return {"id": "group", "index": 1}
 
     def add(self, name: str, data: bytes = b"", runtime: Runtime = RUNTIME) -> Call:
-        return self.dispatcher.add(name, PickledCall(data), runtime)
+        return self.dispatcher.add(name, data, runtime)
 
     def start(self, name: str) -> Call:
         """Adds a call, and returns it while its batch still waits for `answers`."""

@@ -33,7 +33,7 @@ def uploaded(folder: Path, patterns: list[str]) -> set[str]:
 
 def random_pattern(chance: random.Random) -> str:
     body = "".join(chance.choices(PARTS, k=chance.randint(1, 4)))
-    return chance.choice(["", "", "", "!"]) + body
+    return body if body == "*" else chance.choice(["", "", "", "!"]) + body
 
 
 def test_leaves_out_what_git_ignores(tmp_path: Path) -> None:
@@ -67,6 +67,11 @@ def test_a_pattern_of_names_keeps_its_meaning(tmp_path: Path, pattern: str, name
 def test_accepts_patterns_as_people_have_them(tmp_path: Path, patterns: list[str]) -> None:
     create(tmp_path, ".env", "keys/a", "sub/.env")
     assert uploaded(tmp_path, patterns) == {"sub/.env"}
+
+
+def test_a_pattern_for_names_with_an_exclamation_mark_takes_nothing_back(tmp_path: Path) -> None:
+    create(tmp_path, ".env", "!old/file", "kept")
+    assert uploaded(tmp_path, [".env", "!*"]) == {"kept"}
 
 
 def test_warns_about_an_env_file_that_git_ignores(

@@ -96,11 +96,13 @@ step("late import")
 os.remove("second.py")
 import fractions
 step("removal")
-shell = types.SimpleNamespace(last_execution_result=None)
+listeners = {{}}
+shell = types.SimpleNamespace(events=types.SimpleNamespace(register=listeners.setdefault, unregister=listeners.pop))
 sys.modules["IPython"] = sys.modules["IPython.extensions.autoreload"] = types.SimpleNamespace(get_ipython=lambda: shell)
+step("extension")
 write("first.py", "# edited again")
 step("edit during a cell")
-shell.last_execution_result = object()
+listeners["pre_run_cell"]()
 step("autoreload")
 """
 
@@ -117,6 +119,7 @@ def test_follows_the_code_that_the_program_would_run(tmp_path: Path, writes_byte
         "reload of another module new",
         "late import new",
         "removal same",
+        "extension new",
         "edit during a cell same",
         "autoreload new",
     ]

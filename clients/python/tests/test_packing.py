@@ -17,7 +17,7 @@ from conftest import FakeNode, response
 from quorate import ApiError, Client, RemoteError
 from quorate._future import Call
 from quorate._packing import Packer, load_result
-from quorate._pickling import PickledCall, pickle_call, unpickle_result
+from quorate._pickling import pickle_call
 from quorate._runtime import Runtime, bare_runtime
 from quorate._task import Result, run_call
 
@@ -37,7 +37,7 @@ def packer(node: FakeNode) -> Packer:
 
 
 def call_of(data: bytes, runtime: Runtime | None = None) -> Call:
-    return Call("call", PickledCall(data), runtime or bare_runtime(), lambda _: False)
+    return Call("call", data, runtime or bare_runtime(), lambda _: False)
 
 
 def blobs_of(node: FakeNode, packer: Packer, call: bytes) -> set[str]:
@@ -47,7 +47,7 @@ def blobs_of(node: FakeNode, packer: Packer, call: bytes) -> set[str]:
 
 
 def test_calls_share_the_data_that_they_begin_with(node: FakeNode, packer: Packer) -> None:
-    first, second = (blobs_of(node, packer, pickle_call(max, (LARGE, number), {}).data) for number in (1, 2))
+    first, second = (blobs_of(node, packer, pickle_call(max, (LARGE, number), {})) for number in (1, 2))
     # The runtime with its folder and three pieces are shared. The last piece and two folders are not.
     assert (len(first & second), len(second - first)) == (5, 3)
 
@@ -117,13 +117,13 @@ def test_a_call_gets_a_thread_for_each_whole_processor(node: FakeNode, cpu: floa
 def test_a_traceback_names_the_source_file() -> None:
     names: dict[str, Any] = {}
     exec(compile("def fail():\n    return (lambda: 1 / 0)()", "script.py", "exec"), names)
-    failure, _ = run_call(pickle_call(names["fail"], (), {}).data)
+    failure, _ = run_call(pickle_call(names["fail"], (), {}))
     assert str(failure).count('File "script.py", line 2') == 2
 
 
 def test_an_exception_that_is_false_is_no_success() -> None:
     result = Result(0, "Errors", pickle.dumps(Errors()))
-    assert isinstance(load_result("a", result, ())[1], RemoteError)
+    assert isinstance(load_result("a", result)[1], RemoteError)
 
 
 SCRIPT = """
@@ -157,7 +157,7 @@ def call_in_script(expression: str) -> tuple[str | None, bytes]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, "__main__", main)
         exec(f"{SCRIPT}\ndef work(): return {expression}", vars(main))
-        call = pickle_call(main.work, (), {}).data
+        call = pickle_call(main.work, (), {})
     return run_call(call)
 
 
@@ -176,50 +176,11 @@ def test_sends_what_the_main_script_has_wrapped(expression: str, expected: objec
 
 
 def test_returns_an_object_with_cached_methods() -> None:
-    def create() -> object:
-        from functools import cached_property
-
-        class Square:
-            @cached_property
-            def area(self) -> int:
-                return 9
-
-        return Square()
-
-    assert pickle.loads(run_call(pickle_call(create, (), {}).data)[1]).area == 9
-
-
-def test_a_class_returns_with_its_code_only_if_the_call_has_changed_its_data() -> None:
-    class Model:
-        weight = 0
-
-    class Derived(Model):
-        pass
-
-    def fit(weight: int) -> Model:
-        Model.weight = weight
-        return Derived()
-
-    call = pickle_call(fit, [0], {})
-    assert b"weight" not in run_call(call.data)[1]
-    _, data = run_call(pickle_call(fit, [42], {}).data)
-    Model.weight = 0
-    assert unpickle_result(data, call.classes).weight == 42
-
-
-def test_a_returned_object_has_the_global_variables_that_its_call_has_set() -> None:
-    names: dict[str, Any] = {}
-    script = (
-        "rate = 1\nclass Item:\n  def price(self): return rate\ndef work():\n  global rate\n  rate = 2\n  return Item()"
-    )
-    exec(script, names)
-    names["Item"].__module__ = "__main__"
-    call = pickle_call(names["work"], (), {})
-    assert b"price" in run_call(call.data)[1]
+    assert pickle.loads(call_in_script("Square()")[1]).area == 9
 
 
 def test_sends_only_the_name_of_a_cached_function_in_a_module() -> None:
-    assert pickle.loads(pickle_call(bare_runtime, (), {}).data)[0] is bare_runtime
+    assert pickle.loads(pickle_call(bare_runtime, (), {}))[0] is bare_runtime
 
 
 def test_names_what_cannot_be_sent() -> None:
