@@ -96,7 +96,8 @@ function surplusOf(forwards: readonly string[]): readonly string[] {
 
 /** The file is replaced atomically, because the jobs of other devices read it. */
 async function writeLeftMappings(device: DeviceOnServer, folder: string, lines: readonly string[]): Promise<void> {
-  await writeDurably(leftFileOf(device, folder), lines.join('\n'), FILE_MODE);
+  if (lines.length === 0) await rm(leftFileOf(device, folder), { force: true });
+  else await writeDurably(leftFileOf(device, folder), lines.join('\n'), FILE_MODE);
 }
 
 /** Returns the lines of a file, or null if it does not exist. */
