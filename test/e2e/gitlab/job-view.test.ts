@@ -22,6 +22,8 @@ afterAll(() => temp.remove());
 const IMAGE = 'shop/shell:1';
 /** That image with a program `log-in`, and with an entrypoint that needs the sources and a variable of the hook. */
 const TOOLS_IMAGE = 'shop/tools:1';
+/** That image with accounts whose home folders belong to root, and with another folder as `HOME`. */
+const ACCOUNTS_IMAGE = 'shop/accounts:1';
 /** An image with a single program, which is no shell. */
 const BARE_IMAGE = 'shop/bare:1';
 const PROJECT = '/builds/acme/web/app';
@@ -93,6 +95,9 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     await push(IMAGE, root);
     for (const [name, text] of Object.entries(TOOLS)) writeFileSync(join(root, name), text, { mode: 0o755 });
     await push(TOOLS_IMAGE, root, { Entrypoint: ['/bin/check-start'], Env: ['PATH=/bin', 'REALM=shop'] });
+    for (const name of ['etc', 'root', 'app']) mkdirSync(join(root, name), { recursive: true });
+    writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n');
+    await push(ACCOUNTS_IMAGE, root, { Env: ['PATH=/bin', 'HOME=/app'] });
     copyPrograms(['/bin/true'], join(temp.path, 'bare'));
     await push(BARE_IMAGE, join(temp.path, 'bare'));
     await cluster().runnerOf(worker);
@@ -172,6 +177,18 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
       },
     });
     expect(log).toContain(HOOKED_OUTPUT);
+  });
+
+  it.each(['member', 'worker'])('on the %s, where ssh looks for the settings of a hook', async (machine) => {
+    const job = (user: string) => ({
+      image: { name: ACCOUNTS_IMAGE, docker: { user } },
+      // Like ssh, bash takes the home folder from /etc/passwd if `HOME` is not set.
+      hooks: { pre_get_sources_script: ['mkdir ~/.ssh; : >~/.ssh/config', '(unset HOME; test -f ~/.ssh/config)'] },
+      script: ['test ! -h /root/.ssh', 'test ! -h /tmp/.ssh', `echo "found by ${user}" >/dev/stderr`],
+    });
+    const { log } = await run(machine, { root: job('root'), nobody: job('nobody') });
+    expect(log).toMatch(/^.*[^"]found by root/m);
+    expect(log).toMatch(/^.*[^"]found by nobody/m);
   });
 
   describe('of a server', () => {

@@ -27,7 +27,7 @@ No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#mach
 
 ### Hooks
 
-Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`, but precede the applets of BusyBox. They are not at absolute paths such as \`/bin/bash\`. If the user of the image cannot write its home folder, hooks get a temporary one. In that case, and if the image sets \`HOME\`, ssh does not look there, so name its files in \`GIT_SSH_COMMAND\`.
+Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`, but precede the applets of BusyBox. They are not at absolute paths such as \`/bin/bash\`. If the user of the image cannot write its home folder, hooks get a temporary one. In that case, and if the image sets \`HOME\`, ssh finds \`~/.ssh\` from the hook's next command on.
 
 The order is: hooks, checkout, caches and artifacts, services, entrypoint. So a hook cannot use a service or the variables that the entrypoint sets, and its background processes end with the checkout. Put such commands into \`before_script\`.
 

@@ -106,7 +106,7 @@ export function makeBundle(wanted: WantedContainer, options: ContainerBundleOpti
   const volumes = makeVolumes(wanted, system, folder);
   writeFileSync(`${folder}/hostname`, `${hostname}\n`);
   const shared = [...volumes, { source: `${folder}/hostname`, destination: '/etc/hostname' }, ...wanted.shared];
-  if (borrowedUser && user.name === null) shared.push(makeAccountFile(user, folder));
+  if (borrowedUser && needsAccount(system, user)) shared.push(makeAccountFile(user, folder));
   const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
   const config = withVariablesLast(
     privileged
@@ -133,10 +133,29 @@ function withVariablesLast({ process: { env, ...process }, ...config }: Containe
   return JSON.stringify({ ...config, process: { ...process, env } });
 }
 
-/** Creates an /etc/passwd for the user. Programs such as ssh refuse to run for a user without an account. */
-function makeAccountFile({ uid, gid, home }: ContainerUser, folder: string): SharedPath {
+/** Returns whether a user lacks what ssh needs: an entry in /etc/passwd that names a folder for its settings. */
+function needsAccount(system: RootFileSystem, user: ContainerUser): boolean {
+  return user.name === null || (user.uid !== 0 && isOnlyForRoot(system, user));
+}
+
+/** Returns whether only root can write the user's home folder, as for `nobody` in most images. */
+function isOnlyForRoot(system: RootFileSystem, { home, gid, additionalGids }: ContainerUser): boolean {
+  try {
+    // The ids of the files may be mapped, so the owner of /etc/passwd stands for root.
+    const root = statSync(resolveToHostPath(system, '/etc/passwd'));
+    const folder = statSync(resolveToHostPath(system, home));
+    const isInGroup = folder.gid !== root.gid || [gid, ...additionalGids].includes(0);
+    return folder.uid === root.uid && (folder.mode & (isInGroup ? 0o022 : 0o002)) === 0;
+  } catch {
+    // Without root, only the folders of the image's other users are unreadable.
+    return false;
+  }
+}
+
+/** Creates an /etc/passwd in which the user has a home folder that it can write. */
+function makeAccountFile({ name, uid, gid }: ContainerUser, folder: string): SharedPath {
   const source = `${folder}/passwd`;
-  writeFileSync(source, `${uid === 0 ? 'root' : 'job'}:x:${uid}:${gid}::${home}:/bin/sh\n`);
+  writeFileSync(source, `${name ?? (uid === 0 ? 'root' : 'job')}:x:${uid}:${gid}::${BORROWED_HOME}:/bin/sh\n`);
   return { source, destination: '/etc/passwd' };
 }
 

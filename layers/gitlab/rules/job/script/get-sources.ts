@@ -1,9 +1,16 @@
 import { quote } from '../../../../../src/base/text.ts';
-import { SERVER_CA_VARIABLE, type CiJob, FOLDERS, GIT_PASSWORD_VARIABLE, type FetchedRepository } from '../ci-job.ts';
+import {
+  SERVER_CA_VARIABLE,
+  type CiJob,
+  FOLDERS,
+  GIT_PASSWORD_VARIABLE,
+  type FetchedRepository,
+  hasHooks,
+} from '../ci-job.ts';
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
-import { orWithHelperGit, PREFER_IMAGE_PROGRAMS } from './hooks-in-image.ts';
+import { orWithHelperGit, PREFER_IMAGE_PROGRAMS, REMOVE_SSH_LINK, SHOW_SETTINGS_TO_SSH } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
@@ -49,13 +56,19 @@ export function getSources(job: CiJob, { settings, names, project }: ScriptConte
   const joining = sources.kind === 'uploaded' ? [`${joinIndex(checkoutFolder(project))} || _fail 1`] : [];
   if (project.getsCheckout && settings.checksOut) return [...joining, '_link_earlier_paths'];
   const commands = [
-    ...shownCommands(job.preGetSourcesScript, settings),
+    ...runHook(job.preGetSourcesScript, settings),
+    ...(hasHooks(job) ? [SHOW_SETTINGS_TO_SSH] : []),
     ...(sources.kind === 'repository' ? fetchRepository(sources, settings, names) : placeUploaded(project, settings)),
-    ...shownCommands(job.postGetSourcesScript, settings),
+    ...runHook(job.postGetSourcesScript, settings),
+    ...(hasHooks(job) ? [REMOVE_SSH_LINK] : []),
   ];
   // A checkout that is already in place gets one attempt only, because a retry would begin by removing it.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
   return [...joining, '_link_earlier_paths', ...runAttempts(commands, settings, count), '_link_earlier_paths'];
+}
+
+function runHook(commands: readonly string[], settings: CiJobSettings): readonly string[] {
+  return commands.flatMap((command) => [SHOW_SETTINGS_TO_SSH, ...shownCommands([command], settings)]);
 }
 
 /** Returns the loop that runs commands until they succeed, each time with an empty folder for the project. */

@@ -29,6 +29,18 @@ export const PREFER_IMAGE_PROGRAMS = `if [ "$_borrowed" ]; then
   fi
 fi`;
 
+/**
+ * The commands that precede each command of a hook, and the checkout. ssh looks for `.ssh` in the home folder of the account, so a link
+ * leads from there to the one in `$HOME`.
+ */
+export const SHOW_SETTINGS_TO_SSH = `if [ "$_borrowed" ] && [ -z "\${_ssh_link-}" ] && [ -d "$HOME/.ssh" ]; then
+  _ssh_link=$(unset HOME; echo ~)/.ssh
+  [ ! -e "$_ssh_link" ] && "$_borrowed/ln" -s "$HOME/.ssh" "$_ssh_link" 2>/dev/null || _ssh_link=
+fi`;
+
+/** The commands that end the stage with its last exit code, and remove that link so that the script does not find it. */
+export const REMOVE_SSH_LINK = '_code=$?; [ ! -h "${_ssh_link-}" ] || "$_borrowed/rm" "$_ssh_link"; exit "$_code"';
+
 /** A command that succeeds if the helper itself has git, whether or not the job's image does. */
 export const HELPER_HAS_GIT = '"${_borrowed:+$_borrowed/}git" --version >/dev/null 2>&1';
 
