@@ -5,7 +5,6 @@ import type { Address } from '../platform/net/address.ts';
 import type { TlsConfig } from '../platform/net/tls-config.ts';
 import { connectToParent } from '../platform/threads/thread-calls.ts';
 import type { BucketLog } from './api/bucket.ts';
-import type { ResultStore } from './api/result-store.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
 import type { ReleaseNames } from './local/eviction.ts';
 import type { ContentNeed } from './needed/needs.ts';
@@ -18,7 +17,6 @@ export interface BlobThreadData extends BlobHostOptions {
 /** What the blob thread serves to the main thread. */
 export interface BlobThreadCalls {
   readonly host: BlobHost;
-  readonly results: ResultStore;
   /**
    * Resolves once the store is open.
    * @throws as `BlobHost.open`
@@ -26,10 +24,10 @@ export interface BlobThreadCalls {
   ready(): Promise<void>;
   /** Receives a part of a long list of needs: see `StagedNeeds.add`. */
   stageNeeds(from: number, needs: readonly ContentNeed[]): void;
-  /** Passes each change to `BlobHost.need`. */
+  /** Passes each change to `NeededBlobs.change`. */
   needAll(changes: readonly SentChange[]): void;
   /**
-   * Calls `BlobHost.missing` with the blobs that these parallel lists describe, and returns the positions of the
+   * Calls `ClientBlobs.missing` with the blobs that these parallel lists describe, and returns the positions of the
    * missing ones.
    */
   missingAt(functions: DigestFunction[], hashes: string[], sizes: (number | null)[]): Promise<readonly number[]>;
@@ -87,20 +85,16 @@ export function runBlobThread(startGrpc: StartGrpc): void {
   const logger = pino({ level: data.logLevel, base: null }, { write: (line: string) => main.notify('log', line) });
   main.serveLazily(async (): Promise<BlobThreadCalls> => {
     const host = await BlobHost.open(data, logger);
-    host.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
-    host.useBucketLog(main.remote.bucketLog);
+    host.space.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
+    host.bucket.useBucketLog(main.remote.bucketLog);
     const staged = new StagedNeeds();
     let grpc: GrpcServer | null = null;
     return {
       host,
-      results: {
-        get: async (key) => await (await host.results()).get(key),
-        put: async (key, bytes) => await (await host.results()).put(key, bytes),
-      },
       async ready() {},
       stageNeeds: (from, needs) => staged.add(from, needs),
       needAll(changes) {
-        for (const change of changes) host.need(staged.resolve(change));
+        for (const change of changes) host.space.needed.change(staged.resolve(change));
       },
       async missingAt(functions, hashes, sizes) {
         const names = functions.map((by, at): WantedBlob => {
@@ -108,7 +102,7 @@ export function runBlobThread(startGrpc: StartGrpc): void {
           const size = sizes[at] ?? null;
           return size === null ? { function: by, hash } : { function: by, hash, size };
         });
-        const missing = new Set(await host.missing(names));
+        const missing = new Set(await host.store.missing(names));
         return names.flatMap((name, at) => (missing.has(name) ? [at] : []));
       },
       async serveGrpc(options, core) {

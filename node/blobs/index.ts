@@ -40,6 +40,10 @@ export type {
   WorkerBlobs,
 } from './api/worker-blobs.ts';
 export type { BlobHost, BlobHostOptions } from './blob-host.ts';
+export type { BlobMembership } from './host/blob-membership.ts';
+export type { BlobSpace } from './host/blob-space.ts';
+export type { BucketControl } from './host/bucket-control.ts';
+export type { ClientBlobs } from './host/client-blobs.ts';
 export { reservedDiskBytes } from './bytes/space.ts';
 export { readExportHeader } from './export-blobs.ts';
 export { logsAccount } from './local/accounts.ts';

@@ -66,11 +66,11 @@ async function handleDispatch(
         warnings: warnings.list(),
       };
     case 'tellWhereabouts':
-      return await blobs.bulkAddresses();
+      return await blobs.membership.bulkAddresses();
     case 'getStorage':
       return await storageUse.reportHere();
     case 'handOverBlobs':
-      return await blobs.handOver();
+      return await blobs.membership.handOver();
     case 'getAttemptWait': {
       const attempt = { job: request.job as JobId, attempt: request.attempt };
       const { worker } = request;

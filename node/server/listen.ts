@@ -21,7 +21,7 @@ export function serveHttp(
   return createHttpServer(
     {
       core,
-      blobs,
+      blobs: blobs.store,
       metrics: registry,
       logger,
       reportCertificate: certificateReport(member, 'HTTPS'),

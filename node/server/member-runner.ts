@@ -75,7 +75,16 @@ export class MemberRunner {
     const control = memberControl(this.#member, services, api);
     const keyFiles = [config.httpTls, config.grpcTls].flatMap((tls) => tls?.keyFile ?? []);
     const host = await openWorker(
-      { control, blobs, waits, findJob: (id) => jobs.find(id), logger, registry, warnings },
+      {
+        control,
+        blobs: blobs.store,
+        trees: blobs.trees,
+        waits,
+        findJob: (id) => jobs.find(id),
+        logger,
+        registry,
+        warnings,
+      },
       { ...config.runner, dataDir: config.dataDir, leaseMs: config.timing.leaseMs, keyFiles },
       this.#parts,
     );

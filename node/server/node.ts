@@ -145,7 +145,11 @@ function coreDuties(member: Foundation, services: Services, gateway: Duty): read
 
     // Later duties may act on an entry at once. So these duties come first: they record the level in the data folder,
     // and send the bucket and the needed blobs to the blob thread and the list of members to the network.
-    new LevelWatch(member, { folder: member.folder, blobs: services.blobs, membership: services.membership }),
+    new LevelWatch(member, {
+      folder: member.folder,
+      blobs: services.blobs.membership,
+      membership: services.membership,
+    }),
     services.bucketFeed,
     {
       // The feed waits for a leader, and the start of the node must not.
@@ -198,7 +202,7 @@ function coreDuties(member: Foundation, services: Services, gateway: Duty): read
 function layerContext(member: Foundation, services: Services, layers: readonly MemberLayer[]): LayerContext {
   const { core, blobs, mirror, tokens, sealer } = services;
   const folder = join(member.config.dataDir, 'layers');
-  return { ...member, layers, core, blobs, results: blobs.results, mirror, tokens, sealer, folder };
+  return { ...member, layers, core, blobs: blobs.store, results: blobs.results, mirror, tokens, sealer, folder };
 }
 
 /**

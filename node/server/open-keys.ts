@@ -2,7 +2,7 @@ import type { Principal } from '../../src/access/auth.ts';
 import type { RotatedKey } from '../../src/api/endpoints/cluster.ts';
 import type { NodeId } from '../../src/base/ids.ts';
 import { clusterHas } from '../../src/state/tables/cluster-level.ts';
-import type { BlobClient } from './blobs/blob-client.ts';
+import type { BlobMembership } from '../blobs/index.ts';
 import type { MemberInquiry } from './cluster/member-inquiry.ts';
 import type { MemberSearch } from './cluster/member-search.ts';
 import type { Foundation } from './foundation.ts';
@@ -42,7 +42,7 @@ export function openKeys(
   parts: {
     readonly inquiry: MemberInquiry;
     readonly search: Pick<MemberSearch, 'forget'>;
-    readonly blobs: Pick<BlobClient, 'setKeys'>;
+    readonly blobs: Pick<BlobMembership, 'setKeys'>;
   },
 ): KeyService {
   const { replica, founding, network, warnings, fatal } = member;

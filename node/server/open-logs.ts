@@ -39,7 +39,7 @@ export interface MemberLogs {
 /** Connects the parts that store logs. The caller starts and stops them. */
 export function openLogs(
   member: Foundation,
-  { blobs: archives, jobs }: { readonly blobs: LogArchives; readonly jobs: JobStore },
+  { archives, jobs }: { readonly archives: LogArchives; readonly jobs: JobStore },
 ): MemberLogs {
   const { self, replica, registry, now } = member;
   const { dataDir } = member.config;

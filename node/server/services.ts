@@ -116,7 +116,7 @@ async function createParts(
   const bucketCredentials = new BucketCredentials(sealer, process.env);
   const blobParts = await openBlobs(member, { membership, jobs, bucketCredentials }, program, shutdown);
   const { blobs, blobMembers } = blobParts;
-  const logs = openLogs(member, { blobs, jobs });
+  const logs = openLogs(member, { archives: blobs.logs, jobs });
 
   // The load of the members.
   const capacity = new CapacityView(member, config);
@@ -146,13 +146,13 @@ async function createParts(
   // The work of the leader, and the part that every member has in it.
   const runnerLevel = (): number => (config.runner === null ? LATEST_LEVEL : (runner.host?.level ?? 0));
   const upgrades = new UpgradeService(member, folder, runnerLevel);
-  const keys = openKeys(member, { inquiry, search, blobs });
+  const keys = openKeys(member, { inquiry, search, blobs: blobs.membership });
   const leader: LeaderDuties = new LeaderDuties(
     member,
     { clocks, loadOf, room, upgrades, comparison, keys },
     config.timing,
   );
-  const limits = new LimitWatch(member, { blobs, heap: heapFill, finalJobs: () => leader.finalJobs() });
+  const limits = new LimitWatch(member, { blobs: blobs.space, heap: heapFill, finalJobs: () => leader.finalJobs() });
 
   // Credentials.
   const jobTokens = new JobTokens(issuingKeys(member, replica));
@@ -162,7 +162,7 @@ async function createParts(
 
   // Attempts at workers and hosted runners.
   const renewals = new LeaseBatcher(member, leader.leases);
-  const files = new HostedFiles({ trees: blobs, findJob: (id) => jobs.find(id) }, config);
+  const files = new HostedFiles({ trees: blobs.trees, findJob: (id) => jobs.find(id) }, config);
   const hosting = { renewals, tokens: jobTokens, sealer, logs: logs.pushed, ends: logs.pushedEnds, files };
 
   return {
@@ -239,7 +239,7 @@ function createCore(member: Foundation, parts: Parts, runner: OwnRunner): CoreSe
     schedules: new ScheduleService(member, new CronLines(), room),
     pools: parts.pools.checks,
     load: parts.load,
-    logs: new LogService(member, { jobs, watch, reader: parts.logs.reader, blobs }),
+    logs: new LogService(member, { jobs, watch, reader: parts.logs.reader, blobs: blobs.store }),
     exec: new ExecService(member, { jobs, here: parts.execHere, workers: workerAttempts, access }),
     events: parts.events,
     storage: parts.storage,
@@ -269,7 +269,7 @@ function createCore(member: Foundation, parts: Parts, runner: OwnRunner): CoreSe
 function createClusterService(member: Foundation, parts: Parts): ClusterService {
   const { blobs, inquiry, removed, upgrades, leader, sealer, keys, accessNotes: access } = parts;
   const handOver = async (id: NodeId): Promise<number | null> =>
-    id === member.self ? (await blobs.handOver()).left : await inquiry.handOver(id);
+    id === member.self ? (await blobs.membership.handOver()).left : await inquiry.handOver(id);
   const members = new MemberService(member, { inquiry, handOver, removed }, MEMBER_SERVICE_TIMES);
   const upgrade = (identity: Identity) => upgrades.upgrade(identity, leader.upgrader);
   const rootJobs = hasRootJobs(member.config);

@@ -37,9 +37,9 @@ import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 /** The time between two checks of whether images must be removed. */
 const IMAGE_WATCH_MS = 10_000;
 
-export interface WorkerDependencies extends Pick<JobFilesDependencies, 'findJob' | 'waits'> {
+export interface WorkerDependencies extends Pick<JobFilesDependencies, 'trees' | 'findJob' | 'waits'> {
   readonly control: Control;
-  readonly blobs: JobFilesDependencies['trees'] & JobCachesDependencies['blobs'] & ClusterImagesDependencies['blobs'];
+  readonly blobs: JobCachesDependencies['blobs'] & ClusterImagesDependencies['blobs'];
   readonly logger: Logger;
   readonly registry: Registry;
   readonly warnings: Pick<NodeWarnings, 'set'>;
@@ -57,7 +57,7 @@ export interface OpenWorkerOptions
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
 export async function openWorker(
-  { control, blobs, findJob, waits, logger, registry, warnings }: WorkerDependencies,
+  { control, blobs, trees, findJob, waits, logger, registry, warnings }: WorkerDependencies,
   options: OpenWorkerOptions,
   shutdown: AsyncDisposableStack,
 ): Promise<RunnerHost> {
@@ -73,18 +73,18 @@ export async function openWorker(
   const folders = await CacheFolders.open({ room, removeFolder, logger, boot: THIS_BOOT }, join(dataDir, 'caches'));
   shutdown.adopt(every(TRIM_EVERY_MS, () => void folders.trim(Date.now())).unref(), (timer) => timer.stop());
   const caches = new JobCaches(
-    { trees: blobs, blobs, names: control.caches, folders, removeFolder, logger },
+    { trees, blobs, names: control.caches, folders, removeFolder, logger },
     {
       hasPlainUser: options.jobUser !== null && options.isolations.includes('process'),
       role: options.disk === undefined ? 'member' : 'worker',
     },
   );
-  const files = await JobFiles.open({ trees: blobs, findJob, caches, waits, level, removeFolder, logger }, dataDir);
+  const files = await JobFiles.open({ trees, findJob, caches, waits, level, removeFolder, logger }, dataDir);
   const images = new JobImages(
     {
       openEngine: openImageEngine,
       engineCheck,
-      registry: new ClusterImages({ names: control.images, mirror: control.mirror, blobs }),
+      registry: new ClusterImages({ names: control.images, mirror: control.mirror, blobs, trees }),
       secret: control.secrets.reveal,
       waits,
       room: roomNow,

@@ -13,10 +13,11 @@ export function grpcServices({
   logger,
   settings,
 }: GrpcContext<InvocationCalls>): readonly ServiceRegistration[] {
+  const { store: blobs, results } = host;
   const sections = new CacheSections(core);
   return [
-    ...remoteExecutionServices({ host, core, sections, logger, cacheProperties: settings.cacheProperties }),
-    buildEventService({ host, invocations: calls, clientEnv: settings.clientEnv }),
+    ...remoteExecutionServices({ blobs, results, core, sections, logger, cacheProperties: settings.cacheProperties }),
+    buildEventService({ blobs, invocations: calls, clientEnv: settings.clientEnv }),
     fetchService({ host, sections, hosts: settings.fetchHosts }),
   ];
 }

@@ -9,7 +9,7 @@ export interface BulkSettings {
   /** The node's private key, encoded by `encodeNodeKey`. */
   readonly privateKey: Uint8Array;
   /**
-   * The cluster key. A function cannot be sent to the blob thread, so `BlobHost` gets a value and replaces it with a
+   * The cluster key. A function cannot be sent to the blob thread, so `LazyNetwork` gets a value and replaces it with a
    * function that returns the current keys.
    */
   readonly clusterKey: ClusterKeySource;

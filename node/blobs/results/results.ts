@@ -11,7 +11,8 @@ import type { ResultTable } from './result-table.ts';
 
 export interface ResultsDependencies {
   readonly self: NodeId;
-  readonly table: ResultTable;
+  /** Returns the table of this node, which is opened on first use. */
+  readonly table: () => Promise<ResultTable>;
   readonly peers: Pick<Peers, 'readResult' | 'pushResult'>;
   readonly holders: Holders;
   readonly durability: Pick<BlobDurability, 'expectCopies'>;
@@ -50,12 +51,13 @@ export class Results {
   }
 
   /**
-   * Returns the result of a key of 64 hexadecimal digits, or null. The promise never rejects: an unreadable result
-   * counts as missing.
+   * Returns the result of a key of 64 hexadecimal digits, or null. An unreadable result counts as missing.
+   * @throws as `ResultTable.open`
    */
   async get(key: string, lookUp: ResultLookUp = 'first'): Promise<Uint8Array | null> {
     const { self, peers } = this.#dependencies;
-    const here = this.#readHere(key);
+    const table = await this.#dependencies.table();
+    const here = this.#readHere(table, key);
     if (here !== null) return here;
     const hasJustMissed = performance.now() - (this.#misses.peek(key) ?? -Infinity) < this.#missMs;
     // One more member than the number of holders is asked, since a new member may rank higher than the one that has the
@@ -68,7 +70,7 @@ export class Results {
       // A member that fails to answer counts as a miss, which costs at most one more execution.
       const found = await peers.readResult(id, key).catch(() => null);
       if (found === null) continue;
-      await this.#keepIfHolder(key, found);
+      await this.#keepIfHolder(table, key, found);
       return found;
     }
     this.#misses.set(key, performance.now());
@@ -80,7 +82,8 @@ export class Results {
    * @throws as `BlobDurability.expectCopies`
    */
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    const { self, table, peers, holders, durability } = this.#dependencies;
+    const { self, peers, holders, durability } = this.#dependencies;
+    const table = await this.#dependencies.table();
     const name = { function: 'sha256', hash: key } as const;
     this.#misses.delete(key);
     const left = [...rankHolders(name, holders.accepting())];
@@ -98,8 +101,8 @@ export class Results {
     durability.expectCopies(copies, failures);
   }
 
-  #readHere(key: string): Uint8Array | null {
-    const { table, logger } = this.#dependencies;
+  #readHere(table: ResultTable, key: string): Uint8Array | null {
+    const { logger } = this.#dependencies;
     try {
       return table.get(key);
     } catch (err) {
@@ -112,11 +115,11 @@ export class Results {
    * Stores a result here if this node is one of its holders. Other members must not keep it, because they would not get
    * the result that replaces it.
    */
-  async #keepIfHolder(key: string, bytes: Uint8Array): Promise<void> {
-    const { self, table, holders, logger } = this.#dependencies;
+  async #keepIfHolder(table: ResultTable, key: string, bytes: Uint8Array): Promise<void> {
+    const { self, holders, logger } = this.#dependencies;
     const wanted = wantedHolders({ function: 'sha256', hash: key }, holders.all(), holders.resultCopies);
     // A newer result may have arrived during the look-up, and must not be overwritten.
-    if (!wanted.includes(self) || this.#readHere(key) !== null) return;
+    if (!wanted.includes(self) || this.#readHere(table, key) !== null) return;
     await table.put(key, bytes).catch((err: unknown) => logger.warn({ err, key }, 'a result cannot be kept'));
   }
 

@@ -1,13 +1,19 @@
 import type { Level, Logger } from 'pino';
+import type { WantedBlob } from '../../../src/content/cas/digest.ts';
 import type {
   BlobHost,
   BlobHostOptions,
+  BlobMembership,
+  BlobSpace,
   BlobStore,
+  BucketControl,
   BucketLog,
   JobTreeStore,
   LogArchives,
+  NeededChange,
   RegistryMirror,
   ReleaseNames,
+  ResultStore,
   WorkerBlobs,
 } from '../../blobs/index.ts';
 import type { BlobThreadCalls, BlobThreadData, MainThreadCalls } from '../../blobs/blob-thread.ts';
@@ -15,32 +21,26 @@ import { forwardCalls } from '../../platform/threads/thread-calls.ts';
 import { Thread } from '../../platform/threads/thread.ts';
 import { NeedSender } from './need-sender.ts';
 
-/** The methods of `BlobHost` that the main thread can call. */
-export interface BlobClient
-  extends
-    BlobStore,
-    JobTreeStore,
-    LogArchives,
-    RegistryMirror,
-    WorkerBlobs,
-    Pick<
-      BlobHost,
-      | 'need'
-      | 'measure'
-      | 'measureAll'
-      | 'usage'
-      | 'setMembers'
-      | 'setLevel'
-      | 'setKeys'
-      | 'setBucket'
-      | 'bucketStatus'
-      | 'bucketUsage'
-      | 'bulkAddresses'
-      | 'reaches'
-      | 'handOver'
-      | 'figures'
-    >,
-    Pick<BlobThreadCalls, 'results' | 'serveGrpc' | 'close'> {}
+/** The parts of `BlobHost`, as far as the main thread can call them. */
+interface BlobParts {
+  readonly store: BlobStore;
+  readonly results: ResultStore;
+  readonly trees: JobTreeStore;
+  readonly logs: LogArchives;
+  readonly workers: WorkerBlobs;
+  readonly mirror: RegistryMirror;
+  readonly membership: Pick<BlobMembership, keyof BlobMembership>;
+  readonly space: Pick<BlobSpace, 'measure' | 'measureAll' | 'usage'>;
+  readonly bucket: Omit<BucketControl, 'useBucketLog'>;
+}
+
+type PartMethod = { [Part in keyof BlobParts]: `${Part}.${keyof BlobParts[Part] & string}` }[keyof BlobParts];
+
+/** The blob store as the main thread sees it. */
+export interface BlobClient extends BlobParts, Pick<BlobHost, 'figures'>, Pick<BlobThreadCalls, 'serveGrpc' | 'close'> {
+  /** Reports which trees unfinished jobs and names need. Their blobs are not evicted. */
+  need(change: NeededChange): void;
+}
 
 export interface BlobClientDependencies {
   /** A module that calls `runBlobThread`. */
@@ -54,7 +54,12 @@ export interface BlobClientDependencies {
   readonly onJobWrite?: (write: Promise<unknown>) => void;
 }
 
-const JOB_WRITES: ReadonlySet<string> = new Set<keyof BlobClient>(['keep', 'storeLogs', 'putForWorker', 'checkTree']);
+const JOB_WRITES: ReadonlySet<string> = new Set([
+  'trees.keep',
+  'logs.storeLogs',
+  'workers.putForWorker',
+  'workers.checkTree',
+] satisfies PartMethod[]);
 const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
 /**
@@ -95,20 +100,34 @@ export async function startBlobClient(
     return answer;
   }
 
-  return forwardCalls<BlobClient>(callHost, {
-    need: (change) => needs.add(change),
+  /** @param local methods of the part that are not simply forwarded */
+  function part<Name extends keyof BlobParts>(name: Name, local: Partial<BlobParts[Name]> = {}): BlobParts[Name] {
+    return forwardCalls((method, args) => callHost(`${name}.${method}`, args), local);
+  }
+
+  async function missing(names: readonly WantedBlob[]): Promise<readonly WantedBlob[]> {
+    // Lists of strings and numbers cross to the other thread many times faster than objects.
+    const functions = names.map((name) => name.function);
+    const hashes = names.map(({ hash }) => hash);
+    const sizes = names.map(({ size }) => size ?? null);
+    const positions = new Set(await needs.after(() => thread.remote.missingAt(functions, hashes, sizes)));
+    return names.filter((_, at) => positions.has(at));
+  }
+
+  return {
+    store: part('store', { missing }),
+    results: thread.remote.host.results,
+    trees: part('trees'),
+    logs: part('logs'),
+    workers: part('workers'),
+    mirror: part('mirror'),
+    membership: part('membership'),
+    space: part('space'),
     // This call skips the queue of needs, because eviction begins once the needs have arrived and must know of the
     // bucket by then.
-    setBucket: async (settings) => void (await thread.call('host.setBucket', [settings])),
-    async missing(names) {
-      // Lists of strings and numbers cross to the other thread many times faster than objects.
-      const functions = names.map((name) => name.function);
-      const hashes = names.map(({ hash }) => hash);
-      const sizes = names.map(({ size }) => size ?? null);
-      const positions = new Set(await needs.after(() => thread.remote.missingAt(functions, hashes, sizes)));
-      return names.filter((_, at) => positions.has(at));
-    },
-    results: thread.remote.results,
+    bucket: part('bucket', { setBucket: (settings) => thread.remote.host.bucket.setBucket(settings) }),
+    need: (change) => needs.add(change),
+    figures: () => needs.after(() => thread.remote.host.figures()),
     serveGrpc: (grpc, core) => thread.remote.serveGrpc(grpc, core),
     async close() {
       await needs.flush();
@@ -116,7 +135,7 @@ export async function startBlobClient(
       // An unfinished stream must not delay the end of the thread.
       await thread.stop();
     },
-  });
+  };
 }
 
 async function startThread(

@@ -2,7 +2,7 @@ import type { BucketRecord } from '../../../src/space/bucket.ts';
 import { bucketOf } from '../../../src/state/index.ts';
 import type { Duty } from '../member/duty.ts';
 import type { Member } from '../member/member.ts';
-import type { BlobClient } from './blob-client.ts';
+import type { BucketControl } from '../../blobs/index.ts';
 import type { BucketCredentials } from './bucket-credentials.ts';
 
 /**
@@ -14,7 +14,7 @@ const NO_ACCESS = { AWS_ACCESS_KEY_ID: 'unreadable' };
 const UNREADABLE = 'this member cannot decrypt the credentials of the bucket: run quorate storage set again';
 
 export interface BucketFeedDependencies {
-  readonly blobs: Pick<BlobClient, 'setBucket'>;
+  readonly blobs: Pick<BucketControl, 'setBucket'>;
   readonly credentials: Pick<BucketCredentials, 'open'>;
 }
 

@@ -1,11 +1,10 @@
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import { bucketOf } from '../../../src/state/index.ts';
-import type { BucketStatus } from '../../blobs/index.ts';
+import type { BucketControl, BucketStatus } from '../../blobs/index.ts';
 import { CostlyResult } from '../../platform/costly-result.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { Duty } from '../member/duty.ts';
 import type { Member } from '../member/member.ts';
-import type { BlobClient } from './blob-client.ts';
 
 const REVIEW_MS = 5000;
 
@@ -15,11 +14,11 @@ const DAMAGED =
 /** Polls the blob thread for the status of the bucket, and warns while the bucket fails or has damaged objects. */
 export class BucketWatch implements Duty {
   readonly #member: Member;
-  readonly #blobs: Pick<BlobClient, 'bucketStatus' | 'bucketUsage'>;
+  readonly #blobs: Pick<BucketControl, 'bucketStatus' | 'bucketUsage'>;
   readonly #count: CostlyResult<SpaceUsage | null>;
   #timer: Repeating | null = null;
 
-  constructor(member: Member, blobs: Pick<BlobClient, 'bucketStatus' | 'bucketUsage'>) {
+  constructor(member: Member, blobs: Pick<BucketControl, 'bucketStatus' | 'bucketUsage'>) {
     this.#member = member;
     this.#blobs = blobs;
     this.#count = new CostlyResult(() => blobs.bucketUsage(), member.monotonicNow);
@@ -42,7 +41,7 @@ export class BucketWatch implements Duty {
     return status;
   }
 
-  /** Returns the result of `BlobClient.bucketUsage`. Counting is costly, so callers share one count. */
+  /** Returns the result of `BucketControl.bucketUsage`. Counting is costly, so callers share one count. */
   usage(): Promise<SpaceUsage | null> {
     return this.#count.get();
   }

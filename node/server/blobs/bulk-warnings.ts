@@ -2,7 +2,7 @@ import { errorMessage } from '../../../src/base/errors.ts';
 import type { NodeWarnings } from '../../platform/node-warnings.ts';
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import { isUnavailable } from '../../worker/files/file-failures.ts';
-import type { BlobClient } from './blob-client.ts';
+import type { BlobMembership } from '../../blobs/index.ts';
 
 /** How long the warning stays after a failed write. This is longer than the time between two tries of a waiting job. */
 const SHOWN_MS = 2 * 60_000;
@@ -54,7 +54,7 @@ export async function checkBulkPort(
   {
     blobs,
     warnings,
-  }: { readonly blobs: Pick<BlobClient, 'bulkAddresses'>; readonly warnings: Pick<NodeWarnings, 'set'> },
+  }: { readonly blobs: Pick<BlobMembership, 'bulkAddresses'>; readonly warnings: Pick<NodeWarnings, 'set'> },
   port: number,
 ): Promise<void> {
   if (port === 0) return;

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/base/ids.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { Member } from '../member/member.ts';
-import type { BlobClient } from './blob-client.ts';
+import type { BlobMembership } from '../../blobs/index.ts';
 
 const RETRY_MS = 100;
 /** The wait for a member that is not even connected for consensus. After this time it is probably down. */
@@ -17,7 +17,7 @@ export const CONNECTED_WAIT_MS = 15_000;
 export class FirstContact {
   readonly #member: Member;
   readonly #others: () => readonly NodeId[] | null;
-  readonly #blobs: Pick<BlobClient, 'reaches'>;
+  readonly #blobs: Pick<BlobMembership, 'reaches'>;
   readonly #reached = new Set<NodeId>();
   readonly #probing = new Set<NodeId>();
   #timer: Repeating | null = null;
@@ -25,7 +25,7 @@ export class FirstContact {
   #state: 'waiting' | 'over' = 'waiting';
 
   /** @param others returns all members except this node, or null until this node has a leader and the state */
-  constructor(member: Member, others: () => readonly NodeId[] | null, blobs: Pick<BlobClient, 'reaches'>) {
+  constructor(member: Member, others: () => readonly NodeId[] | null, blobs: Pick<BlobMembership, 'reaches'>) {
     this.#member = member;
     this.#others = others;
     this.#blobs = blobs;

@@ -30,6 +30,11 @@ export interface MirroredManifest {
   readonly mayBeStale: boolean;
 }
 
+interface MirroredBlobs {
+  readonly store: Pick<BlobStore, 'open'>;
+  readonly mirror: RegistryMirror;
+}
+
 /**
  * Images of other registries, which the cluster fetches when they are first used and then keeps. A tag is resolved at
  * its registry each time, and recorded in case the registry becomes unreachable. Only manifests with a recorded tag are
@@ -37,16 +42,12 @@ export interface MirroredManifest {
  */
 export class MirroredImages {
   readonly #member: Member;
-  readonly #blobs: Pick<BlobStore, 'open'> & RegistryMirror;
+  readonly #blobs: MirroredBlobs;
   readonly #registries: ReadonlySet<string>;
   /** The keys of the tags whose proposals are in progress. */
   readonly #recording = new Set<string>();
 
-  constructor(
-    member: Member,
-    blobs: Pick<BlobStore, 'open'> & RegistryMirror,
-    registries: readonly MirroredRegistry[],
-  ) {
+  constructor(member: Member, blobs: MirroredBlobs, registries: readonly MirroredRegistry[]) {
     this.#member = member;
     this.#blobs = blobs;
     this.#registries = new Set(registries.map(({ name }) => name));
@@ -67,7 +68,7 @@ export class MirroredImages {
     this.#expectLevel();
     const { name, mayBeStale } = await this.#resolve(repository, reference);
     await this.provide(repository, 'manifest', name, project);
-    const bytes = await readImageMetadata(this.#blobs, name);
+    const bytes = await readImageMetadata(this.#blobs.store, name);
     const manifest = parseManifest(bytes);
     const mediaType = mediaTypeOf(manifest);
     const found = { name, bytes, manifest, mediaType, mayBeStale };
@@ -87,7 +88,7 @@ export class MirroredImages {
     project?: string,
   ): Promise<void> {
     this.#expectLevel();
-    await this.#blobs.provide({ repository, kind, name }, project);
+    await this.#blobs.mirror.provide({ repository, kind, name }, project);
   }
 
   /**
@@ -96,11 +97,11 @@ export class MirroredImages {
    */
   async beginFetch(repository: MirroredRepository, name: BlobName, project: string): Promise<Arrival | null> {
     this.#expectLevel();
-    return await this.#blobs.beginFetch({ repository, kind: 'blob', name }, project);
+    return await this.#blobs.mirror.beginFetch({ repository, kind: 'blob', name }, project);
   }
 
   async openArrival(arrival: Arrival, range?: BlobRange): Promise<AsyncIterable<Uint8Array>> {
-    return await this.#blobs.openArrival(arrival, range);
+    return await this.#blobs.mirror.openArrival(arrival, range);
   }
 
   /**
@@ -120,7 +121,7 @@ export class MirroredImages {
     const { replica, warnings, logger } = this.#member;
     const { registry } = repository;
     try {
-      const name = await this.#blobs.resolveTag(repository, reference);
+      const name = await this.#blobs.mirror.resolveTag(repository, reference);
       warnings.set('staleImages', null, registry);
       return { name, mayBeStale: false };
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { PrivateKey } from '@libp2p/interface';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ContentName } from '../../../src/content/content-name.ts';
-import { blobLayout } from '../../blobs/index.ts';
+import { blobLayout, type BlobMembership } from '../../blobs/index.ts';
 import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
 import { encodeNodeKey } from '../../platform/libp2p/identity.ts';
 import type { Founding } from '../cluster/founding.ts';
@@ -75,7 +75,7 @@ export async function openBlobs(
   const names: NameRelease = new NameRelease(
     member,
     (name, held) => images.deletionOf(name, 'replaced', held),
-    (project) => blobs.measure(project, 'exact'),
+    (project) => blobs.space.measure(project, 'exact'),
   );
   const blobs = shutdown.adopt(
     await startBlobClient(
@@ -108,22 +108,26 @@ export async function openBlobs(
   // The index can be rebuilt only before it is used, so its damage stops the node.
   const watch = new DatabaseWatch(blobLayout(parts.blobs).index, (fault) => fatal(withRepair(fault, 'restart')));
   shutdown.defer(() => watch.stop());
-  await blobs.setKeys(founding.keys.networkKeys());
+  await blobs.membership.setKeys(founding.keys.networkKeys());
   registerBlobMetrics(registry, blobs);
-  const setMembers: BlobClient['setMembers'] = async (known) => {
-    await blobs.setMembers(known);
-    if (known.members.length > 0) await checkBulkPort({ blobs, warnings }, config.bulk.port);
+  const setMembers: BlobMembership['setMembers'] = async (known) => {
+    await blobs.membership.setMembers(known);
+    if (known.members.length > 0) await checkBulkPort({ blobs: blobs.membership, warnings }, config.bulk.port);
   };
   const blobMembers = new MemberFeed(member, membership, { setMembers });
-  const bucketFeed = new BucketFeed(member, { blobs, credentials: bucketCredentials }, founding.clusterId);
-  const bucketWatch = new BucketWatch(member, blobs);
+  const bucketFeed = new BucketFeed(
+    member,
+    { blobs: blobs.bucket, credentials: bucketCredentials },
+    founding.clusterId,
+  );
+  const bucketWatch = new BucketWatch(member, blobs.bucket);
   registerBucketMetrics(registry, () => bucketWatch.status());
   const otherMembers = () =>
     replica.leader === null || replica.state.cluster === null ? null : [...membership.members().keys()];
-  const firstContact = new FirstContact(member, otherMembers, blobs);
+  const firstContact = new FirstContact(member, otherMembers, blobs.membership);
   const neededBlobs = new NeedFeed(member, { layers, jobs, blobs });
   feed = neededBlobs;
-  const storage = new StorageAdmission(member, { feed: neededBlobs, names, blobs });
+  const storage = new StorageAdmission(member, { feed: neededBlobs, names, blobs: blobs.space });
   replica.setGate(storage);
   const keepRoom = (): void => {
     if (!replica.isLeader) return;

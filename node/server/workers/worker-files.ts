@@ -46,7 +46,8 @@ export interface WorkerFilesDependencies extends Pick<Control, 'caches' | 'image
   /** Returns false while this member may be cut off from the cluster, or removed from it. */
   readonly reachesLeader: () => boolean;
   readonly findJob: (id: JobId) => Promise<Job | null>;
-  readonly blobs: WorkerBlobs & Pick<BlobStore, 'open' | 'missing' | 'putPart'>;
+  readonly blobs: WorkerBlobs;
+  readonly store: Pick<BlobStore, 'open' | 'missing' | 'putPart'>;
   readonly macs: FileMacs;
 }
 
@@ -146,7 +147,7 @@ export class WorkerFiles {
   ): Promise<PartResult & { readonly receipt: string }> {
     const { owner, added, limit, put } = await this.#termsOf(worker, { job, kind });
     const { key, project, keepUntil } = put;
-    const result = await this.#dependencies.blobs.putPart({ ...part, owner, project, keepUntil }, source);
+    const result = await this.#dependencies.store.putPart({ ...part, owner, project, keepUntil }, source);
     if (result.upload !== part.upload) {
       if (added.bytes + part.digest.size > limit) throw tooLargeForNode();
       // Charge at least `batchedBlobBytes`, so that a worker cannot upload countless tiny blobs one by one.
@@ -242,13 +243,13 @@ export class WorkerFiles {
 
     readManifest: async (worker, { blob }) => {
       const rights = await this.#rightsTo(worker, blob, ({ kind }) => kind === 'manifest');
-      const bytes = await readImageMetadata(this.#dependencies.blobs, parseName(blob.name));
+      const bytes = await readImageMetadata(this.#dependencies.store, parseName(blob.name));
       return this.#manifest(worker, rights, { name: blob.name, bytes, manifest: parseManifest(bytes) });
     },
 
     hasBlob: async (worker, { blob }) => {
       await this.#rightTo(worker, blob, () => true);
-      return { value: (await this.#dependencies.blobs.missing([parseName(blob.name)])).length === 0 };
+      return { value: (await this.#dependencies.store.missing([parseName(blob.name)])).length === 0 };
     },
 
     hasMirror: async (_worker, { registry }) => ({ value: await this.#dependencies.mirror.has(registry) }),

@@ -27,11 +27,10 @@ import {
 import { canonicalName, isDigest } from '../../../src/content/images/repository.ts';
 import type { ImageMirror, ImageNames } from '../control/control.ts';
 import { fullImageName, readImageMetadata } from './image-engine.ts';
-import { type LayoutBlobs, type LayoutImage, type RunnableImage, writeImageLayout } from './image-layout.ts';
+import { type LayoutImage, type LayoutStores, type RunnableImage, writeImageLayout } from './image-layout.ts';
 
-export interface ClusterImagesDependencies {
+export interface ClusterImagesDependencies extends LayoutStores {
   readonly names: ImageNames;
-  readonly blobs: LayoutBlobs;
   readonly mirror: ImageMirror;
 }
 
@@ -119,7 +118,7 @@ export class ClusterImages {
         : await this.#fetch(wanted);
     await using parent = await mkdtempDisposable(join(temporary, 'layout-'));
     const folder = join(parent.path, 'image');
-    await writeImageLayout(this.#dependencies.blobs, { ...image, storedAs }, folder, signal);
+    await writeImageLayout(this.#dependencies, { ...image, storedAs }, folder, signal);
     return await action(folder);
   }
 

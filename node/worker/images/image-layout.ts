@@ -24,7 +24,12 @@ export interface LayoutImage {
   readonly storedAs: string;
 }
 
-export type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'> & Pick<JobTreeStore, 'materialise'>;
+type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'>;
+
+export interface LayoutStores {
+  readonly blobs: LayoutBlobs;
+  readonly trees: Pick<JobTreeStore, 'materialise'>;
+}
 
 /**
  * Writes an image as both podman and docker read it: a folder in the OCI image layout with the additional file
@@ -33,7 +38,7 @@ export type LayoutBlobs = Pick<BlobStore, 'open' | 'put' | 'missing'> & Pick<Job
  * @throws as `JobTreeStore.materialise`
  */
 export async function writeImageLayout(
-  blobs: LayoutBlobs,
+  { blobs, trees }: LayoutStores,
   image: LayoutImage,
   folder: string,
   signal: AbortSignal,
@@ -43,7 +48,7 @@ export async function writeImageLayout(
   const { config } = manifest;
   const layers = await storedLayers(blobs, manifest);
   const parts = [config, ...layers].map((part) => ({ ...parseName(part.digest), size: part.size }));
-  await blobs.materialise(await treesOf(blobs, [{ ...name, size }, ...parts]), folder, signal);
+  await trees.materialise(await treesOf(blobs, [{ ...name, size }, ...parts]), folder, signal);
   const annotations = { 'org.opencontainers.image.ref.name': storedAs };
   const descriptor = { mediaType: mediaTypeOf(manifest), digest: formatName(name), size, annotations };
   const index = { schemaVersion: 2, manifests: [descriptor] };

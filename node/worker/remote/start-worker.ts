@@ -167,10 +167,10 @@ async function openJobs(
   const sender = new LogSender({ link: session, assignments, reader: createLogReader(dataDir), logger });
   shutdown.adopt(sender, () => sender.stop()).start();
   const control = remoteControl(joined, files, sender, api);
-  const { blobs, findJob } = files;
+  const { blobs, trees, findJob } = files;
   const awaitsProbes = config.runner.namedIsolations.length > 0;
   host = await openWorker(
-    { control, blobs, findJob, waits, logger, registry: new Registry(), warnings },
+    { control, blobs, trees, findJob, waits, logger, registry: new Registry(), warnings },
     {
       ...withinAllocation(config),
       ...setUpForJobs(config, logger),

@@ -76,7 +76,7 @@ class BlobCluster {
     };
     const folder = await tempFolder();
     const blobs = await this.#open(folder, settings);
-    const at = await blobs.bulkAddresses();
+    const at = await blobs.membership.bulkAddresses();
     const node: Node = { id: settings.self, folder, settings, blobs, at, connected: true, leaving: false };
     onTestFinished(() => node.blobs.close());
     this.nodes.push(node);
@@ -91,7 +91,7 @@ class BlobCluster {
 
   async restart(node: Node): Promise<void> {
     node.blobs = await this.#open(node.folder, node.settings);
-    node.at = await node.blobs.bulkAddresses();
+    node.at = await node.blobs.membership.bulkAddresses();
     node.connected = true;
     await this.introduce();
   }
@@ -99,7 +99,7 @@ class BlobCluster {
   async introduce(): Promise<void> {
     for (const node of this.nodes.filter(({ connected }) => connected)) {
       const others = this.nodes.filter((other) => other !== node);
-      await node.blobs.setMembers({ members: others.map(memberOf), selfLeaves: node.leaving });
+      await node.blobs.membership.setMembers({ members: others.map(memberOf), selfLeaves: node.leaving });
     }
   }
 
@@ -131,7 +131,7 @@ class BlobCluster {
       { folder, capacityBytes, copies, trees, network, mirrors, limits: { ...FAST, ...limits } },
       pino({ level: logLevel }),
     );
-    blobs.need({ kind: 'all', needed: [] });
+    blobs.space.needed.change({ kind: 'all', needed: [] });
     return blobs;
   }
 }
@@ -149,11 +149,11 @@ function pathOf({ folder }: Node, name: BlobName): string {
 }
 
 async function put(node: Node, bytes: Buffer) {
-  return await node.blobs.put(nameOf(bytes), chunksOf(bytes, MIB), { size: bytes.length });
+  return await node.blobs.store.put(nameOf(bytes), chunksOf(bytes, MIB), { size: bytes.length });
 }
 
 async function whole(node: Node, name: BlobName): Promise<Buffer> {
-  return await bytesOf((await node.blobs.open(name)).stream);
+  return await bytesOf((await node.blobs.store.open(name)).stream);
 }
 
 describe('a blob that is put', () => {
@@ -175,8 +175,8 @@ describe('a blob that is put', () => {
       expect(await put(cluster.nodes[0]!, bytes)).toEqual({ size: bytes.length, existed: false, copies: 2 });
       for (const node of cluster.nodes) {
         expect((await whole(node, name)).equals(bytes)).toBe(true);
-        expect(await node.blobs.stat(name)).toEqual({ size: bytes.length });
-        const part = await bytesOf((await node.blobs.open(name, { start: 1000, end: 1007 })).stream);
+        expect(await node.blobs.store.stat(name)).toEqual({ size: bytes.length });
+        const part = await bytesOf((await node.blobs.store.open(name, { start: 1000, end: 1007 })).stream);
         expect(part.equals(bytes.subarray(1000, 1007))).toBe(true);
       }
       await until(async () => {
@@ -185,13 +185,13 @@ describe('a blob that is put', () => {
       });
     }
     const nowhere = nameOf(Buffer.from('nowhere'));
-    expect(await cluster.nodes[1]!.blobs.stat(nowhere)).toBeNull();
-    await expect(cluster.nodes[1]!.blobs.open(nowhere)).rejects.toMatchObject({ code: 'notFound' });
+    expect(await cluster.nodes[1]!.blobs.store.stat(nowhere)).toBeNull();
+    await expect(cluster.nodes[1]!.blobs.store.open(nowhere)).rejects.toMatchObject({ code: 'notFound' });
     const there = nameOf(sample(1, MIB + 1));
     for (const { blobs } of cluster.nodes) {
-      expect(await blobs.missing([there, nowhere])).toEqual([nowhere]);
+      expect(await blobs.store.missing([there, nowhere])).toEqual([nowhere]);
       const sizes = [MIB + 1, MIB].map((size) => ({ ...there, size }));
-      expect(await blobs.missing(sizes)).toEqual([sizes[1]]);
+      expect(await blobs.store.missing(sizes)).toEqual([sizes[1]]);
     }
   });
 
@@ -201,14 +201,14 @@ describe('a blob that is put', () => {
       const bytes = sample(size, size);
       expect(await put(cluster.nodes[0]!, bytes)).toEqual({ size, existed: false, copies: 2 });
       const uploaded = sample(size + 1, size);
-      const { uploads } = cluster.nodes[0]!.blobs;
+      const { uploads } = cluster.nodes[0]!.blobs.store;
       const id = await uploads.begin();
       await uploads.append(id, 0, chunksOf(uploaded, MIB));
       expect(await uploads.finish(id, nameOf(uploaded), { keepUntil: null })).toMatchObject({ size, copies: 2 });
       for (const node of cluster.nodes) {
         for (const blob of [bytes, uploaded]) {
           expect((await whole(node, nameOf(blob))).equals(blob)).toBe(true);
-          expect(await node.blobs.stat(nameOf(blob))).toEqual({ size });
+          expect(await node.blobs.store.stat(nameOf(blob))).toEqual({ size });
         }
       }
     }
@@ -218,19 +218,19 @@ describe('a blob that is put', () => {
     const cluster = await BlobCluster.start(1);
     const { blobs } = cluster.nodes[0]!;
     const name = nameOf(Buffer.from('elsewhere'));
-    expect(await blobs.stat(name)).toBeNull();
+    expect(await blobs.store.stat(name)).toBeNull();
     // After a start, a connected member has not reported its addresses yet.
     const members = [{ id: 'a' as NodeId, addresses: null, store: null, connected: true, leaving: false }];
-    await blobs.setMembers({ members, selfLeaves: false });
-    await expect(blobs.open(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
-    await expect(blobs.stat(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
-    await expect(blobs.missing([name])).rejects.toMatchObject({ code: 'peerUnreachable' });
+    await blobs.membership.setMembers({ members, selfLeaves: false });
+    await expect(blobs.store.open(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
+    await expect(blobs.store.stat(name)).rejects.toMatchObject({ code: 'blobUnavailable' });
+    await expect(blobs.store.missing([name])).rejects.toMatchObject({ code: 'peerUnreachable' });
   });
 
   test.each([3_600_000, 0])('is not missing for a backup while a member is away (gone after %i ms)', async (ms) => {
     const cluster = await BlobCluster.start(2, { limits: { goneAfterMs: ms } });
     const [first, second] = cluster.nodes as [Node, Node];
-    const exported = async () => await bytesOf(await first.blobs.exportAll([nameOf(Buffer.from('nowhere'))]));
+    const exported = async () => await bytesOf(await first.blobs.store.exportAll([nameOf(Buffer.from('nowhere'))]));
     expect(await exported()).toEqual(exportHeader('missing', 0));
     await cluster.kill(second);
     expect(String(await exported())).toContain('a member that may have it is unreachable');
@@ -239,7 +239,7 @@ describe('a blob that is put', () => {
   test('is readable at a member that has just found it missing', async () => {
     const cluster = await BlobCluster.start(2, { copies: 1 });
     const bytes = sample(1, MIB);
-    for (const { blobs } of cluster.nodes) expect(await blobs.stat(nameOf(bytes))).toBeNull();
+    for (const { blobs } of cluster.nodes) expect(await blobs.store.stat(nameOf(bytes))).toBeNull();
     const [holder] = wantedHolders(
       nameOf(bytes),
       cluster.nodes.map(({ id }) => id),
@@ -247,7 +247,7 @@ describe('a blob that is put', () => {
     );
     const [at, other] = (cluster.nodes[0]?.id === holder ? cluster.nodes : cluster.nodes.toReversed()) as [Node, Node];
     await put(at, bytes);
-    expect(await other.blobs.stat(nameOf(bytes))).toEqual({ size: MIB });
+    expect(await other.blobs.store.stat(nameOf(bytes))).toEqual({ size: MIB });
     expect((await whole(other, nameOf(bytes))).equals(bytes)).toBe(true);
   });
 
@@ -278,7 +278,7 @@ describe('a blob that is put', () => {
     const cluster = await BlobCluster.start(2, { capacityBytes: 4 * MIB });
     const [first, second] = cluster.nodes as [Node, Node];
     const kept = sample(0, MIB / 4);
-    await first.blobs.put(nameOf(kept), chunksOf(kept), { keepUntil: Date.now() + 3_600_000 });
+    await first.blobs.store.put(nameOf(kept), chunksOf(kept), { keepUntil: Date.now() + 3_600_000 });
     const others = Array.from({ length: 20 }, (_, at) => sample(at + 1, MIB / 4));
     for (const bytes of others) await put(second, bytes);
     expect(await cluster.holders(nameOf(others[0]!))).not.toHaveLength(2);
@@ -289,7 +289,7 @@ describe('a blob that is put', () => {
     const cluster = await BlobCluster.start(2, { capacityBytes: 4 * MIB });
     const keep = async (bytes: Buffer, project: string, hours: number) => {
       const request = { size: bytes.length, keepUntil: Date.now() + hours * 3_600_000, project };
-      await cluster.nodes[0]!.blobs.put(nameOf(bytes), chunksOf(bytes), request);
+      await cluster.nodes[0]!.blobs.store.put(nameOf(bytes), chunksOf(bytes), request);
     };
     // The copies of small and large blobs are sent in different messages.
     const kept = [sample(0, 100_000), sample(1, MIB)];
@@ -304,13 +304,13 @@ describe('a blob that is put', () => {
     const { blobs } = cluster.nodes[0]!;
     const whole = sample(0, 100_000);
     const inParts = sample(1, MIB);
-    await blobs.put(nameOf(whole), chunksOf(whole), { project: 'a' });
-    const id = await blobs.uploads.begin('b');
-    await blobs.uploads.append(id, 0, chunksOf(inParts));
-    await blobs.uploads.finish(id, nameOf(inParts));
+    await blobs.store.put(nameOf(whole), chunksOf(whole), { project: 'a' });
+    const id = await blobs.store.uploads.begin('b');
+    await blobs.store.uploads.append(id, 0, chunksOf(inParts));
+    await blobs.store.uploads.finish(id, nameOf(inParts));
     for (const node of cluster.nodes) {
-      node.blobs.need({ kind: 'all', needed: [] });
-      expect((await node.blobs.usage())?.parts.toSorted((a, b) => a.bytes - b.bytes)).toEqual([
+      node.blobs.space.needed.change({ kind: 'all', needed: [] });
+      expect((await node.blobs.space.usage())?.parts.toSorted((a, b) => a.bytes - b.bytes)).toEqual([
         { project: 'a', kind: 'buildCache', bytes: whole.length },
         { project: 'b', kind: 'buildCache', bytes: inParts.length },
       ]);
@@ -345,7 +345,7 @@ describe('when a holder is lost', () => {
     const owners = cluster.wanted(name);
     await put(cluster.node(owners[0]!), bytes);
     const reader = cluster.nodes.find(({ id }) => !owners.includes(id))!;
-    const { stream } = await reader.blobs.open(name);
+    const { stream } = await reader.blobs.store.open(name);
     const read: Uint8Array[] = [];
     for await (const chunk of stream) {
       read.push(chunk);
@@ -401,7 +401,7 @@ test('a member that joins gets its share, and surplus copies are removed', async
   await cluster.introduce();
   expect(blobs.some((bytes) => cluster.wanted(nameOf(bytes)).includes(joined.id))).toBe(true);
   // Surplus copies are removed only after a later review has found the blobs at their holders.
-  for (const node of cluster.nodes) await node.blobs.setMembers({ members: [], selfLeaves: false });
+  for (const node of cluster.nodes) await node.blobs.membership.setMembers({ members: [], selfLeaves: false });
   await cluster.introduce();
   await until(async () => {
     const held = await Promise.all(blobs.map((bytes) => cluster.holders(nameOf(bytes))));
@@ -427,18 +427,18 @@ test('a member that is asked to hand over does so and reports how many blobs are
   const leaver = cluster.nodes[0]!;
   const blobs = Array.from({ length: 12 }, (_, number) => sample(number, 10_000 + number));
   for (const bytes of blobs) await put(leaver, bytes);
-  expect(await leaver.blobs.handOver()).toEqual({ left: 0 });
+  expect(await leaver.blobs.membership.handOver()).toEqual({ left: 0 });
   const held = await Promise.all(blobs.map((bytes) => cluster.holders(nameOf(bytes))));
   expect(held.every((ids) => ids.some((id) => id !== leaver.id))).toBe(true);
   // What arrives later is copied before it is acknowledged.
   const late = sample(97, 1000);
   const batched = sample(98, 1000);
   await put(leaver, late);
-  await leaver.blobs.putMany([{ name: nameOf(batched), bytes: batched }], { keepUntil: null });
+  await leaver.blobs.store.putMany([{ name: nameOf(batched), bytes: batched }], { keepUntil: null });
   expect(await leaver.blobs.figures()).toMatchObject({ copied: 2 });
   for (const other of cluster.nodes.slice(1)) await cluster.kill(other);
   await expect(put(leaver, sample(99, 1000))).rejects.toMatchObject({ code: 'peerUnreachable' });
-  expect((await leaver.blobs.handOver()).left).toBeGreaterThan(0);
+  expect((await leaver.blobs.membership.handOver()).left).toBeGreaterThan(0);
 });
 
 test('full stores evict for both copies of a new blob', async () => {
@@ -478,10 +478,10 @@ describe('content of another registry', () => {
     const [fetcher] = cluster.wanted(name);
     const { blobs } = cluster.nodes.find(({ id }) => id !== fetcher)!;
     const content = { repository: { registry: registry.host, path: 'app' }, kind: 'blob', name } as const;
-    const arrival = await blobs.beginFetch(content);
+    const arrival = await blobs.mirror.beginFetch(content);
     expect(arrival).toEqual({ content, at: fetcher, size: registry.layer.length });
     const chunks: Uint8Array[] = [];
-    for await (const bytes of await blobs.openArrival(arrival!)) {
+    for await (const bytes of await blobs.mirror.openArrival(arrival!)) {
       chunks.push(bytes);
       registry.finish();
     }
@@ -501,13 +501,13 @@ describe('content of another registry', () => {
       for (let number = 0; ; number += 1) {
         await writeFile(join(layer, 'file'), `${number}`);
         registry.push([layer]);
-        const name = await first.blobs.resolveTag(repository, '1');
+        const name = await first.blobs.mirror.resolveTag(repository, '1');
         if (isRight(cluster.wanted(name)[0]!)) return name;
       }
     };
     const fetchesOf = async (name: BlobName): Promise<number> => {
       const content = { repository, kind: 'manifest', name } as const;
-      await Promise.all([first, second].map(({ blobs }) => blobs.provide(content)));
+      await Promise.all([first, second].map(({ blobs }) => blobs.mirror.provide(content)));
       for (const node of cluster.nodes) expect(nameOf(await whole(node, name))).toEqual(name);
       return registry.requests.filter((path) => path.endsWith(name.hash)).length;
     };
@@ -515,7 +515,7 @@ describe('content of another registry', () => {
     expect(await fetchesOf(await manifestFor((id) => id === other.id))).toBeGreaterThan(0);
     const none = { repository, kind: 'blob', name: nameOf(Buffer.from('nothing')) } as const;
     for (const { blobs } of [first, second]) {
-      await expect(blobs.provide(none)).rejects.toMatchObject({ code: 'notFound' });
+      await expect(blobs.mirror.provide(none)).rejects.toMatchObject({ code: 'notFound' });
     }
   });
 });
@@ -524,7 +524,7 @@ describe('an upload in parts', () => {
   const bytes = sample(77, 3 * MIB);
   const digest = { ...nameOf(bytes), size: bytes.length };
   const send = ({ blobs }: Node, { offset = 0, ...part }: Partial<BlobPart>, end = offset, content = bytes) =>
-    blobs.putPart(
+    blobs.store.putPart(
       { digest, owner: 'one', project: 'team', keepUntil: null, offset, ...part },
       chunksOf(content.subarray(offset, end), 100_000),
     );

@@ -210,7 +210,7 @@ async function mirrorFetches(): Promise<Contest> {
   const replica = { state: core.replica.state, propose: () => expect.unreachable() };
   const mirror = new MirroredImages(
     testMember({ replica, warnings: { set: () => {} }, logger }),
-    fetcher as never,
+    { store: blobs, mirror: fetcher },
     registries,
   );
   const served = await serve(core, { blobs, layerRoutes: httpRoutes({ core, blobs, mirror, logger }) });

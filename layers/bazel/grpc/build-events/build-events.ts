@@ -13,7 +13,7 @@ import type { InvocationCalls } from '../../member/invocation-calls.ts';
 import { harmlessEvent } from '../../rules/harmless-event.ts';
 import { type EventBlob, type InvocationFacts, type StoredBuildEvents, NO_EVENTS } from '../../rules/invocation.ts';
 import { DEFAULT_NAME } from '../../../../src/jobs/plan.ts';
-import type { BlobHost } from '../../../../node/blobs/index.ts';
+import type { ClientBlobs } from '../../../../node/blobs/index.ts';
 import {
   type AuthenticatedCall,
   GRPC_LIMITS,
@@ -34,7 +34,7 @@ import { factsOfEvent } from './facts-of-event.ts';
 import { inBatches } from './in-batches.ts';
 
 interface BuildEventsDependencies {
-  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>;
+  readonly blobs: Pick<ClientBlobs, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>;
   readonly invocations: InvocationCalls;
   /** The names of the client's environment variables whose values are kept in the stored events. */
   readonly clientEnv: readonly string[];
@@ -84,8 +84,8 @@ class BuildEvents {
 
   constructor(dependencies: BuildEventsDependencies) {
     this.#dependencies = dependencies;
-    const { host } = dependencies;
-    this.#blobs = new EventBlobs({ host, store: casStore(host), now: Date.now });
+    const { blobs } = dependencies;
+    this.#blobs = new EventBlobs({ blobs, store: casStore(blobs), now: Date.now });
     this.#harmless = harmlessEvent(dependencies.clientEnv);
   }
 

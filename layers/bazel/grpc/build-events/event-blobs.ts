@@ -2,13 +2,13 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type Digest, formatName, parseName } from '../../../../src/content/cas/digest.ts';
 import type { EventBlob } from '../../rules/invocation.ts';
-import { type BlobHost, logsAccount } from '../../../../node/blobs/index.ts';
+import { type ClientBlobs, logsAccount } from '../../../../node/blobs/index.ts';
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import { GRPC_LIMITS } from '../../../../node/server/grpc/index.ts';
 import { type CasStore, digestOfBytes } from '../remote-execution/cas/cas-store.ts';
 
 export interface EventBlobsDependencies {
-  readonly host: Pick<BlobHost, 'put'>;
+  readonly blobs: Pick<ClientBlobs, 'put'>;
   readonly store: Pick<CasStore, 'readWhole'>;
   readonly now: () => number;
 }
@@ -46,7 +46,7 @@ export class EventBlobs {
     const whole = Buffer.concat(parts);
     const digest = await digestOfBytes(whole, 'sha256');
     const keepUntil = this.#dependencies.now() + LIMITS.invocationTtlMs;
-    await this.#dependencies.host.put(digest, singleChunk(whole), {
+    await this.#dependencies.blobs.put(digest, singleChunk(whole), {
       size: whole.length,
       keepUntil,
       project: logsAccount(project),

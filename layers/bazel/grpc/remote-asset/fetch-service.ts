@@ -3,7 +3,7 @@ import { shareHolder } from '../../../../src/access/auth.ts';
 import { READ_SECTIONS } from '../../../../src/access/cache-section.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, type DigestFunction, formatDigest, parseDigest } from '../../../../src/content/cas/digest.ts';
-import type { BlobHost } from '../../../../node/blobs/index.ts';
+import type { ClientBlobs, ResultStore } from '../../../../node/blobs/index.ts';
 import { type BlobHash, blobHash, nodeHash } from '../../../../node/blobs/bytes/index.ts';
 import {
   CallStatus,
@@ -21,7 +21,10 @@ import { readDigestFunction, toDigestMessage, toFunctionValue } from '../transla
 import { requestHeaders } from '../translation/request-headers.ts';
 import { WebFiles } from './web-files.ts';
 
-type Host = Pick<BlobHost, 'missing' | 'stat' | 'results' | 'uploads'>;
+interface Host {
+  readonly store: Pick<ClientBlobs, 'missing' | 'stat' | 'uploads'>;
+  readonly results: ResultStore;
+}
 
 export interface FetchDependencies {
   readonly host: Host;
@@ -115,7 +118,7 @@ class FetchedFiles {
   async find(wanted: WantedFile): Promise<Digest | null> {
     const digest = await this.#findDigest(wanted);
     if (digest === null) return null;
-    const missing = await this.#host.missing([digest], 'written');
+    const missing = await this.#host.store.missing([digest], 'written');
     return (missing as readonly Digest[]).length === 0 ? digest : null;
   }
 
@@ -125,7 +128,7 @@ class FetchedFiles {
    * @throws Rejection `hashMismatch`; the errors of `ResumableUploads` and of the source
    */
   async store(wanted: WantedFile, source: AsyncIterable<Uint8Array>, project: string): Promise<Digest> {
-    const { uploads } = this.#host;
+    const { uploads } = this.#host.store;
     const { checksum, by } = wanted;
     const naming = await blobHash(by);
     const checking = checksum.function === by ? null : await hasherFor(checksum);
@@ -141,8 +144,7 @@ class FetchedFiles {
       await uploads.finish(id, name, { keepUntil: null, project });
       const digest = { ...name, size };
       if (checking !== null) {
-        const results = await this.#host.results();
-        await results.put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
+        await this.#host.results.put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
       }
       return digest;
     } catch (error) {
@@ -155,14 +157,14 @@ class FetchedFiles {
   async #findDigest(wanted: WantedFile): Promise<Digest | null> {
     if (wanted.checksum.function !== wanted.by) {
       for (const section of READ_SECTIONS[wanted.section]) {
-        const bytes = await (await this.#host.results()).get(downloadKey({ ...wanted, section }));
+        const bytes = await this.#host.results.get(downloadKey({ ...wanted, section }));
         if (bytes !== null) return parseDigest(Buffer.from(bytes).toString());
       }
       return null;
     }
     const name = { function: wanted.by, hash: wanted.checksum.hash };
     // A blob that is missing or cannot be examined now is downloaded again.
-    const found = await this.#host.stat(name).catch(() => null);
+    const found = await this.#host.store.stat(name).catch(() => null);
     return found === null ? null : { ...name, size: found.size };
   }
 }

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { BlobHost } from '../../../../node/blobs/index.ts';
+import type { ClientBlobs, Results } from '../../../../node/blobs/index.ts';
 import {
   type CoreCalls,
   GRPC_LIMITS,
@@ -35,7 +35,8 @@ import { Holds } from './execution/holds.ts';
 import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
-  readonly host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'results' | 'resultBlobs' | 'folders'>;
+  readonly blobs: Pick<ClientBlobs, 'put' | 'putMany' | 'open' | 'missing' | 'resultBlobs' | 'folders'>;
+  readonly results: Pick<Results, 'get' | 'put'>;
   readonly core: CoreCalls;
   readonly sections: CacheSections;
   readonly logger: Logger;
@@ -44,18 +45,19 @@ export interface RemoteExecutionDependencies {
 
 /** Returns the services of Bazel's Remote Execution API: https://github.com/bazelbuild/remote-apis */
 export function remoteExecutionServices({
-  host,
+  blobs,
+  results,
   core,
   sections,
   logger,
   cacheProperties,
 }: RemoteExecutionDependencies): readonly ServiceRegistration[] {
-  const store = casStore(host);
+  const store = casStore(blobs);
   const storeOf = (project: string): CasStore => ({
     ...store,
-    missing: (digests) => host.resultBlobs.missing(digests, project),
+    missing: (digests) => blobs.resultBlobs.missing(digests, project),
   });
-  const cache = new ResultCache({ storeOf, results: () => host.results() });
+  const cache = new ResultCache({ storeOf, results });
   const holds = new Holds({ core, logger, graceMs: GRPC_LIMITS.leftMs });
   const executions = new Executions({ core, store, cache, sections, holds, logger, cacheProperties });
   return [

@@ -9,7 +9,7 @@ import {
 import { limitUses } from '../../../../src/state/member.ts';
 import { CostlyResult } from '../../../platform/costly-result.ts';
 import { every, type Repeating } from '../../../platform/every.ts';
-import type { BlobClient } from '../../blobs/blob-client.ts';
+import type { BlobSpace } from '../../../blobs/index.ts';
 import type { Member } from '../../member/member.ts';
 import { keptBytesOf } from './kept-bytes.ts';
 import { limitWarnings } from './limit-warnings.ts';
@@ -26,7 +26,7 @@ const COUNT_FROM_PART = 0.4;
 const HEAP_SAMPLES = 4;
 
 export interface LimitWatchDependencies {
-  readonly blobs: Pick<BlobClient, 'measureAll' | 'usage'>;
+  readonly blobs: Pick<BlobSpace, 'measureAll' | 'usage'>;
   readonly heap: () => LimitFill;
   /** Returns the number of final jobs, or null if this node has not counted them. Only the leader counts them. */
   readonly finalJobs: () => number | null;
@@ -88,7 +88,7 @@ export class LimitWatch {
   }
 
   /**
-   * Counts the blobs as `BlobClient.usage` does. Callers share one count, which also corrects the estimated usage of
+   * Counts the blobs as `BlobSpace.usage` does. Callers share one count, which also corrects the estimated usage of
    * the store.
    */
   usage(): Promise<SpaceUsage | null> {

@@ -15,7 +15,7 @@ import type { FileTransfers, FileTransfersOptions, TransferEvents } from './file
 
 /** What `openWorker` and its `Control` need for files and images. */
 export interface RemoteFiles
-  extends Pick<WorkerDependencies, 'blobs' | 'findJob'>, Pick<Control, 'caches' | 'images' | 'mirror'> {
+  extends Pick<WorkerDependencies, 'blobs' | 'trees' | 'findJob'>, Pick<Control, 'caches' | 'images' | 'mirror'> {
   /** Adds a member's proof that it has stored the outputs. Members accept no outputs without one. */
   readonly withSeal: (event: EndedEvent) => EndedEvent & { readonly seal?: string };
 }
@@ -40,6 +40,7 @@ export function openRemoteFiles(
   const remote = new Remote(transferInThread(dependencies, options, shutdown));
   return {
     blobs: remoteBlobs(remote),
+    trees: remoteTrees(remote),
     caches: remoteCaches(remote, dependencies.logger),
     mirror: remoteMirror(remote),
     images: {
@@ -124,7 +125,7 @@ function sealKey({ job, kind }: UploadOwner, root: string): string {
   return `${job} ${kind} ${root}`;
 }
 
-function remoteBlobs(remote: Remote): RemoteFiles['blobs'] {
+function remoteTrees(remote: Remote): RemoteFiles['trees'] {
   const { transfers } = remote;
   return {
     materialise: (parts, folder, signal, sharing = 'shared') => transfers.materialise(parts, folder, sharing, signal),
@@ -137,6 +138,12 @@ function remoteBlobs(remote: Remote): RemoteFiles['blobs'] {
       return kept?.outputs ?? null;
     },
     checkDisk: (removable = []) => transfers.checkDisk(removable),
+  };
+}
+
+function remoteBlobs(remote: Remote): RemoteFiles['blobs'] {
+  const { transfers } = remote;
+  return {
     async open(name) {
       const bytes = await transfers.read(name);
       return { size: bytes.length, stream: singleChunk(bytes) };

@@ -61,10 +61,10 @@ async function serveCache({
   const limits = { touchEveryMs: 0, recentMs: 0, arrivingMs: 0 };
   const blobs = await BlobHost.open({ folder, capacityBytes, copies: 1, trees, network, limits }, logger);
   onTestFinished(() => blobs.close());
-  blobs.need({ kind: 'all', needed: [] });
+  blobs.space.needed.change({ kind: 'all', needed: [] });
   const core = coreWithTokens(level);
   const registry = new Registry();
-  const context = { core, blobs, results: await blobs.results(), registry, logger };
+  const context = { core, blobs: blobs.store, results: blobs.results, registry, logger };
   const { routes = [] } = openLayer(context as unknown as LayerContext);
   const { ask, open } = await serve(core, { layerRoutes: routes });
   function as(token: string, headers: Readonly<Record<string, string>> = {}) {
@@ -129,7 +129,7 @@ describe('entries', () => {
       const { as, blobs } = await serveCache();
       await as('admin').put(`${WEB}/key`, content);
       await expect
-        .poll(async () => (await blobs.usage())?.parts)
+        .poll(async () => (await blobs.space.usage())?.parts)
         .toEqual([{ project: 'acme/web', kind: 'buildCache', bytes: size }]);
     });
   });
@@ -285,7 +285,7 @@ describe('the protocols of clients', () => {
 
   it('does not fail the build of Nx while an entry has no room until the bucket works', async () => {
     const { as, blobs } = await serveCache();
-    vi.spyOn(blobs, 'putUnnamed').mockRejectedValue(new Fault('bucketUnavailable', 'the disks are full'));
+    vi.spyOn(blobs.store, 'putUnnamed').mockRejectedValue(new Fault('bucketUnavailable', 'the disks are full'));
     expect((await as('team').put(`${WEB}/v1/cache/1`, 'content')).status).toBe(403);
     expect((await as('team').put(`${WEB}/other`, 'content')).status).toBe(503);
   });

@@ -2,7 +2,6 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { BlobStore } from '../../../../node/blobs/api/blob-store.ts';
 import { parseMirroredRegistry } from '../../../../node/blobs/api/registry-mirror.ts';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { httpRoutes } from '../../../../layers/registry/member/http-routes.ts';
@@ -48,8 +47,7 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
   const replica = { state: core.replica.state, propose };
   const warnings = new NodeWarnings(logger);
   const mirror = new MirroredImages(testMember({ replica, warnings, logger }), blobs, mirrors);
-  // Nothing is pushed here.
-  const served = blobs as unknown as BlobStore;
+  const served = blobs.store;
   const { ask, port } = await serve(core, {
     blobs: served,
     layerRoutes: httpRoutes({ core, blobs: served, mirror, logger }),

@@ -11,7 +11,7 @@ const LARGE = blobOf(2, MIB + 1);
 /** Reads a blob as a worker reads the layer of an image. @returns null if the member sends the bytes */
 async function addressOf(host: BlobHost, { name }: TestBlob): Promise<AddressedBlob | null> {
   const read = { root: name, content: 'blob', steps: [], wanted: [0], offset: 0, reader: 'worker' } as const;
-  const found = await host.readProven({ ...read, direct: true });
+  const found = await host.workers.readProven({ ...read, direct: true });
   if ('address' in found) return found;
   if (!(found instanceof Uint8Array)) await bytesOf(found);
   return null;

@@ -69,8 +69,8 @@ describe('the journal of the bucket', () => {
     const [segment = ''] = cluster.bucket.keys('/catalog/');
     cluster.bucket.damage(segment);
     await cluster.loseDisks();
-    await expect(cluster.a.missing(NAMES)).rejects.toMatchObject({ code: 'bucketUnavailable' });
-    await expect(cluster.a.stat(blobOf(0, KIB).name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await expect(cluster.a.store.missing(NAMES)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await expect(cluster.a.store.stat(blobOf(0, KIB).name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   });
 
   it('is not needed to read a known blob while the cluster has no leader', async () => {
@@ -82,7 +82,7 @@ describe('the journal of the bucket', () => {
       throw new Fault('noLeader', 'there is no leader');
     };
     await expectReadable(cluster.a, BLOBS);
-    await expect(cluster.a.stat(blobOf(99, KIB).name)).rejects.toMatchObject({ code: 'noLeader' });
+    await expect(cluster.a.store.stat(blobOf(99, KIB).name)).rejects.toMatchObject({ code: 'noLeader' });
   });
 });
 
@@ -120,7 +120,7 @@ describe("a member's damaged catalog", () => {
 
   it('is loaded again soon after a start if it has lost a row', async () => {
     const { a } = await restartedAfter((folder) => changeRow(folder, null));
-    await expect.poll(() => a.missing(NAMES)).toEqual([]);
+    await expect.poll(() => a.store.missing(NAMES)).toEqual([]);
   });
 });
 

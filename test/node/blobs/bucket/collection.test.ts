@@ -28,7 +28,7 @@ function need({ a }: BucketCluster, blobs: readonly TestBlob[]): void {
     content: 'blob',
     digest: formatName(name),
   }));
-  a.need({ kind: 'all', needed });
+  a.space.needed.change({ kind: 'all', needed });
 }
 
 function folderOf(files: readonly TestBlob[]): TestBlob {
@@ -44,7 +44,7 @@ function needInputs({ a }: BucketCluster, folders: readonly TestBlob[]): void {
     content: 'tree',
     digest: formatName(name),
   }));
-  a.need({ kind: 'all', needed });
+  a.space.needed.change({ kind: 'all', needed });
 }
 
 /** The number of blobs that are not condemned. */
@@ -53,7 +53,7 @@ async function kept({ a }: BucketCluster): Promise<number> {
 }
 
 async function exists({ a }: BucketCluster, { name }: TestBlob): Promise<boolean> {
-  return (await a.stat(name)) !== null;
+  return (await a.store.stat(name)) !== null;
 }
 
 async function withCondemnedBlob(): Promise<BucketCluster> {
@@ -110,7 +110,7 @@ describe('retention in the bucket', () => {
     await cluster.store([BLOB]);
     await cluster.loseDisks();
     cluster.pass(2 * DAY_MS);
-    expect(await cluster.a.missing([BLOB.name])).toEqual([]);
+    expect(await cluster.a.store.missing([BLOB.name])).toEqual([]);
     await cluster.uploaded();
     await cluster.collect(IDLE_MS - DAY_MS);
     expect(await kept(cluster)).toBe(1);
@@ -119,7 +119,7 @@ describe('retention in the bucket', () => {
   it.each<{ what: string; save: (cluster: BucketCluster) => unknown }>([
     { what: 'read', save: ({ a }) => expectReadable(a, [BLOB]) },
     { what: 'stored', save: ({ a }) => put(a, BLOB) },
-    { what: 'reported as present', save: async ({ a }) => expect(await a.missing([BLOB.name])).toEqual([]) },
+    { what: 'reported as present', save: async ({ a }) => expect(await a.store.missing([BLOB.name])).toEqual([]) },
     { what: 'needed', save: (cluster) => need(cluster, [BLOB]) },
   ])('saves a condemned blob that is $what', async ({ save }) => {
     const cluster = await withCondemnedBlob();
@@ -160,7 +160,7 @@ describe('retention in the bucket', () => {
     await cluster.store([BLOB, folder]);
     await cluster.loseDisks();
     const tree: ContentNeed = { project: 'team', use: 'names', content: 'tree', digest: formatName(folder.name) };
-    cluster.a.need({ kind: 'all', needed: [tree] });
+    cluster.a.space.needed.change({ kind: 'all', needed: [tree] });
     cluster.bucket.beforeRequest = ({ method, key }) => {
       cluster.bucket.isDown = method === 'get' && key.includes('/content/');
     };
@@ -175,7 +175,7 @@ describe('retention in the bucket', () => {
     const files = blobsOf(3, KIB, 2);
     const folder = folderOf(files);
     await cluster.store([folder, ...files, BLOB]);
-    cluster.a.need({ kind: 'limits', limits: { quotas: new Map([['team', KIB]]), exempt: 'none' } });
+    cluster.a.space.needed.change({ kind: 'limits', limits: { quotas: new Map([['team', KIB]]), exempt: 'none' } });
     needInputs(cluster, [folder]);
     await cluster.collect(IDLE_MS);
     await cluster.collect(GRACE_MS);
@@ -236,11 +236,11 @@ describe('retention in the bucket', () => {
       content: 'tree',
       digest: formatName(name),
     }));
-    cluster.a.need({ kind: 'all', needed: caches });
+    cluster.a.space.needed.change({ kind: 'all', needed: caches });
     const released: string[] = [];
-    cluster.a.releaseNamesWith(async (project, kind) => {
+    cluster.a.space.releaseNamesWith(async (project, kind) => {
       released.push(`${kind} of ${project}`);
-      cluster.a.need({ kind: 'some', added: [], dropped: caches.slice(1) });
+      cluster.a.space.needed.change({ kind: 'some', added: [], dropped: caches.slice(1) });
       return true;
     });
     await cluster.collect();
@@ -257,7 +257,7 @@ describe('retention in the bucket', () => {
     need(cluster, blobs.slice(0, 1));
     await cluster.setBucket({ spaceBytes: 400 * KIB });
     await cluster.collect();
-    expect((await cluster.a.bucketUsage())?.bytes).toBe(400 * KIB);
+    expect((await cluster.a.bucket.bucketUsage())?.bytes).toBe(400 * KIB);
     await cluster.collect(GRACE_MS);
     const existing = await Promise.all(blobs.map((blob) => exists(cluster, blob)));
     expect(existing).toEqual([true, false, false, true, true, true]);

@@ -27,7 +27,7 @@ const ROOT = folderOf(
 );
 
 async function locate(cluster: BucketCluster, { name }: TestBlob): Promise<LocatedFiles> {
-  return JSON.parse(Buffer.from(await cluster.a.locateTree(name)).toString()) as LocatedFiles;
+  return JSON.parse(Buffer.from(await cluster.a.workers.locateTree(name)).toString()) as LocatedFiles;
 }
 
 /** All bytes to which an address gives access. */
@@ -87,7 +87,7 @@ describe('the addresses of a tree', () => {
 
   it('do not exist while the bucket fails, or without one', async () => {
     const cluster = await BucketCluster.startWithoutBucket();
-    await cluster.a.putMany([...OWN, INNER], { keepUntil: null });
+    await cluster.a.store.putMany([...OWN, INNER], { keepUntil: null });
     expect(await locate(cluster, INNER)).toEqual({ ...NOTHING, hasBucket: false });
     await cluster.setBucket();
     await cluster.uploaded();

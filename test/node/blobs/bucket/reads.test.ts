@@ -25,7 +25,7 @@ describe('blobs that are only in the bucket', () => {
     const cluster = await onlyInBucket(ALL, { members: ['a', 'b', 'c'] });
     const host = cluster.host('b');
     await expectReadable(host, ALL);
-    await expect.poll(() => host.areHere(ALL.map(({ name }) => name))).not.toContain(false);
+    await expect.poll(() => host.treeBlobs.areHere(ALL.map(({ name }) => name))).not.toContain(false);
     cluster.bucket.isDown = true;
     await expectReadable(host, ALL);
   });
@@ -33,9 +33,9 @@ describe('blobs that are only in the bucket', () => {
   it('are read to their end if the member fails that has cached them', async () => {
     const cluster = await onlyInBucket([LARGE], { members: ['a', 'b', 'c'] });
     await expectReadable(cluster.host('b'), [LARGE]);
-    await expect.poll(() => cluster.host('b').areHere([LARGE.name])).toEqual([true]);
+    await expect.poll(() => cluster.host('b').treeBlobs.areHere([LARGE.name])).toEqual([true]);
     const chunks: Uint8Array[] = [];
-    for await (const chunk of (await cluster.a.open(LARGE.name)).stream) {
+    for await (const chunk of (await cluster.a.store.open(LARGE.name)).stream) {
       chunks.push(chunk);
       cluster.network.disconnect('b' as NodeId);
     }
@@ -64,10 +64,10 @@ describe('blobs that are only in the bucket', () => {
     const { a, bucket } = await onlyInBucket();
     const before = { ...bucket.requests };
     const wrongSize = { ...SMALL.name, size: 1 };
-    expect(await a.stat(LARGE.name)).toEqual({ size: LARGE.name.size });
-    expect(await a.stat(ABSENT.name)).toBeNull();
-    expect(await a.missing([TINY.name, ABSENT.name, LARGE.name, wrongSize])).toEqual([ABSENT.name, wrongSize]);
-    expect(await a.resultBlobs.missing([LARGE.name, ABSENT.name], 'team')).toEqual([ABSENT.name]);
+    expect(await a.store.stat(LARGE.name)).toEqual({ size: LARGE.name.size });
+    expect(await a.store.stat(ABSENT.name)).toBeNull();
+    expect(await a.store.missing([TINY.name, ABSENT.name, LARGE.name, wrongSize])).toEqual([ABSENT.name, wrongSize]);
+    expect(await a.store.resultBlobs.missing([LARGE.name, ABSENT.name], 'team')).toEqual([ABSENT.name]);
     await expect(read(a, ABSENT)).rejects.toMatchObject({ code: 'notFound' });
     expect(bucket.requests).toEqual(before);
   });
@@ -76,7 +76,7 @@ describe('blobs that are only in the bucket', () => {
     const blobs = blobsOf(50, KIB);
     const cluster = await onlyInBucket(blobs);
     const before = cluster.bucket.requests.get;
-    const found = await cluster.a.readMany(blobs.map(({ name }) => name));
+    const found = await cluster.a.treeBlobs.readMany(blobs.map(({ name }) => name));
     expect(found.map((bytes) => Buffer.from(bytes))).toEqual(blobs.map(({ bytes }) => bytes));
     expect(cluster.objects).toHaveLength(1);
     expect(cluster.bucket.requests.get - before).toBe(1);
@@ -84,13 +84,15 @@ describe('blobs that are only in the bucket', () => {
 
   it('are not returned in a batch for the same hash of another function or size', async () => {
     const { a } = await onlyInBucket();
-    await expect(a.readMany([TINY.name, { ...TINY.name, function: 'blake3' }])).rejects.toThrow(/does not exist/);
-    await expect(a.readMany([SMALL.name, { ...SMALL.name, size: 5 }])).rejects.toThrow(/not 5/);
+    await expect(a.treeBlobs.readMany([TINY.name, { ...TINY.name, function: 'blake3' }])).rejects.toThrow(
+      /does not exist/,
+    );
+    await expect(a.treeBlobs.readMany([SMALL.name, { ...SMALL.name, size: 5 }])).rejects.toThrow(/not 5/);
   });
 
   it('are exported for a backup', async () => {
     const { a } = await onlyInBucket();
-    const exported = await bytesOf(await a.exportAll([...ALL, ABSENT].map(({ name }) => name)));
+    const exported = await bytesOf(await a.store.exportAll([...ALL, ABSENT].map(({ name }) => name)));
     const expected = [
       ...ALL.flatMap(({ bytes }) => [exportHeader('blob', bytes.length), bytes]),
       exportHeader('missing', 0),
@@ -101,15 +103,15 @@ describe('blobs that are only in the bucket', () => {
   it('come in buffers that the reader may pass to another thread', async () => {
     const { a, bucket } = await onlyInBucket();
     for (const { name } of ALL)
-      for await (const chunk of (await a.open(name)).stream) structuredClone(chunk, { transfer: [chunk.buffer] });
-    await expect.poll(() => a.areHere(ALL.map(({ name }) => name))).not.toContain(false);
+      for await (const chunk of (await a.store.open(name)).stream) structuredClone(chunk, { transfer: [chunk.buffer] });
+    await expect.poll(() => a.treeBlobs.areHere(ALL.map(({ name }) => name))).not.toContain(false);
     bucket.isDown = true;
     await expectReadable(a, ALL);
   });
 
   it('do not keep a member from stopping while a reader stalls', async () => {
     const cluster = await onlyInBucket();
-    const chunks = (await cluster.a.open(LARGE.name)).stream[Symbol.asyncIterator]();
+    const chunks = (await cluster.a.store.open(LARGE.name)).stream[Symbol.asyncIterator]();
     expect((await chunks.next()).done).toBe(false);
     await cluster.stop('a');
   });
@@ -120,10 +122,10 @@ describe('a bucket that fails', () => {
     const { a, bucket } = await onlyInBucket();
     bucket.isDown = true;
     const unavailable = { code: 'bucketUnavailable', message: expect.not.stringContaining('s3://') };
-    await expect(a.open(TINY.name)).rejects.toMatchObject(unavailable);
-    await expect(a.open(LARGE.name)).rejects.toMatchObject(unavailable);
-    await expect(a.readMany([TINY.name])).rejects.toMatchObject(unavailable);
-    expect(await a.stat(TINY.name)).toEqual({ size: 100 });
+    await expect(a.store.open(TINY.name)).rejects.toMatchObject(unavailable);
+    await expect(a.store.open(LARGE.name)).rejects.toMatchObject(unavailable);
+    await expect(a.treeBlobs.readMany([TINY.name])).rejects.toMatchObject(unavailable);
+    expect(await a.store.stat(TINY.name)).toEqual({ size: 100 });
     expect(await statusOf(a)).toMatchObject({
       damagedBlobs: 0,
       failure: { message: expect.stringMatching(/does not answer/) },
@@ -136,13 +138,13 @@ describe('a bucket that fails', () => {
   it('does not make a read wait for ever', async () => {
     const { a, bucket } = await onlyInBucket(ALL, { limits: { bucketAnswerMs: 100 } });
     bucket.beforeRequest = () => new Promise(() => {});
-    await expect(a.open(TINY.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await expect(a.store.open(TINY.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   });
 
   it('damages no blob if it has lost its owner too', async () => {
     const cluster = await onlyInBucket();
     cluster.bucket.objects.clear();
-    await expect(cluster.a.open(TINY.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await expect(cluster.a.store.open(TINY.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
     expect((await statusOf(cluster.a)).damagedBlobs).toBe(0);
   });
 });
@@ -158,9 +160,9 @@ describe('a damaged object', () => {
     const [key = ''] = cluster.objects;
     if (isDeleted) cluster.bucket.objects.delete(key);
     else cluster.bucket.damage(key, 77);
-    await expect(cluster.a.open(blob.name)).rejects.toMatchObject({ code: 'corrupt' });
-    await expect.poll(() => cluster.a.missing([blob.name])).toEqual([blob.name]);
-    await expect(cluster.a.open(blob.name)).rejects.toMatchObject({ code: 'notFound' });
+    await expect(cluster.a.store.open(blob.name)).rejects.toMatchObject({ code: 'corrupt' });
+    await expect.poll(() => cluster.a.store.missing([blob.name])).toEqual([blob.name]);
+    await expect(cluster.a.store.open(blob.name)).rejects.toMatchObject({ code: 'notFound' });
 
     await put(cluster.a, blob);
     await cluster.uploaded();
@@ -172,10 +174,10 @@ describe('a damaged object', () => {
   it('does not make a blob absent while a member that may have it is unreachable', async () => {
     const cluster = await onlyInBucket([SMALL], { members: ['a', 'b', 'c'] });
     for (const key of cluster.objects) cluster.bucket.objects.delete(key);
-    await expect(cluster.a.open(SMALL.name)).rejects.toMatchObject({ code: 'corrupt' });
+    await expect(cluster.a.store.open(SMALL.name)).rejects.toMatchObject({ code: 'corrupt' });
     await expect.poll(async () => (await statusOf(cluster.a)).damagedBlobs).toBe(1);
     cluster.network.disconnect('b' as NodeId);
-    await expect(cluster.a.open(SMALL.name)).rejects.toBeInstanceOf(Fault);
+    await expect(cluster.a.store.open(SMALL.name)).rejects.toBeInstanceOf(Fault);
   });
 
   it('ends a read before the first wrong block, and can be brought back', async () => {
@@ -184,11 +186,11 @@ describe('a damaged object', () => {
     cluster.bucket.damage(key, MIB + 1);
     let received = 0;
     const reading = async (): Promise<void> => {
-      for await (const chunk of (await cluster.a.open(LARGE.name)).stream) received += chunk.length;
+      for await (const chunk of (await cluster.a.store.open(LARGE.name)).stream) received += chunk.length;
     };
     await expect(reading()).rejects.toMatchObject({ code: 'corrupt' });
     expect(received).toBe(MIB);
-    await expect.poll(() => cluster.a.stat(LARGE.name)).toBeNull();
+    await expect.poll(() => cluster.a.store.stat(LARGE.name)).toBeNull();
 
     cluster.bucket.objects.set(key, LARGE.bytes);
     await expectReadable(cluster.a, [LARGE]);

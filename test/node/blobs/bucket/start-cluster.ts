@@ -60,11 +60,11 @@ export async function put(
   { name, bytes }: TestBlob,
   options: Partial<BlobPutOptions> = {},
 ): Promise<void> {
-  await host.put(name, singleChunk(bytes), { size: bytes.length, ...options });
+  await host.store.put(name, singleChunk(bytes), { size: bytes.length, ...options });
 }
 
 export async function read(host: BlobHost, { name }: TestBlob, range?: BlobRange): Promise<Buffer> {
-  return await bytesOf((await host.open(name, range)).stream);
+  return await bytesOf((await host.store.open(name, range)).stream);
 }
 
 export async function expectReadable(host: BlobHost, blobs: readonly TestBlob[]): Promise<void> {
@@ -72,7 +72,7 @@ export async function expectReadable(host: BlobHost, blobs: readonly TestBlob[])
 }
 
 export async function statusOf(host: BlobHost): Promise<BucketStatus> {
-  return (await host.bucketStatus()) ?? expect.unreachable('the member has a bucket');
+  return (await host.bucket.bucketStatus()) ?? expect.unreachable('the member has a bucket');
 }
 
 /** Real blob stores with real disks, whose network, bucket and replicated state are in memory. */
@@ -153,14 +153,14 @@ export class BucketCluster {
       pino({ level: 'silent' }),
       async (_settings, _logger, handlers) => this.network.join(self, handlers),
     );
-    host.useBucketLog(this.log.of(id));
-    host.need({ kind: 'all', needed: [] });
+    host.bucket.useBucketLog(this.log.of(id));
+    host.space.needed.change({ kind: 'all', needed: [] });
     const others = members.filter((other) => other !== id) as NodeId[];
-    await host.setMembers({
+    await host.membership.setMembers({
       members: others.map((other) => ({ id: other, addresses: [other], store: null, connected: true, leaving: false })),
       selfLeaves: false,
     });
-    await host.setLevel(5);
+    await host.membership.setLevel(5);
     this.#hosts.set(id, host);
     await this.#report();
     return host;
@@ -192,7 +192,7 @@ export class BucketCluster {
 
   /** Stores blobs at the first member, and waits for their upload. Small ones share a pack. */
   async store(blobs: readonly TestBlob[], keepUntil: number | null = null): Promise<void> {
-    await this.a.putMany(blobs, { keepUntil });
+    await this.a.store.putMany(blobs, { keepUntil });
     await this.uploaded();
   }
 
@@ -216,6 +216,8 @@ export class BucketCluster {
   async #report(): Promise<void> {
     if (this.#settings === null) return;
     const settings = { ...this.#settings, position: this.log.position };
-    await Promise.all(this.#hosts.values().map((host) => host.setBucket(settings, async () => this.bucket.target())));
+    await Promise.all(
+      this.#hosts.values().map((host) => host.bucket.setBucket(settings, async () => this.bucket.target())),
+    );
   }
 }

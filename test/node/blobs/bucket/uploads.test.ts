@@ -12,7 +12,7 @@ describe('uploads to the bucket', () => {
   it('move the content that a cluster already has, each blob once', async () => {
     const cluster = await BucketCluster.startWithoutBucket({ members: THREE });
     const blobs = [...blobsOf(60, 2 * KIB), blobOf(100, 300 * KIB), blobOf(101, MIB + 1)];
-    await cluster.a.putMany(blobs, { keepUntil: null });
+    await cluster.a.store.putMany(blobs, { keepUntil: null });
     await cluster.setBucket();
     await cluster.uploaded();
     const bytes = blobs.reduce((sum, { name }) => sum + name.size, 0);
@@ -29,7 +29,7 @@ describe('uploads to the bucket', () => {
     cluster.log.beforeCall = (member, call) => {
       if (member === 'b' && call === 'append') throw new Fault('noLeader', 'the member is cut off');
     };
-    await cluster.a.putMany(blobs, { keepUntil: null });
+    await cluster.a.store.putMany(blobs, { keepUntil: null });
     await expect.poll(async () => (await statusOf(cluster.a)).blobs).toBe(blobs.length);
   });
 
@@ -40,7 +40,7 @@ describe('uploads to the bucket', () => {
     for (const blob of blobs) await put(cluster.a, blob, { keepUntil: Date.now() + DAY_MS, project: 'team' });
     expect((await cluster.a.figures()).evicted).toBeGreaterThan(0);
     await expectReadable(cluster.host('b'), blobs);
-    expect(await cluster.host('c').missing(blobs.map(({ name }) => name))).toEqual([]);
+    expect(await cluster.host('c').store.missing(blobs.map(({ name }) => name))).toEqual([]);
   });
 
   it('let a put wait for room that other puts have reserved', async () => {

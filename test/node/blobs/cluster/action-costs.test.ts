@@ -19,11 +19,11 @@ function blobsOf(holders: string, count: number) {
 async function expectMissing(onShort?: (kind: string) => void): Promise<readonly string[]> {
   const { a, b, sent } = await startMembers(onShort);
   const stored = blobsOf('bc', 1);
-  await b.putMany(stored, { keepUntil: null });
+  await b.store.putMany(stored, { keepUntil: null });
   const absent = digestOf(Buffer.from('absent'));
   sent.length = 0;
   const names = [...stored.map(({ name }) => name), absent];
-  expect(await a.missing(names, 'written')).toEqual([absent]);
+  expect(await a.store.missing(names, 'written')).toEqual([absent]);
   // The first review of all blobs may copy the stored one meanwhile.
   return sent.filter((kind) => kind !== 'giveMany');
 }
@@ -44,7 +44,7 @@ test('a surplus copy stays until the holders have accepted theirs', async () => 
     refusals += 1;
     throw new Fault('diskFailed', 'the disk has failed');
   });
-  await a.putMany(blobsOf('bc', 1), { keepUntil: Date.now() + 600_000 });
+  await a.store.putMany(blobsOf('bc', 1), { keepUntil: Date.now() + 600_000 });
   // Each review gives once, so two of them have ended by the third refusal.
   await expect.poll(() => refusals).toBeGreaterThanOrEqual(3);
   expect(await a.figures()).toMatchObject({ blobs: 1, surplusRemoved: 0 });
@@ -57,7 +57,7 @@ test('a surplus copy stays until the holders have accepted theirs', async () => 
 test('blobs that are misplaced during the pause after a review are reviewed when it ends', async () => {
   const { a } = await startMembers();
   for (const [before, blob] of blobsOf('bc', 3).entries()) {
-    await a.putMany([blob], { keepUntil: Date.now() + 600_000 });
+    await a.store.putMany([blob], { keepUntil: Date.now() + 600_000 });
     await expect.poll(async () => (await a.figures()).surplusRemoved).toBeGreaterThan(before);
   }
   expect(await a.figures()).toMatchObject({ blobs: 0 });
@@ -70,7 +70,7 @@ describe('costs', () => {
 
   test('misplaced small blobs move to their holders in batches', async () => {
     const { a, b, c, sent } = await startMembers();
-    await a.putMany(blobsOf('bc', 100), { keepUntil: Date.now() + 600_000 });
+    await a.store.putMany(blobsOf('bc', 100), { keepUntil: Date.now() + 600_000 });
     await expect.poll(async () => (await a.figures()).surplusRemoved).toBe(100);
     expect((await b.figures()).blobs).toBe(100);
     expect((await c.figures()).blobs).toBe(100);
@@ -82,15 +82,15 @@ describe('costs', () => {
   test('the small blobs of an action reach all members with one request to each', async () => {
     const { a, b, c, sent } = await startMembers();
     const blobs = ['ab', 'ac', 'bc'].flatMap((holders) => blobsOf(holders, 2));
-    await a.putMany(blobs, WRITTEN);
-    for (const member of [b, c]) await member.readMany(blobs.map(({ name }) => name));
+    await a.store.putMany(blobs, WRITTEN);
+    for (const member of [b, c]) await member.treeBlobs.readMany(blobs.map(({ name }) => name));
     expect(sent.filter((kind) => kind.startsWith('read'))).toEqual([]);
   });
 
   test('the other members are asked once for the result of an action that is then executed', async () => {
     const { a, b, sent } = await startMembers();
-    const here = await a.results();
-    const there = await b.results();
+    const here = a.results;
+    const there = b.results;
     const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
     expect(await here.get(key)).toBeNull();
     expect(await here.get(key, 'again')).toBeNull();
@@ -103,8 +103,8 @@ describe('costs', () => {
 
 test('the other members are asked again for a result that was missing long ago', async () => {
   const { a, b } = await startMembers();
-  const here = await a.results();
-  const there = await b.results();
+  const here = a.results;
+  const there = b.results;
   const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
   await here.get(key);
   await there.put(key, Uint8Array.of(1));

@@ -15,7 +15,7 @@ const BLOBS = heldBlobs(10, 100);
 const NAMES = BLOBS.map(({ name }) => name);
 const UPLOAD = { keepUntil: null };
 
-const countAt = async (host: BlobHost) => (await host.areHere(NAMES)).filter(Boolean).length;
+const countAt = async (host: BlobHost) => (await host.treeBlobs.areHere(NAMES)).filter(Boolean).length;
 
 function outsiderOf(network: MemoryNetwork): Peers {
   return new Peers(network.join('d' as NodeId, { open: () => expect.fail(), request: () => expect.fail() }), 60_000);
@@ -44,35 +44,35 @@ test('a copy whose sender no longer has one is not called present', async () => 
     if (at !== A && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
   });
   await outsiderOf(network).pushCopies(A, BLOBS, UPLOAD);
-  await expect(a.missing(NAMES)).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.store.missing(NAMES)).rejects.toMatchObject({ code: 'peerUnreachable' });
 });
 
 test('a member that does not answer is not waited for once enough copies are counted', async () => {
   const { a, network } = await startMembers((kind, at) => {
     if (at === B && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
   });
-  await a.putMany(BLOBS, UPLOAD);
+  await a.store.putMany(BLOBS, UPLOAD);
   const silence = Promise.withResolvers<void>();
   network.intercept = (_from, to) => (to === B ? silence.promise : undefined);
-  expect(await a.missing(NAMES)).toEqual([]);
+  expect(await a.store.missing(NAMES)).toEqual([]);
   silence.resolve();
 });
 
 test('a member still leaves after a restart, unless it is the last one', async () => {
   const { a, network, start } = await startMembers();
-  await a.handOver();
+  await a.membership.handOver();
   await a.close();
   const again = await start(A);
   await expect(outsiderOf(network).pushCopies(A, BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'memberRemoved' });
-  await again.setMembers({ members: [], selfLeaves: false });
-  expect(await again.putMany(BLOBS, UPLOAD)).toHaveLength(BLOBS.length);
+  await again.membership.setMembers({ members: [], selfLeaves: false });
+  expect(await again.store.putMany(BLOBS, UPLOAD)).toHaveLength(BLOBS.length);
 });
 
 test('a leaving member keeps its copies, in case it stays', async () => {
   const { a } = await startMembers();
-  await a.handOver();
-  await a.putMany(BLOBS, { keepUntil: Date.now() + 600_000 });
-  expect(await a.handOver()).toEqual({ left: 0 });
+  await a.membership.handOver();
+  await a.store.putMany(BLOBS, { keepUntil: Date.now() + 600_000 });
+  expect(await a.membership.handOver()).toEqual({ left: 0 });
   expect(await countAt(a)).toBe(BLOBS.length);
 });
 
@@ -92,17 +92,18 @@ test('a member reaches another once each has the address of the other, and it kn
     connected: true,
     leaving: false,
   });
-  const inform = (host: BlobHost, ...members: BlobMember[]) => host.setMembers({ members, selfLeaves: false });
+  const inform = (host: BlobHost, ...members: BlobMember[]) =>
+    host.membership.setMembers({ members, selfLeaves: false });
   await inform(a, member(B, null));
   await inform(b, member(A, [A]));
-  expect(await a.reaches(B), 'it lacks the address of the other').toBe(false);
+  expect(await a.membership.reaches(B), 'it lacks the address of the other').toBe(false);
   await inform(a, member(B, [B]));
   await inform(b, member(A, null));
-  expect(await a.reaches(B), 'the other lacks its address').toBe(false);
+  expect(await a.membership.reaches(B), 'the other lacks its address').toBe(false);
   await inform(b, member(A, [A]), member(C, [C]));
-  expect(await a.reaches(B), 'the other knows a further holder').toBe(false);
+  expect(await a.membership.reaches(B), 'the other knows a further holder').toBe(false);
   await inform(b, member(A, [A]));
-  expect(await a.reaches(B)).toBe(true);
+  expect(await a.membership.reaches(B)).toBe(true);
 });
 
 test('a write that other members have no room for until the bucket works names the bucket', async () => {
@@ -110,5 +111,5 @@ test('a write that other members have no room for until the bucket works names t
     if (!kind.startsWith('give')) return;
     throw at === B ? new Fault('diskFull', 'no room') : new Fault('bucketUnavailable', 'no room yet');
   });
-  await expect(a.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  await expect(a.store.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'bucketUnavailable' });
 });

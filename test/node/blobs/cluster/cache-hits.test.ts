@@ -35,8 +35,8 @@ test('every member answers a hit alone, with the latest result', async () => {
   const { a, b, c, asked } = await startWithLookUps();
   const { hash: key } = blobOf('bc').name;
   for (const [value, writer] of [a, b].entries()) {
-    await (await writer.results()).put(key, Uint8Array.of(value));
-    for (const member of [a, b, c]) expect((await (await member.results()).get(key))?.[0]).toBe(value);
+    await writer.results.put(key, Uint8Array.of(value));
+    for (const member of [a, b, c]) expect((await member.results.get(key))?.[0]).toBe(value);
   }
   expect(asked).toEqual([]);
 });
@@ -47,9 +47,9 @@ test('a member that has missed a result asks for it once', async () => {
     if (isDown && at === 'a') throw new Fault('peerUnreachable', 'the member is down');
   }, LEVEL);
   const { hash: key } = blobOf('bc').name;
-  await (await b.results()).put(key, Uint8Array.of(1));
+  await b.results.put(key, Uint8Array.of(1));
   isDown = false;
-  const results = await a.results();
+  const results = a.results;
   for (const _ of ['first', 'second']) expect((await results.get(key))?.[0]).toBe(1);
   expect(sent.filter((kind) => kind === 'readResult')).toHaveLength(1);
 });
@@ -58,8 +58,8 @@ test('below its level, a member keeps no result that it would not see replaced',
   const { a, b } = await startMembers(undefined, LEVEL - 1);
   const { hash: key } = blobOf('bc').name;
   for (const value of [1, 2]) {
-    await (await b.results()).put(key, Uint8Array.of(value));
-    expect((await (await a.results()).get(key))?.[0]).toBe(value);
+    await b.results.put(key, Uint8Array.of(value));
+    expect((await a.results.get(key))?.[0]).toBe(value);
   }
 });
 
@@ -67,28 +67,28 @@ test('the outputs of a hit are looked up elsewhere only until the small ones are
   const { a, b, asked } = await startWithLookUps();
   const small = blobOf('bc');
   const large = blobOf('bc', BLOB_LIMITS.spareCopyBytes + 1);
-  await b.putMany([small, large], UNKEPT);
-  expect(await a.resultBlobs.missing([small.name, large.name], 'web')).toEqual([]);
-  await expect.poll(() => a.areHere([small.name, large.name])).toEqual([true, false]);
+  await b.store.putMany([small, large], UNKEPT);
+  expect(await a.store.resultBlobs.missing([small.name, large.name], 'web')).toEqual([]);
+  await expect.poll(() => a.treeBlobs.areHere([small.name, large.name])).toEqual([true, false]);
   asked.length = 0;
-  expect(await a.resultBlobs.missing([small.name], 'web')).toEqual([]);
+  expect(await a.store.resultBlobs.missing([small.name], 'web')).toEqual([]);
   expect(asked).toEqual([]);
 });
 
 test('an output is missing if no member has it with its size', async () => {
   const { a } = await startWithLookUps();
   const here = blobOf('ab');
-  await a.putMany([here], UNKEPT);
+  await a.store.putMany([here], UNKEPT);
   const missing = [blobOf('bc').name, { ...here.name, size: 1 }];
-  expect(await a.resultBlobs.missing([here.name, ...missing], 'web')).toEqual(missing);
+  expect(await a.store.resultBlobs.missing([here.name, ...missing], 'web')).toEqual(missing);
 });
 
 test('the other holders learn afterwards that an old output is still in use', async () => {
   using clock = vi.spyOn(Date, 'now');
   const { a, asked } = await startWithLookUps();
   const blob = blobOf('ab');
-  await a.putMany([blob], UNKEPT);
+  await a.store.putMany([blob], UNKEPT);
   clock.mockReturnValue(Date.now() + BLOB_LIMITS.touchEveryMs);
-  await a.resultBlobs.missing([blob.name], 'web');
+  await a.store.resultBlobs.missing([blob.name], 'web');
   await expect.poll(() => asked).toContain('b');
 });

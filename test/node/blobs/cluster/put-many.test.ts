@@ -11,7 +11,7 @@ const UPLOAD = { keepUntil: null };
 
 test('below level 3 each blob is copied as older members expect it', async () => {
   const { a, sent } = await startMembers(undefined, 2);
-  await a.putMany(BLOBS, UPLOAD);
+  await a.store.putMany(BLOBS, UPLOAD);
   expect((await a.figures()).copied).toBe(100);
   expect(sent.includes('giveMany')).toBe(false);
 });
@@ -20,7 +20,7 @@ test('the copies that a member refuses go to the next one before the batch is ac
   const { a, b, c } = await startMembers((kind, at) => {
     if (kind === 'giveMany' && at === 'b') throw new Fault('diskFull', 'no room');
   });
-  await a.putMany(BLOBS, UPLOAD);
+  await a.store.putMany(BLOBS, UPLOAD);
   expect((await c.figures()).blobs).toBe(100);
   expect((await b.figures()).blobs).toBe(0);
 });
@@ -31,26 +31,26 @@ test('a batch without a second copy is refused, and is called present only once 
     if (isRefused && kind.startsWith('give')) throw new Fault('diskFailed', 'the disk is broken');
   });
   const names = BLOBS.map(({ name }) => name);
-  await expect(a.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'peerUnreachable' });
-  await expect(a.missing(names)).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.store.putMany(BLOBS, UPLOAD)).rejects.toMatchObject({ code: 'peerUnreachable' });
+  await expect(a.store.missing(names)).rejects.toMatchObject({ code: 'peerUnreachable' });
   isRefused = false;
-  expect(await b.missing(names)).toEqual([]);
-  const atB = await b.areHere(names);
-  const atC = await c.areHere(names);
+  expect(await b.store.missing(names)).toEqual([]);
+  const atB = await b.treeBlobs.areHere(names);
+  const atC = await c.treeBlobs.areHere(names);
   expect(names.filter((_, at) => !atB[at] && !atC[at])).toEqual([]);
 });
 
 test('a member that has handed over gets no more copies, and does not count its own', async () => {
   const { a, b, c } = await startMembers();
-  await a.handOver();
-  await b.putMany(BLOBS.slice(0, 50), UPLOAD);
-  await a.putMany(BLOBS.slice(50), UPLOAD);
-  for (const host of [b, c]) expect(await host.areHere(BLOBS.map(({ name }) => name))).not.toContain(false);
+  await a.membership.handOver();
+  await b.store.putMany(BLOBS.slice(0, 50), UPLOAD);
+  await a.store.putMany(BLOBS.slice(50), UPLOAD);
+  for (const host of [b, c]) expect(await host.treeBlobs.areHere(BLOBS.map(({ name }) => name))).not.toContain(false);
 });
 
 test('a large blob in a batch is stored and copied, too', async () => {
   const { a } = await startMembers();
-  const stored = await a.putMany([BLOBS[0]!, ...heldBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
+  const stored = await a.store.putMany([BLOBS[0]!, ...heldBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
   expect(stored.map(({ size }) => size)).toEqual([4096, 300_000, 4096]);
   expect((await a.figures()).copied).toBe(3);
 });
@@ -71,7 +71,7 @@ test.each([
 describe('costs', () => {
   test('the copies of a batch take one request to each member', async () => {
     const { a, sent } = await startMembers();
-    await a.putMany(BLOBS, UPLOAD);
+    await a.store.putMany(BLOBS, UPLOAD);
     expect([...sent]).toEqual(['giveMany', 'giveMany']);
     expect((await a.figures()).copied).toBe(100);
   });

@@ -16,7 +16,7 @@ const BYTES = sample(1, 1000);
 
 test('a member of 0.2 or 0.3 is assigned no pieces, and can read them as ranges', async () => {
   const { a, network } = await startMembers();
-  await a.put(nameOf(BYTES), singleChunk(BYTES));
+  await a.store.put(nameOf(BYTES), singleChunk(BYTES));
   const old = network.join('old' as NodeId, { open: () => expect.fail(), request: () => expect.fail() });
   const name = `sha256:${nameOf(BYTES).hash}`;
   const pieces = { pieceBytes: 500, have: new Uint8Array(2), underWay: [], avoid: [], wanted: 2 };

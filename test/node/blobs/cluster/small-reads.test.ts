@@ -22,7 +22,7 @@ async function startWithBlobs() {
   for (const [at, digest] of DIGESTS.entries()) {
     const [holder] = wantedHolders(digest, IDS, 2);
     const blobs = hosts[IDS.indexOf(holder!)]!;
-    await blobs.put(digest, singleChunk(Buffer.from(TEXTS[at]!)), { size: digest.size });
+    await blobs.store.put(digest, singleChunk(Buffer.from(TEXTS[at]!)), { size: digest.size });
   }
   const reads: string[] = [];
   const trouble = { error: null as Error | null };
@@ -37,21 +37,21 @@ async function startWithBlobs() {
 describe('a batch of small blobs', () => {
   it('costs one request to each other member', async () => {
     const { reader, reads } = await startWithBlobs();
-    expect(textsOf(await reader.readMany([...DIGESTS, { ...EMPTY_BLOB, size: 0 }]))).toEqual([...TEXTS, '']);
+    expect(textsOf(await reader.treeBlobs.readMany([...DIGESTS, { ...EMPTY_BLOB, size: 0 }]))).toEqual([...TEXTS, '']);
     expect(reads).toEqual(['readMany', 'readMany']);
   });
 
   it('is read one by one from members of an earlier version', async () => {
     const { reader, reads, trouble } = await startWithBlobs();
     trouble.error = new Rejection('invalidRequest', 'a request of a member is malformed');
-    expect(textsOf(await reader.readMany(DIGESTS))).toEqual(TEXTS);
+    expect(textsOf(await reader.treeBlobs.readMany(DIGESTS))).toEqual(TEXTS);
     expect(reads.filter((kind) => kind === 'readMany')).toHaveLength(2);
   });
 
   it('comes from the other holder when one is gone', async () => {
     const { cluster, reader, reads } = await startWithBlobs();
     cluster.network.disconnect(IDS[1]!);
-    expect(textsOf(await reader.readMany(DIGESTS))).toEqual(TEXTS);
+    expect(textsOf(await reader.treeBlobs.readMany(DIGESTS))).toEqual(TEXTS);
     expect(reads).toEqual(['readMany', 'readMany', 'readMany']);
   });
 
@@ -59,9 +59,9 @@ describe('a batch of small blobs', () => {
     const { reader } = await startWithBlobs();
     const missing = digestOf(Buffer.from('missing'));
     const refusal = { code: 'notFound', message: expect.stringContaining(missing.hash) };
-    await expect(reader.readMany([...DIGESTS, missing])).rejects.toMatchObject(refusal);
+    await expect(reader.treeBlobs.readMany([...DIGESTS, missing])).rejects.toMatchObject(refusal);
     for (const digest of DIGESTS.slice(0, 8)) {
-      await expect(reader.readMany([{ ...digest, size: 1 }])).rejects.toMatchObject({ code: 'invalidTree' });
+      await expect(reader.treeBlobs.readMany([{ ...digest, size: 1 }])).rejects.toMatchObject({ code: 'invalidTree' });
     }
   });
 

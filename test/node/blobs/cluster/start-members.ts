@@ -51,8 +51,8 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
     onTestFinished(() => host.close());
     const others = IDS.filter((id) => id !== self);
     const members = others.map((id) => ({ id, addresses: [id], store: null, connected: true, leaving: false }));
-    await host.setMembers({ members, selfLeaves: false });
-    await host.setLevel(level);
+    await host.membership.setMembers({ members, selfLeaves: false });
+    await host.membership.setLevel(level);
     return host;
   };
   const [a, b, c] = (await Promise.all(IDS.map(start))) as [BlobHost, BlobHost, BlobHost];

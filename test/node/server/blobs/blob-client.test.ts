@@ -73,29 +73,29 @@ test('bytes of any size round-trip through the thread, whole and in ranges', asy
     const bytes = sample(size, size);
     const name = nameOf(bytes);
     // The one without bytes is there before.
-    expect(await blobs.stat(name)).toEqual(size === 0 ? { size } : null);
-    expect(await blobs.put(name, chunksOf(bytes, 60_000), { size })).toMatchObject({ size, existed: false });
-    expect(await blobs.stat(name)).toEqual({ size });
-    expect((await bytesOf((await blobs.open(name)).stream)).equals(bytes)).toBe(true);
-    const part = await blobs.open(name, { start: size >> 1, end: size });
+    expect(await blobs.store.stat(name)).toEqual(size === 0 ? { size } : null);
+    expect(await blobs.store.put(name, chunksOf(bytes, 60_000), { size })).toMatchObject({ size, existed: false });
+    expect(await blobs.store.stat(name)).toEqual({ size });
+    expect((await bytesOf((await blobs.store.open(name)).stream)).equals(bytes)).toBe(true);
+    const part = await blobs.store.open(name, { start: size >> 1, end: size });
     expect((await bytesOf(part.stream)).equals(bytes.subarray(size >> 1))).toBe(true);
   }
   expect(await blobs.figures()).toMatchObject({ blobs: 4, damaged: 0, evicted: 0 });
   const nowhere = nameOf(Buffer.from('nowhere'));
-  expect(await blobs.missing([nameOf(sample(1, 1)), nowhere])).toEqual([nowhere]);
+  expect(await blobs.store.missing([nameOf(sample(1, 1)), nowhere])).toEqual([nowhere]);
 });
 
 test('errors keep their codes, and errors of the source are rethrown unchanged', async () => {
   const name = nameOf(Buffer.from('something'));
-  const wrong = blobs.put(name, chunksOf(Buffer.from('other')));
+  const wrong = blobs.store.put(name, chunksOf(Buffer.from('other')));
   await expect(wrong).rejects.toMatchObject({ name: 'Rejection', code: 'hashMismatch' });
-  await expect(blobs.open(name)).rejects.toMatchObject({ code: 'notFound' });
+  await expect(blobs.store.open(name)).rejects.toMatchObject({ code: 'notFound' });
   const mine = new Fault('timedOut', 'the body stopped coming');
   async function* stalling() {
     yield Buffer.alloc(10);
     throw mine;
   }
-  await expect(blobs.put(name, stalling())).rejects.toBe(mine);
+  await expect(blobs.store.put(name, stalling())).rejects.toBe(mine);
 });
 
 test('a refused put closes its source, even one that never ends', async () => {
@@ -108,13 +108,13 @@ test('a refused put closes its source, even one that never ends', async () => {
     }
   }
   const name = nameOf(Buffer.from('something'));
-  const refused = blobs.put(name, endless(), { size: 2 * 1024 * MIB });
+  const refused = blobs.store.put(name, endless(), { size: 2 * 1024 * MIB });
   await expect(refused).rejects.toMatchObject({ code: 'diskFull' });
   while (!left) await new Promise((resolve) => setTimeout(resolve, 5));
 });
 
 test('an upload whose hash is known at the end keeps what arrived before its source failed', async () => {
-  const { uploads } = blobs;
+  const { uploads } = blobs.store;
   const bytes = sample(7, 2 * MIB + 17);
   const id = await uploads.begin();
   const lost = new Fault('timedOut', 'the body stopped coming');
@@ -127,19 +127,19 @@ test('an upload whose hash is known at the end keeps what arrived before its sou
   await expect(uploads.append(id, 0, chunksOf(bytes))).rejects.toMatchObject({ code: 'conflict' });
   expect(await uploads.append(id, MIB + 5, chunksOf(bytes.subarray(MIB + 5)))).toBe(bytes.length);
   expect(await uploads.finish(id, nameOf(bytes))).toEqual({ size: bytes.length, existed: false, copies: 1 });
-  expect((await bytesOf((await blobs.open(nameOf(bytes))).stream)).equals(bytes)).toBe(true);
+  expect((await bytesOf((await blobs.store.open(nameOf(bytes))).stream)).equals(bytes)).toBe(true);
   await expect(uploads.drop(id)).rejects.toMatchObject({ code: 'notFound' });
 });
 
 test('a reader that stops early, or never starts, does not block others', async () => {
   const bytes = sample(1, 8 * MIB);
-  await blobs.put(nameOf(bytes), chunksOf(bytes, MIB));
-  await blobs.open(nameOf(bytes));
-  for await (const chunk of (await blobs.open(nameOf(bytes))).stream) {
+  await blobs.store.put(nameOf(bytes), chunksOf(bytes, MIB));
+  await blobs.store.open(nameOf(bytes));
+  for await (const chunk of (await blobs.store.open(nameOf(bytes))).stream) {
     expect(chunk.length).toBeGreaterThan(0);
     break;
   }
-  expect((await bytesOf((await blobs.open(nameOf(bytes))).stream)).equals(bytes)).toBe(true);
+  expect((await bytesOf((await blobs.store.open(nameOf(bytes))).stream)).equals(bytes)).toBe(true);
 });
 
 test('reading a damaged blob fails, and its file is moved to quarantine', async () => {
@@ -147,13 +147,13 @@ test('reading a damaged blob fails, and its file is moved to quarantine', async 
   const blobs = await start(folder);
   const bytes = sample(1, 2 * MIB);
   const name = nameOf(bytes);
-  await blobs.put(name, chunksOf(bytes, MIB));
+  await blobs.store.put(name, chunksOf(bytes, MIB));
   const path = join(folder, 'sha256', name.hash.slice(0, 2), name.hash);
   const rotten = await readFile(path);
   rotten[MIB]! ^= 1;
   await writeFile(path, rotten);
-  await expect(bytesOf((await blobs.open(name)).stream)).rejects.toMatchObject({ code: 'corrupt' });
-  expect(await blobs.stat(name)).toBeNull();
+  await expect(bytesOf((await blobs.store.open(name)).stream)).rejects.toMatchObject({ code: 'corrupt' });
+  expect(await blobs.store.stat(name)).toBeNull();
   expect(await filesIn(folder)).toEqual([name.hash]);
   expect((await blobs.figures()).damaged).toBe(1);
 });
@@ -167,7 +167,7 @@ test('that content is no longer needed is reported with the next message, or aft
   const add = { kind: 'some', added: [need], dropped: [] } as const;
   const drop = { kind: 'some', added: [], dropped: [need] } as const;
   for (const change of [add, drop, add, drop]) blobs.need(change);
-  const found = blobs.stat(name);
+  const found = blobs.store.stat(name);
   for (const change of [add, drop]) blobs.need(change);
   const changes = [[add], [drop, add], [drop]].map((some) => ({ args: [some] }));
   expect(sent()).toMatchObject([...changes, { kind: 'call' }, { args: [[add]] }]);
@@ -180,17 +180,17 @@ test('a call that follows a large set of needs sees the whole set', async () => 
   const blobs = await start(await tempFolder());
   const bytes = sample(1, 100);
   const name = nameOf(bytes);
-  await blobs.put(name, chunksOf(bytes));
+  await blobs.store.put(name, chunksOf(bytes));
   const need = { project: 'team', use: 'inputs', content: 'blob', digest: `sha256:${name.hash}` } as const;
   const others = Array.from({ length: NEEDS_PER_MESSAGE }, (_, n) => ({ ...need, project: `other/${n}` }));
   blobs.need({ kind: 'all', needed: [...others, need] });
-  expect(await blobs.measure('team', 'exact')).toMatchObject({ bytes: bytes.length });
+  expect(await blobs.space.measure('team', 'exact')).toMatchObject({ bytes: bytes.length });
 });
 
 test('requests after the stop are refused', async () => {
   const blobs = await start(await tempFolder());
   await blobs.close();
-  await expect(blobs.stat(nameOf(sample(1, 1)))).rejects.toMatchObject({ code: 'stopping' });
+  await expect(blobs.store.stat(nameOf(sample(1, 1)))).rejects.toMatchObject({ code: 'stopping' });
 });
 
 test('a store that cannot be opened is reported', async () => {

@@ -32,19 +32,23 @@ function mirrorWith({ size = MANIFEST.length, propose }: { size?: number; propos
       warnings: { set: () => {} },
     }),
     {
-      resolveTag: async () => site.tagged,
-      provide: async ({ name }) => {
-        if (name.hash !== digestOf(MANIFEST).hash) throw new Fault('peerUnreachable', 'the registry has failed');
+      mirror: {
+        resolveTag: async () => site.tagged,
+        provide: async ({ name }) => {
+          if (name.hash !== digestOf(MANIFEST).hash) throw new Fault('peerUnreachable', 'the registry has failed');
+        },
+        beginFetch: () => expect.unreachable(),
+        openArrival: () => expect.unreachable(),
       },
-      beginFetch: () => expect.unreachable(),
-      openArrival: () => expect.unreachable(),
-      open: async (_, { start, end } = { start: 0, end: size }) => ({
-        size,
-        stream: (async function* () {
-          read.push(Math.min(end, size) - start);
-          yield MANIFEST;
-        })(),
-      }),
+      store: {
+        open: async (_, { start, end } = { start: 0, end: size }) => ({
+          size,
+          stream: (async function* () {
+            read.push(Math.min(end, size) - start);
+            yield MANIFEST;
+          })(),
+        }),
+      },
     },
     [{ name: REPOSITORY.registry, origin: 'https://registry.example' }],
   );

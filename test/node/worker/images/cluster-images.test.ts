@@ -2,7 +2,11 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type LayoutBlobs, type RunnableImage, writeImageLayout } from '../../../../node/worker/images/image-layout.ts';
+import {
+  type LayoutStores,
+  type RunnableImage,
+  writeImageLayout,
+} from '../../../../node/worker/images/image-layout.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { parseManifest } from '../../../../src/content/images/manifest.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -15,7 +19,7 @@ describe('images of the registry of the cluster', () => {
     const config = { mediaType: null, digest: `sha512:${hash('sha512', '{}')}`, size: 2 };
     const manifest = parseManifest(Buffer.from(JSON.stringify({ config, layers: [] }))) as RunnableImage;
     let state = 'unread';
-    const open: LayoutBlobs['open'] = async (_, range) => ({
+    const open: LayoutStores['blobs']['open'] = async (_, range) => ({
       size: 1e10,
       stream: (async function* () {
         yield Buffer.from('{}');
@@ -23,7 +27,12 @@ describe('images of the registry of the cluster', () => {
       })(),
     });
     const image = { name: digestOf(Buffer.from('')), bytes: Buffer.from('{}'), manifest, storedAs: 'app:1' };
-    const writing = writeImageLayout({ open } as LayoutBlobs, image, 'unused', new AbortController().signal);
+    const writing = writeImageLayout(
+      { blobs: { open } } as LayoutStores,
+      image,
+      'unused',
+      new AbortController().signal,
+    );
     await expect(writing).rejects.toMatchObject({ code: 'invalidRequest' });
     expect(state).toBe(`read up to ${LIMITS.manifestBytes}`);
   });

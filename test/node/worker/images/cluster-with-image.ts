@@ -38,6 +38,8 @@ export function clusterWith(image: string, manifest: Buffer, blobs: Map<string, 
         stored.set(formatName(wanted), Buffer.concat(await Array.fromAsync(source)));
         return { size: 0, existed: false, copies: 1 };
       },
+    },
+    trees: {
       async materialise(parts, folder) {
         for (const { root, at } of parts) {
           mkdirSync(join(folder, at), { recursive: true });

@@ -56,7 +56,9 @@ async function memberWithBucket(bucketUrl: string) {
       return { address: `${bucketUrl}/object?X-Amz-Signature=${SIGNATURE}`, size: read(name).length };
     },
   });
-  const member = await serveFiles({ readProven: (request: ProvenRead) => proven.read(request) } as BlobClient);
+  const member = await serveFiles({
+    workers: { readProven: (request: ProvenRead) => proven.read(request) },
+  } as BlobClient);
   /** Gives the worker a job with this file as its input. @returns the root */
   const assignFile = (digest: Digest): Digest => {
     const files = [{ name: 'file', digest, executable: false, mode: null }];

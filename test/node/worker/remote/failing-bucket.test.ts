@@ -13,7 +13,7 @@ const ROOT = digestOf(Buffer.from('a folder'));
 
 async function serveWithoutBucket() {
   const fail = () => Promise.reject(FAULT);
-  const member = await serveFiles({ readProven: fail, putForWorker: fail } as unknown as BlobClient);
+  const member = await serveFiles({ workers: { readProven: fail, putForWorker: fail } } as unknown as BlobClient);
   return { member, job: member.assign(1, { inputs: { rootDigest: formatName(ROOT) } }) };
 }
 

@@ -62,7 +62,7 @@ afterAll(async () => {
 
 async function put(content: string | Uint8Array): Promise<Digest> {
   const digest = digestOf(Buffer.from(content));
-  await store.put(digest, singleChunk(Buffer.from(content)));
+  await store.store.put(digest, singleChunk(Buffer.from(content)));
   return digest;
 }
 
@@ -154,7 +154,7 @@ describe('a worker', () => {
     member.troubles.push(...troubles);
     const kept = await keep(await member.transfers(), member.assign(1, {}), await workWith({ content }));
     expect(kept?.sealed).toMatchObject({ bytes: 3 * MIB });
-    expect((await bytesOf((await store.open(digestOf(content))).stream)).equals(content)).toBe(true);
+    expect((await bytesOf((await store.store.open(digestOf(content))).stream)).equals(content)).toBe(true);
     expect(member.paths.filter((path) => path === 'write')).toHaveLength(writes);
   });
 
@@ -314,19 +314,19 @@ describe('a worker', () => {
         has: (registry) => registry === 'docker.io',
         async manifest(_repository, reference) {
           const name = reference === '12' ? index : parseName(reference);
-          const bytes = await bytesOf((await store.open(name)).stream);
+          const bytes = await bytesOf((await store.store.open(name)).stream);
           return { name, bytes, manifest: parseManifest(bytes) };
         },
         provide: async (_repository, _kind, name) => void provided.push(formatName(name)),
       },
     });
-    const { blobs, caches: names, images: imageNames, mirror } = member.remote();
+    const { blobs, trees, caches: names, images: imageNames, mirror } = member.remote();
 
     const job = member.assign(1, { caches: [{ key: 'deps', path: 'a/deps', ttl: '1h' }] });
     const folders = { take: async () => null, keep: async () => undefined, trim: async () => undefined };
     const removeFolder = (path: string) => rm(path, { recursive: true, force: true });
     const caches = new JobCaches(
-      { trees: blobs, blobs, names, folders, removeFolder, logger },
+      { trees, blobs, names, folders, removeFolder, logger },
       { hasPlainUser: false, role: 'worker' },
     );
     const kept = { 'a/deps/old': sample(6, MIB) };
@@ -340,7 +340,7 @@ describe('a worker', () => {
     await caches.restore(job, work, signal);
     expect(readdirSync(join(work, 'a/deps'))).toEqual(['new', 'old']);
 
-    const images = new ClusterImages({ names: imageNames, mirror, blobs });
+    const images = new ClusterImages({ names: imageNames, mirror, blobs, trees });
     for (const name of ['team/app:1', 'debian:12']) {
       member.jobs.set('one', []);
       member.assign(2, { image: name });

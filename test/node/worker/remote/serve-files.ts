@@ -38,7 +38,7 @@ type Trouble =
   | number;
 
 /** A member with the real routes behind a proxy, and the worker `one`. Tokens are the ids of workers. */
-export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDependencies> = {}) {
+export async function serveFiles(client: BlobClient, more: Partial<WorkerFilesDependencies> = {}) {
   const jobs = new Map<string, LiveJob[]>([
     ['one', []],
     ['other', []],
@@ -60,18 +60,16 @@ export async function serveFiles(store: BlobClient, more: Partial<WorkerFilesDep
       images: { find: async () => ({ manifest: null, hasRepository: false }) },
       mirror: NO_MIRROR,
       macs,
+      store: client.store,
       blobs: {
-        open: (name, range) => store.open(name, range),
-        missing: (names) => store.missing(names),
         placement: async () => placement,
         readProven(request) {
           read.push(...request.wanted.flatMap((position) => request.steps[position - 1]?.[1] ?? []));
-          return store.readProven(request);
+          return client.workers.readProven(request);
         },
-        locateTree: (root) => store.locateTree(root),
-        putPart: (part, source) => store.putPart(part, source),
-        checkTree: (tree) => store.checkTree(tree),
-        putForWorker: (source, put) => store.putForWorker(source, (puts[puts.length] = put)),
+        locateTree: (root) => client.workers.locateTree(root),
+        checkTree: (tree) => client.workers.checkTree(tree),
+        putForWorker: (source, put) => client.workers.putForWorker(source, (puts[puts.length] = put)),
       },
       ...more,
     },

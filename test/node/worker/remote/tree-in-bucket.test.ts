@@ -59,8 +59,10 @@ async function setUp(change: (bytes: Buffer) => Buffer | null = (bytes) => bytes
     addressOf: async () => null,
   });
   const member = await serveFiles({
-    readProven: (request: ProvenRead) => proven.read(request),
-    locateTree: async () => Buffer.from(JSON.stringify(located)),
+    workers: {
+      readProven: (request: ProvenRead) => proven.read(request),
+      locateTree: async () => Buffer.from(JSON.stringify(located)),
+    },
   } as unknown as BlobClient);
   const transfers = await member.transfers();
   /** The first file is the large one, which makes the worker decide at once. */

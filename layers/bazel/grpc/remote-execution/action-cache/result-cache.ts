@@ -21,7 +21,7 @@ import { findMissingInputs } from '../cas/missing-inputs.ts';
 export interface ResultCacheDependencies {
   /** Returns the store as one project uses it. That project is charged for the copies that its cache hits cause. */
   readonly storeOf: (project: string) => CasStore;
-  readonly results: () => Promise<Pick<Results, 'get' | 'put'>>;
+  readonly results: Pick<Results, 'get' | 'put'>;
 }
 
 /**
@@ -64,11 +64,11 @@ export class ResultCache {
       const limit = { name: 'resultBytes', value: resultBytes };
       throw new Rejection('tooLarge', `the result of an action may have at most ${resultBytes} bytes`, { limit });
     }
-    await (await this.#dependencies.results()).put(resultKey(place, action), bytes);
+    await this.#dependencies.results.put(resultKey(place, action), bytes);
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
-    const bytes = await (await this.#dependencies.results()).get(resultKey(place, action), lookUp);
+    const bytes = await this.#dependencies.results.get(resultKey(place, action), lookUp);
     if (bytes === null) return null;
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;

@@ -9,7 +9,7 @@ import {
   formatDigest,
   isEmptyBlob,
 } from '../../../../../src/content/cas/digest.ts';
-import { type BlobHost, type HeldBlob, NO_RETENTION } from '../../../../../node/blobs/index.ts';
+import { type ClientBlobs, type HeldBlob, NO_RETENTION } from '../../../../../node/blobs/index.ts';
 import { BLOB_LIMITS, type BlobRange, digester, readSmallBlob } from '../../../../../node/blobs/bytes/index.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
 
@@ -58,10 +58,10 @@ interface SmallPut extends HeldBlob {
  * Returns the blobs of the cluster as the Remote Execution API defines them: a blob whose size differs from its digest
  * does not exist.
  */
-export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
+export function casStore(clientBlobs: Pick<ClientBlobs, 'put' | 'putMany' | 'open' | 'missing' | 'folders'>): CasStore {
   async function putTogether(blobs: readonly SmallPut[]): Promise<void> {
     const byProject = Map.groupBy(blobs, ({ project }) => project);
-    await Promise.all(Array.from(byProject, ([project, own]) => host.putMany(own, { ...PUT, project })));
+    await Promise.all(Array.from(byProject, ([project, own]) => clientBlobs.putMany(own, { ...PUT, project })));
   }
 
   // Small blobs that arrive in one turn of the event loop are stored together, whichever calls they come from. Without
@@ -80,12 +80,12 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
    */
   async function rethrowUnavailable(name: BlobName, error: unknown): Promise<never> {
     if (!(error instanceof Fault) || error.code !== 'blobUnavailable') throw error;
-    const missing = await host.missing([name], 'written');
+    const missing = await clientBlobs.missing([name], 'written');
     throw missing.length === 0 ? error : new Rejection('notFound', error.message);
   }
 
   async function read(digest: Digest, range?: BlobRange): Promise<AsyncIterable<Uint8Array>> {
-    const { size, stream } = await host
+    const { size, stream } = await clientBlobs
       .open(toBlobName(digest), range)
       .catch((error: unknown) => rethrowUnavailable(digest, error));
     if (size === digest.size) return stream;
@@ -95,11 +95,11 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
 
   return {
     readFolder: async (name) =>
-      await host.folders.read(name).catch((error: unknown) => rethrowUnavailable(name, error)),
+      await clientBlobs.folders.read(name).catch((error: unknown) => rethrowUnavailable(name, error)),
     async missing(digests) {
       if (digests.length === 0) return [];
       // The store returns the objects that it was given, in order, so the cast is safe.
-      return (await host.missing(digests, 'written')) as readonly Digest[];
+      return (await clientBlobs.missing(digests, 'written')) as readonly Digest[];
     },
     async put(digest, source, project) {
       const bytes = withExactSize(digest, source);
@@ -108,7 +108,7 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
         // The empty blob is never stored. Reading the source only checks that it has no bytes.
         for await (const _ of bytes);
       } else if (digest.size > BLOB_LIMITS.shortBytes) {
-        await host.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
+        await clientBlobs.put(name, bytes, { ...PUT, size: sizeToReserve(digest), project });
       } else {
         await smallPuts.add({ name, bytes: await readSmallBlob(name, bytes, digest.size), project });
       }
@@ -117,7 +117,13 @@ export function casStore(host: Pick<BlobHost, 'put' | 'putMany' | 'open' | 'miss
       const bytes = withExactSize(digest, source);
       if (isEmptyBlob(digest)) for await (const _ of bytes);
       // Space is reserved for the bytes that arrive, not for the announced size.
-      else await host.put(toBlobName(digest), bytes, { ...PUT, keepUntil: null, size: sizeToReserve(digest), project });
+      else
+        await clientBlobs.put(toBlobName(digest), bytes, {
+          ...PUT,
+          keepUntil: null,
+          size: sizeToReserve(digest),
+          project,
+        });
     },
     read,
     async readWhole(digest) {

@@ -7,7 +7,7 @@ import type { EventBlob } from '../../../../../layers/bazel/rules/invocation.ts'
 function useStore() {
   const blobs = new Map<string, Uint8Array>();
   const events = new EventBlobs({
-    host: {
+    blobs: {
       async put({ hash }, source) {
         const bytes = Buffer.concat(await Array.fromAsync(source));
         blobs.set(hash, bytes);

@@ -27,7 +27,7 @@ function setUp() {
     put: async (key: string, bytes: Uint8Array) => void stored.set(key, bytes),
   };
   const store = new MemoryStore();
-  return { stored, store, cache: new ResultCache({ storeOf: () => store, results: async () => results }) };
+  return { stored, store, cache: new ResultCache({ storeOf: () => store, results }) };
 }
 
 it('does not trust a result without outputs that version 0.1.0 cached', async () => {
