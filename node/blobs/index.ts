@@ -46,7 +46,7 @@ export type { BucketControl } from './host/bucket-control.ts';
 export type { ClientBlobs } from './host/client-blobs.ts';
 export { reservedDiskBytes } from './bytes/space.ts';
 export { readExportHeader } from './export-blobs.ts';
-export { logsAccount } from './local/accounts.ts';
+export { logsAccount } from './local/stored-keeping.ts';
 export { blobLayout } from './local/blob-files.ts';
 export type { ReleaseNames } from './local/eviction.ts';
 export { type LogArchive, type LogArchives, type LogTerms, readShortLog } from './log-archives.ts';

@@ -3,10 +3,11 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
+import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { readAccount } from '../local/accounts.ts';
+import { keepingOf } from '../local/stored-keeping.ts';
 import type { BlobUse, UsedBlob } from '../local/blob-index.ts';
-import { Eviction, type EvictionDependencies } from '../local/eviction.ts';
+import { Eviction, type EvictionDependencies, type JudgeCopy } from '../local/eviction.ts';
 import { Surveyor } from '../local/survey.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { CatalogChange } from './catalog-format.ts';
@@ -49,7 +50,7 @@ export class BucketRetention {
         // is read.
         index: indexOf(catalog, () => this.#commit()),
         mayEvict: async (names) => names.map(() => true),
-        remove: (name) => this.#condemn(name),
+        remove: (name, judge) => this.#condemn(name, judge),
       },
       { ...limits, evictionBatch: limits.bucketSegmentChanges },
     );
@@ -90,15 +91,16 @@ export class BucketRetention {
    */
   async #settleCondemned(time: Timestamp): Promise<void> {
     const { catalog, needed } = this.#dependencies;
-    const { bucketGraceMs, bucketUseEveryMs } = this.#limits;
     if (catalog.head.entries === catalog.head.blobs) return;
     for await (const { entries } of catalog.scan()) {
       await this.#markNeeded();
       for (const { name, size, lastUse, account, condemnedAt } of entries) {
         if (condemnedAt === null) continue;
-        if (needed.has(name, size) || condemnedAt > time + bucketUseEveryMs)
-          this.#decide({ kind: 'use', name, lastUse, account });
-        else if (condemnedAt + bucketGraceMs <= time) this.#decide({ kind: 'drop', name, condemnedAt });
+        const need = needed.has(name, size) ? 'needed' : 'none';
+        const facts = { remover: 'condemned', condemnedAt, need, isRetentionKnown: true } as const;
+        const { stays, reason } = verdictOn(facts, time, this.#limits);
+        if (!stays) this.#decide({ kind: 'drop', name, condemnedAt });
+        else if (reason === 'needed' || reason === 'wrongClock') this.#decide({ kind: 'use', name, lastUse, account });
       }
       if (this.#decided.size >= this.#limits.bucketSegmentChanges) await this.#commit();
     }
@@ -107,29 +109,37 @@ export class BucketRetention {
 
   async #condemnExpired(time: Timestamp): Promise<void> {
     const { catalog } = this.#dependencies;
-    const isExpired = ({ lastUse }: BlobUse): boolean => lastUse + this.#limits.bucketIdleMs <= time;
+    const judge = (blob: BlobUse, need: Need): Verdict =>
+      verdictOn({ remover: 'expiry', keeping: keepingOf(blob, time), need }, time, this.#limits);
+    const isIdle = (blob: BlobUse): boolean => !judge(blob, 'none').stays;
     let after: BlobUse | null = null;
     do {
-      const page = await catalog.leastUsed({ limit: this.#limits.surveyBatch, after, where: isExpired });
-      for (const { name, lastUse } of await this.#unreferenced(page.blobs))
-        this.#decide({ kind: 'condemn', name, lastUse });
+      const page = await catalog.leastUsed({ limit: this.#limits.surveyBatch, after, where: isIdle });
+      for (const { blob, need } of await this.#withNeeds(page.blobs, time))
+        if (!judge(blob, need).stays) this.#decide({ kind: 'condemn', name: blob.name, lastUse: blob.lastUse });
       if (this.#decided.size >= this.#limits.bucketSegmentChanges) await this.#commit();
       after = page.last;
-    } while (after !== null && isExpired(after));
+    } while (after !== null && isIdle(after));
     await this.#commit();
   }
 
-  /**
-   * Returns the blobs to which nothing refers. Shares and quotas do not apply here, because they only decide what gives
-   * way in a full bucket.
-   */
-  async #unreferenced(blobs: readonly UsedBlob[]): Promise<readonly UsedBlob[]> {
+  async #withNeeds(
+    blobs: readonly UsedBlob[],
+    time: Timestamp,
+  ): Promise<readonly { readonly blob: UsedBlob; readonly need: Need }[]> {
+    const { needed } = this.#dependencies;
     if (blobs.length === 0) return [];
     await this.#markNeeded();
     const projects = await this.#projectsWithUnknownNeeds();
-    const mayBeNeeded = ({ account }: UsedBlob): boolean =>
-      account === null ? projects.size > 0 : projects.has(topLevelOf(readAccount(account).project));
-    return blobs.filter((blob) => !this.#dependencies.needed.isReferenced(blob.name, blob.size) && !mayBeNeeded(blob));
+    const needOf = (blob: UsedBlob): Need => {
+      if (needed.has(blob.name, blob.size)) return 'needed';
+      if (needed.isReferenced(blob.name, blob.size)) return 'overShare';
+      // A blob without an account may belong to any project.
+      const isUnknown =
+        blob.account === null ? projects.size > 0 : projects.has(topLevelOf(keepingOf(blob, time).project));
+      return isUnknown ? 'unknown' : 'none';
+    };
+    return blobs.map((blob) => ({ blob, need: needOf(blob) }));
   }
 
   /**
@@ -162,10 +172,12 @@ export class BucketRetention {
     throw new Fault('blobUnavailable', 'nothing is deleted from the bucket while it is unknown what is still needed');
   }
 
-  /** Condemns a blob. Returns false if it is gone or already condemned. */
-  async #condemn(name: BlobName): Promise<boolean> {
+  /** Condemns a blob. Returns false if it stays, is gone or is already condemned. */
+  async #condemn(name: BlobName, judge: JudgeCopy): Promise<boolean> {
     const [entry = null] = await this.#dependencies.catalog.find([name]);
     if (entry === null || entry.condemnedAt !== null || this.#decided.has(formatName(name))) return false;
+    // A use from now on saves the blob, so it need not be tracked here.
+    if (judge({ ...entry, isPinned: false, wasUsedDuringEviction: false }).stays) return false;
     this.#decide({ kind: 'condemn', name, lastUse: entry.lastUse });
     return true;
   }

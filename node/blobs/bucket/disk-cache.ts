@@ -1,24 +1,25 @@
 import { PassThrough } from 'node:stream';
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { assert, Fault } from '../../../src/base/errors.ts';
+import { type Verdict, verdictOn } from '../../../src/space/verdict.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { type HeldBlob, NO_RETENTION } from '../api/blob-store.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
-import { readAccount } from '../local/accounts.ts';
+import { keepingOf, readAccount } from '../local/stored-keeping.ts';
 import type { BlobIndex, BlobUse } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogEntry } from './catalog-format.ts';
 import type { EntryChange } from './bucket-catalog.ts';
-import { isCovered, wasUsedSince } from './coverage.ts';
+import { listingOf } from './coverage.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
 
 export interface DiskCacheDependencies {
-  readonly local: Pick<LocalStore, 'put' | 'putMany' | 'removeUnused' | 'capacityBytes'> & {
+  readonly local: Pick<LocalStore, 'put' | 'putMany' | 'remove' | 'capacityBytes'> & {
     readonly index: Pick<BlobIndex, 'leastUsed' | 'rows' | 'bytes'>;
   };
   readonly journal: Pick<Journal, 'findCurrent' | 'settledPosition'>;
@@ -98,16 +99,20 @@ export class DiskCache {
 
   /** Removes the copies of blobs that the collector has deleted. They would otherwise be uploaded again. */
   async removeDropped(changes: readonly EntryChange[]): Promise<void> {
-    const { local, sweepAll } = this.#dependencies;
+    const { local, sweepAll, now } = this.#dependencies;
     const dropped = changes.flatMap(({ before, after }) => (after === null && before !== null ? [before] : []));
     if (dropped.length === 0) return;
     const rows = await local.index.rows(dropped.map(({ name }) => name));
     for (const [at, { name, condemnedAt }] of dropped.entries()) {
       const row = rows[at] ?? null;
       if (row === null) continue;
-      const isUnused = condemnedAt !== null && !wasUsedSince(row, condemnedAt, this.#limits);
+      assert(condemnedAt !== null, 'only condemned blobs are dropped');
+      const facts = { remover: 'dropped', keeping: keepingOf(row, now()), condemnedAt } as const;
+      const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
+      const isRemoved =
+        !judge(false).stays && (await local.remove(name, (copy) => judge(copy.lastUse !== row.lastUse)));
       // A copy whose use has reached the journal too late must be uploaded again.
-      if (!(isUnused && (await local.removeUnused(name, row.lastUse)))) sweepAll();
+      if (!isRemoved) sweepAll();
     }
   }
 
@@ -214,9 +219,16 @@ export class DiskCache {
       for (const [at, blob] of page.blobs.entries()) {
         const entry = entries[at] ?? null;
         if (freed >= bytes) break;
-        if (entry === null || entry.position > journal.settledPosition) continue;
-        if (!isCovered(blob, entry, now(), this.#limits) || !(await local.removeUnused(blob.name, blob.lastUse)))
-          continue;
+        const facts = {
+          remover: 'diskCache',
+          keeping: keepingOf(blob, now()),
+          listing: listingOf(entry, now()),
+          isSettled: entry !== null && entry.position <= journal.settledPosition,
+          evidence: 'seen',
+        } as const;
+        const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
+        if (entry === null || judge(false).stays) continue;
+        if (!(await local.remove(blob.name, (copy) => judge(copy.lastUse !== blob.lastUse)))) continue;
         observations.recordUse(entry, blob.lastUse);
         freed += blob.size;
         this.#evicted += 1;

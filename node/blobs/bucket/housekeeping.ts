@@ -3,6 +3,7 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { CatalogObject, JournalView } from '../../../src/space/bucket.ts';
+import { verdictOn } from '../../../src/space/verdict.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import { concat } from '../bytes/blob-bytes.ts';
@@ -72,9 +73,11 @@ export class Housekeeping {
     await objects.expectOwner();
 
     const sparse = new Set<string>();
+    const isGarbage = (round: Timestamp, isReferenced: boolean): boolean =>
+      !verdictOn({ remover: 'object', isReferenced, round }, view.round, this.#limits).stays;
     await this.#deleteFrom('content', ({ id, size, round }) => {
       const used = usedBytes.get(id);
-      if (used === undefined) return round < closedBefore;
+      if (used === undefined) return isGarbage(round, false);
       if (unlisted.delete(id) && used < size * SPARSE_PART && sparse.size < bucketRepackedPacks) sparse.add(id);
       return false;
     });
@@ -82,7 +85,7 @@ export class Housekeeping {
     const unlistedOfJournal = new Set(described);
     await this.#deleteFrom('catalog', ({ id, round }) => {
       unlistedOfJournal.delete(id);
-      return !described.has(id) && round < closedBefore;
+      return isGarbage(round, described.has(id));
     });
     if (unlistedOfJournal.size > 0) await this.#replaceJournal(view.round);
     if (unlisted.size > 0) await this.#reportMissing(unlisted, view);

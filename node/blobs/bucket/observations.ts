@@ -1,5 +1,5 @@
 import { formatName } from '../../../src/content/cas/digest.ts';
-import { buildCacheAccount } from '../local/accounts.ts';
+import { buildCacheAccount } from '../local/stored-keeping.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import { isNewUse } from './coverage.ts';

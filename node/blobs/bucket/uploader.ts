@@ -8,6 +8,7 @@ import { concat, verified } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BlobIndex, BlobUse, UsedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
+import { keepingOf } from '../local/stored-keeping.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
 import { isCovered, isNewUse } from './coverage.ts';
@@ -133,7 +134,7 @@ export class Uploader {
       if (entry === null || entry.isDamaged) due.push(blob);
       else if (!isCovered(blob, entry, now(), this.#limits) || isNewUse(blob, entry, this.#limits))
         batch.uses.push({ kind: 'use', name, lastUse, account });
-      else if (lastUse > now()) retained.push(blob);
+      else if (keepingOf(blob, now()).keepUntil !== null) retained.push(blob);
     }
     // The bucket keeps these outputs and logs now, so their retention on the disk ends. Otherwise blobs that are in use
     // would be evicted before them.

@@ -7,12 +7,14 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
+import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BatchPutOptions } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
+import { keepingOf } from '../local/stored-keeping.ts';
 import type { BlobHolding } from '../peers/bulk-messages.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -58,6 +60,15 @@ const KEPT_ALIKE_MS = 60_000;
 
 /** The time between two reviews of misplaced blobs, as a multiple of `reviewDelayMs`. */
 const NOTED_PAUSES = 10;
+
+/** The facts about a surplus copy that take work to find out. */
+interface SurplusFindings {
+  readonly need: Need;
+  readonly areHoldersConfirmed: boolean;
+  readonly isPinned: boolean;
+}
+
+const NO_FINDINGS: SurplusFindings = { need: 'unknown', areHoldersConfirmed: false, isPinned: false };
 
 /** A copy that a member lacks. */
 interface Copy {
@@ -283,7 +294,7 @@ export class BlobRepair {
           this.#handsOverRetention(blob) ||
           (holding === 'full' && (await this.#isWorthRoom(blob)))
         )
-          lacking.push({ blob, to, keeping: await this.#keepingOf(blob) });
+          lacking.push({ blob, to, keeping: await this.#putOptionsOf(blob) });
       }
     }
     const { small = [], large = [] } = Object.groupBy(lacking, (copy) => (this.#isSmall(copy) ? 'small' : 'large'));
@@ -348,14 +359,14 @@ export class BlobRepair {
    * Returns whether a leaving node must send the blob even to a member that has it. That member's copy may come from
    * another put, without this copy's retention, which the bucket must learn.
    */
-  #handsOverRetention({ lastUse }: IndexedBlob): boolean {
+  #handsOverRetention(blob: IndexedBlob): boolean {
     const { holders, bucket, now } = this.#dependencies;
-    return holders.selfLeaves && bucket() !== null && lastUse > now();
+    return holders.selfLeaves && bucket() !== null && keepingOf(blob, now()).keepUntil !== null;
   }
 
-  async #keepingOf({ name, lastUse }: IndexedBlob): Promise<Copy['keeping']> {
+  async #putOptionsOf(blob: IndexedBlob): Promise<Copy['keeping']> {
     const { local, now } = this.#dependencies;
-    return { keepUntil: lastUse > now() ? lastUse : null, project: await local.index.accountOf(name, { lastUse }) };
+    return { keepUntil: keepingOf(blob, now()).keepUntil, project: await local.index.accountOf(blob.name, blob) };
   }
 
   #isSmall({ blob }: Copy): boolean {
@@ -397,31 +408,33 @@ export class BlobRepair {
     const { local, holders, bucket, now } = this.#dependencies;
     // A leaving node removes nothing: if it stays after all, the others may never learn that its copies are gone.
     if (holders.selfLeaves) return;
-    const { surplusAfterMs, keepMs } = this.#options.limits;
-    const idle = surplus.filter(({ blob }) => now() - blob.lastUse >= surplusAfterMs);
-    // A blob whose last use lies in the future has a retention and was not used since it was stored. Its holders keep
-    // it, so the copy here can be removed at once. With a bucket the copy stays, because it may be the only one with a
-    // retention that the bucket has yet to learn.
-    const kept = bucket() === null ? surplus.filter(({ blob }) => blob.lastUse > now()) : [];
-    const spare = await this.#spareAmong(idle);
-    const unused = [...kept, ...idle.filter((placed) => !spare.has(placed))];
-    const answers = await this.#queryHoldings(unused, keepMs);
-    const removals = unused.map(async ({ blob: { name }, at }) => {
-      const isConfirmed = at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
-      if (isConfirmed && (await local.remove(name))) this.#removed += 1;
+    const { limits } = this.#options;
+    const hasBucket = bucket() !== null;
+    const judge = ({ blob }: PlacedBlob, known: Partial<SurplusFindings>): Verdict => {
+      const facts = { keeping: keepingOf(blob, now()), size: blob.size, hasBucket, ...NO_FINDINGS, ...known };
+      return verdictOn({ remover: 'surplus', ...facts }, now(), limits);
+    };
+    // Needs are looked up only for the copies whose verdict depends on them, because that may read folders.
+    const unneeded = await this.#unneededAmong(
+      surplus.filter((one) => judge(one, { need: 'none' }).reason === 'spare'),
+    );
+    const needOf = (placed: PlacedBlob): Need => (unneeded.has(placed) ? 'none' : 'unknown');
+    const unused = surplus.filter((one) => judge(one, { need: needOf(one) }).reason === 'unconfirmed');
+    const answers = await this.#queryHoldings(unused, limits.keepMs);
+    const removals = unused.map(async (placed) => {
+      const { name } = placed.blob;
+      const areHoldersConfirmed = placed.at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
+      const known = { need: needOf(placed), areHoldersConfirmed };
+      if (judge(placed, known).stays) return;
+      if (await local.remove(name, ({ isPinned }) => judge(placed, { ...known, isPinned }))) this.#removed += 1;
     });
     await Promise.all(removals);
   }
 
-  /**
-   * Returns the surplus copies that stay as spares. A small copy lets this node answer cache hits alone, but it stays
-   * only if an eviction could free its space.
-   */
-  async #spareAmong(surplus: readonly PlacedBlob[]): Promise<ReadonlySet<PlacedBlob>> {
-    const small = surplus.filter(({ blob }) => blob.size <= this.#options.limits.spareCopyBytes);
-    if (small.length === 0) return new Set();
-    const needed = await this.#dependencies.local.areNeeded(small.map(({ blob }) => blob));
-    return new Set(small.filter((_, at) => needed[at] === false));
+  async #unneededAmong(surplus: readonly PlacedBlob[]): Promise<ReadonlySet<PlacedBlob>> {
+    if (surplus.length === 0) return new Set();
+    const needed = await this.#dependencies.local.areNeeded(surplus.map(({ blob }) => blob));
+    return new Set(surplus.filter((_, at) => needed[at] === false));
   }
 
   /**

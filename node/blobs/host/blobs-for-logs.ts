@@ -1,5 +1,5 @@
 import type { ClusterStore } from '../cluster/cluster-store.ts';
-import { logsAccount } from '../local/accounts.ts';
+import { logsAccount } from '../local/stored-keeping.ts';
 import { type LogArchives, storeLogs } from '../log-archives.ts';
 
 /** Returns the part of the store that archives the logs of this machine. */

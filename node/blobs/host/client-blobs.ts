@@ -21,7 +21,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { SmallReads } from '../cluster/small-reads.ts';
 import { exportBlobs, type ExportedStore } from '../export-blobs.ts';
 import type { LocalUploads } from '../local-uploads.ts';
-import { logsAccount } from '../local/accounts.ts';
+import { logsAccount } from '../local/stored-keeping.ts';
 import { putAll } from '../put-all.ts';
 import type { Replication } from '../replication.ts';
 import type { ResultBlobs } from '../results/result-blobs.ts';

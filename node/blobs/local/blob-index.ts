@@ -5,7 +5,7 @@ import type { Fault } from '../../../src/base/errors.ts';
 import type { BlobName, DigestFunction } from '../../../src/content/cas/digest.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { storageError } from '../../platform/fs/storage-error.ts';
-import { buildCacheAccount } from './accounts.ts';
+import { buildCacheAccount } from './stored-keeping.ts';
 import {
   blobKey,
   type BlobRow,
@@ -32,7 +32,7 @@ export interface IndexedBlob extends BlobRow {
 }
 
 export interface BlobUse extends Pick<IndexedBlob, 'name' | 'lastUse'> {
-  /** The account that the blob is charged to (see `accounts.ts`), or null if it is unknown. */
+  /** The account that the blob is charged to (see `stored-keeping.ts`), or null if it is unknown. */
   readonly account: string | null;
 }
 

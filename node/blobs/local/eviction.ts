@@ -1,10 +1,12 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { isNameKind, type NameKind, type SpaceUsage } from '../../../src/space/kinds.ts';
 import { chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
+import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { BlobUse, UsedBlob } from './blob-index.ts';
+import type { BlobRow } from './index-format.ts';
 import { holdingKey, type Survey, type SurveyDependencies, type SurveyedHolding, Surveyor } from './survey.ts';
 
 /**
@@ -14,20 +16,29 @@ import { holdingKey, type Survey, type SurveyDependencies, type SurveyedHolding,
  */
 export type ReleaseNames = (project: string, kind: NameKind, part: number) => Promise<boolean>;
 
+/** What only the store knows about a copy, at the moment of its removal. */
+export interface CopyState extends Pick<BlobRow, 'size' | 'lastUse'> {
+  readonly isPinned: boolean;
+  readonly wasUsedDuringEviction: boolean;
+}
+
+/** Completes a remover's facts with the state of the copy, and returns the result of `verdictOn`. */
+export type JudgeCopy = (copy: CopyState) => Verdict;
+
 export interface EvictionDependencies extends SurveyDependencies {
   readonly needed: SurveyDependencies['needed'] & Pick<NeededBlobs, 'crowding'>;
   readonly quotas: () => NeededBlobs['quotas'];
   /** Returns for each blob whether its other copies are where they should be, so that this copy may be evicted. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
-  /** Removes a blob. Returns false if it is needed after all or already gone. */
-  readonly remove: (name: BlobName) => Promise<boolean>;
+  /** Removes a blob, as `LocalStore.remove` does. */
+  readonly remove: (name: BlobName, judge: JudgeCopy) => Promise<boolean>;
   readonly releaseNames: ReleaseNames;
 }
 
 /** The fraction of named content, such as caches, that is deleted in one step when it has too many files or folders. */
 const CROWDING_PART = 1 / 2;
 
-/** Frees space as `chooseLosses` decides. A blob is never evicted if it is needed, or if `mayEvict` refuses it. */
+/** Frees space. `chooseLosses` decides which holdings give way, and `verdictOn` whether each of their blobs may. */
 export class Eviction {
   readonly #dependencies: EvictionDependencies;
   readonly #limits: BlobLimits;
@@ -167,14 +178,17 @@ export class Eviction {
   }
 
   async #evictFrom(blobs: readonly UsedBlob[], holding: SurveyedHolding, bytes: number): Promise<number> {
-    const { needed, mayEvict, remove } = this.#dependencies;
-    const allowed = await mayEvict(blobs.map(({ name }) => name));
+    const { needed, mayEvict, remove, now } = this.#dependencies;
+    const placed = await mayEvict(blobs.map(({ name }) => name));
     let freed = 0;
     for (const [at, { name, size, lastUse }] of blobs.entries()) {
       if (freed >= bytes) break;
-      if (allowed[at] !== true) continue;
       // A job that needs the blob may have arrived in the meantime.
-      if (!(await needed.mark()) || needed.has(name, size) || !(await remove(name))) continue;
+      let need: Need = 'unknown';
+      if (await needed.mark()) need = needed.has(name, size) ? 'needed' : 'none';
+      const facts = { remover: 'eviction', need, areOtherCopiesPlaced: placed[at] === true } as const;
+      const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
+      if (judge(false).stays || !(await remove(name, (copy) => judge(copy.wasUsedDuringEviction)))) continue;
       holding.from = lastUse;
       freed += size;
       this.#evicted += 1;

@@ -11,7 +11,7 @@ import { BatchPuts } from './batch-puts.ts';
 import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex, IndexedBlob } from './blob-index.ts';
 import { BlobPuts, UnsyncedBlobs } from './blob-puts.ts';
-import { Eviction, type EvictionDependencies } from './eviction.ts';
+import { Eviction, type EvictionDependencies, type JudgeCopy } from './eviction.ts';
 import { type BlobRow, hasFile } from './index-format.ts';
 import type { PackFiles } from './pack-files.ts';
 import { Packs } from './packs.ts';
@@ -126,7 +126,7 @@ export class LocalStore {
         quotas: () => this.#hooks.quotas(),
         releaseNames: (project, kind, part) => this.#hooks.releaseNames(project, kind, part),
         mayEvict: (names) => this.#hooks.mayEvict(names),
-        remove: (name) => this.#removeUnless(name, () => this.#stored.wasUsedDuringEviction(name)),
+        remove: (name, judge) => this.remove(name, judge),
       },
       limits,
     );
@@ -336,7 +336,7 @@ export class LocalStore {
   }
 
   /**
-   * Checks that the blob is on the disk, and keeps `remove` from removing it for `forMs`, because the caller may remove
+   * Checks that the blob is on the disk, and keeps it from being removed as a surplus copy for `forMs`, because the caller may remove
    * its own copy. A pinned blob can still be evicted: many new blobs are pinned, and they would fill a busy store.
    * @returns whether the blob is present
    */
@@ -349,14 +349,22 @@ export class LocalStore {
     });
   }
 
-  /** Removes a copy that this node need not hold. Returns false if it is absent or pinned. */
-  async remove(name: BlobName): Promise<boolean> {
-    return await this.#removeUnless(name, () => this.#pins.has(name));
-  }
-
-  /** Removes a copy unless it was stored or used again. Returns false if it is absent or has another last use. */
-  async removeUnused(name: BlobName, lastUse: number): Promise<boolean> {
-    return await this.#removeUnless(name, (row) => row.lastUse !== lastUse);
+  /**
+   * Removes this node's copy of a blob, unless the verdict is that it stays. Nothing else removes an intact copy.
+   * @param judge is called while the blob is locked, so nothing can change between the verdict and the removal
+   * @returns false if the blob stays or is absent
+   */
+  async remove(name: BlobName, judge: JudgeCopy): Promise<boolean> {
+    return await this.#locks.run(name, async () => {
+      const row = await this.index.row(name);
+      if (row === null) return false;
+      const wasUsedDuringEviction = this.#stored.wasUsedDuringEviction(name);
+      if (judge({ ...row, isPinned: this.#pins.has(name), wasUsedDuringEviction }).stays) return false;
+      // The row goes first, so that the index never lists a blob without bytes.
+      await this.index.remove(name, row);
+      if (hasFile(row)) await this.#files.remove(name);
+      return true;
+    });
   }
 
   /** Ends the retention of outputs and logs by setting their last use to now, unless they were stored again. */
@@ -375,17 +383,6 @@ export class LocalStore {
 
   #noteIfKept(name: BlobName, keepUntil: number | null): void {
     if (keepUntil !== null && keepUntil > this.#now()) this.#recent.add(name);
-  }
-
-  async #removeUnless(name: BlobName, mustStay: (row: BlobRow) => boolean): Promise<boolean> {
-    return await this.#locks.run(name, async () => {
-      const row = await this.index.row(name);
-      if (row === null || mustStay(row)) return false;
-      // The row goes first, so that the index never lists a blob without bytes.
-      await this.index.remove(name, row);
-      if (hasFile(row)) await this.#files.remove(name);
-      return true;
-    });
   }
 
   /** Moves the file of a blob from elsewhere on the same disk to its place. */

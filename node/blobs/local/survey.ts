@@ -1,10 +1,9 @@
-import { NO_PROJECT } from '../../../src/base/shares.ts';
 import { isNameKind, type SpaceUsage, type UsageKind } from '../../../src/space/kinds.ts';
 import type { Age, SpaceHolding } from '../../../src/space/rule.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { BytesByPurpose } from '../needed/needs.ts';
-import { readAccount } from './accounts.ts';
+import { keepingOf } from './stored-keeping.ts';
 import type { BlobIndex, BlobUse } from './blob-index.ts';
 import type { RecentBlobs } from './recent-blobs.ts';
 
@@ -79,15 +78,12 @@ export class Surveyor {
   }
 
   /** Returns the holding to which a blob belongs now, provided that it is not needed. */
-  classify({ name, lastUse, account }: BlobUse): Omit<SpaceHolding, 'bytes'> {
-    const { recent, now } = this.#dependencies;
-    const idleMs = now() - lastUse;
-    const { project, kind } =
-      account === null
-        ? ({ project: NO_PROJECT, kind: idleMs < 0 ? 'outputs' : 'buildCache' } as const)
-        : readAccount(account);
-    const isKept = idleMs < 0 && kind !== 'buildCache';
-    const wasUsedWithin = (ms: number): boolean => recent.has(name, ms) || (!isKept && idleMs < ms);
+  classify(blob: BlobUse): Omit<SpaceHolding, 'bytes'> {
+    const { recent } = this.#dependencies;
+    const now = this.#dependencies.now();
+    const { project, kind, lastUse, keepUntil } = keepingOf(blob, now);
+    const isKept = keepUntil !== null && kind !== 'buildCache';
+    const wasUsedWithin = (ms: number): boolean => recent.has(blob.name, ms) || (!isKept && now - lastUse < ms);
     let age: Age = 'usual';
     if (wasUsedWithin(this.#limits.arrivingMs)) age = 'arriving';
     else if (wasUsedWithin(this.#limits.recentMs)) age = 'recent';

@@ -8,7 +8,7 @@ import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { LocalUploads } from '../../../node/blobs/local-uploads.ts';
 import { memoryFolder, tempFolder } from '../server/storage/temp-folder.ts';
-import { chunksOf, filesIn, heldBlobs, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';
+import { asSurplus, chunksOf, filesIn, heldBlobs, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';
 
 class Cut extends Error {}
 
@@ -133,7 +133,7 @@ test('a crash at any step of writing and rewriting a pack loses no acknowledged 
       crashed.allowPacks();
       await crashed.putMany(blobs, { keepUntil: null });
       acknowledged = true;
-      for (const { name } of blobs.slice(kept.length)) await crashed.remove(name);
+      for (const { name } of blobs.slice(kept.length)) await crashed.remove(name, asSurplus);
       await crashed.reclaim();
     };
     await work().catch((error: unknown) => expect(cut.wasCut, String(error)).toBe(true));

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import type { JudgeCopy } from '../../../node/blobs/local/eviction.ts';
 import type { HeldBlob } from '../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
@@ -65,3 +66,7 @@ export async function filesIn(folder: string): Promise<readonly string[]> {
   const index = join(folder, 'index');
   return found.filter((file) => file.isFile() && file.parentPath !== index).map((file) => file.name);
 }
+
+/** Lets `LocalStore.remove` remove a copy as it does a confirmed surplus copy. */
+export const asSurplus: JudgeCopy = ({ isPinned }) =>
+  isPinned ? { stays: true, reason: 'pinned' } : { stays: false, reason: 'heldByOthers' };

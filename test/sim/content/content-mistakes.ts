@@ -3,10 +3,9 @@ import { breaking, type ExplainedMistake, type Mistake, mistake } from '../mista
 const DURABILITY = 'node/blobs/cluster/blob-durability.ts';
 const REMOTE_BLOBS = 'node/blobs/cluster/remote-blobs.ts';
 const REPAIR = 'node/blobs/cluster/blob-repair.ts';
-const DISK_CACHE = 'node/blobs/bucket/disk-cache.ts';
 const HOUSEKEEPING = 'node/blobs/bucket/housekeeping.ts';
-const RETENTION = 'node/blobs/bucket/bucket-retention.ts';
-const DELETION = 'if (used === undefined) return round < closedBefore;';
+const VERDICT = 'src/space/verdict.ts';
+const DELETION = 'round < now - bucketUploadMs';
 
 /** The two ways in which version 0.3 lost content. */
 export const CUT_OFF_ACKNOWLEDGES = mistake(
@@ -28,8 +27,8 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     'acknowledged content is never absent',
     mistake(
       'bucket: a blob leaves the disks before all catalogs can have it',
-      DISK_CACHE,
-      ' || entry.position > journal.settledPosition',
+      VERDICT,
+      "if (!isSettled) return stays('unsettled');",
       '',
     ),
     mistake('bucket: a member that does not know it yet reports absence', REMOTE_BLOBS, 'answer?.hasBucket', 'false'),
@@ -38,41 +37,31 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     'acknowledged content keeps its copies',
     mistake(
       'bucket: a blob that it does not cover is evicted',
-      DISK_CACHE,
-      '!isCovered(blob, entry, now(), this.#limits) || ',
+      VERDICT,
+      'if (uncovered !== null) return stays(uncovered);',
       '',
     ),
     mistake(
       'bucket: a condemned blob has no grace',
-      RETENTION,
-      'condemnedAt + bucketGraceMs <= time',
-      'condemnedAt <= time',
+      VERDICT,
+      'now < condemnedAt + limits.bucketGraceMs',
+      'now < condemnedAt',
     ),
     mistake(
       'bucket: a condemned blob that a job needs is not saved',
-      RETENTION,
-      'needed.has(name, size) || condemnedAt >',
-      'condemnedAt >',
+      'node/blobs/bucket/bucket-retention.ts',
+      "needed.has(name, size) ? 'needed' : 'none'",
+      "'none'",
     ),
-    mistake(
-      'bucket: a surplus copy is removed with its retention',
-      REPAIR,
-      'const kept = bucket() === null ?',
-      'const kept = true ?',
-    ),
+    mistake('bucket: a surplus copy is removed with its retention', VERDICT, 'else if (hasBucket)', 'else if (false)'),
   ),
   ...breaking(
     'the objects of the catalog exist',
-    mistake(
-      'bucket: an object of an open round is deleted',
-      HOUSEKEEPING,
-      DELETION,
-      'if (used === undefined) return true;',
-    ),
+    mistake('bucket: an object of an open round is deleted', VERDICT, DELETION, 'true'),
   ),
   ...breaking(
     'the bucket levels off',
-    mistake('bucket: unused objects are not deleted', HOUSEKEEPING, DELETION, 'if (used === undefined) return false;'),
+    mistake('bucket: unused objects are not deleted', VERDICT, DELETION, 'false'),
     mistake('bucket: sparse packs are not rewritten', HOUSEKEEPING, 'if (sparse.size > 0)', 'if (false)'),
     mistake('bucket: the journal is not shortened', HOUSEKEEPING, 'if (!isLong) return;', 'return;'),
   ),
@@ -108,8 +97,8 @@ export const CONTENT_MISTAKES: readonly Mistake[] = [
   mistake(
     'an eviction of a blob that has become needed meanwhile',
     'node/blobs/local/eviction.ts',
-    ' || needed.has(name, size) ||',
-    ' ||',
+    "needed.has(name, size) ? 'needed' : 'none'",
+    "'none'",
   ),
   ...BUCKET_MISTAKES,
 ];

@@ -2,7 +2,7 @@ import type { BatchPutOptions, HeldBlob, OpenBlob, Stored } from '../../../node/
 import type { RetentionDependencies } from '../../../node/blobs/bucket/bucket-retention.ts';
 import { type BlobRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, IndexedBlob, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
-import { Eviction, type EvictionDependencies } from '../../../node/blobs/local/eviction.ts';
+import { Eviction, type EvictionDependencies, type JudgeCopy } from '../../../node/blobs/local/eviction.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import { Pins } from '../../../node/blobs/local/pins.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
@@ -37,7 +37,7 @@ export interface SimStoreDependencies {
 
 type Reading = 'stat' | 'sizes' | 'useAll' | 'use' | 'open' | 'openIfHere' | 'readManyUnused' | 'areNeeded';
 type Changing = 'put' | 'putMany' | 'pin' | 'remove' | 'reclaim';
-type ForBucket = 'capacityBytes' | 'readUnchecked' | 'removeUnused' | 'endRetention';
+type ForBucket = 'capacityBytes' | 'readUnchecked' | 'endRetention';
 type Totals = 'storeId' | 'blobs' | 'bytes' | 'addedBytes';
 
 /** The disk is full when a fault says so. This size only decides when uploads begin and which blobs are cached. */
@@ -113,7 +113,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
         releaseNames: async () => false,
         quotas: () => new Map(),
         mayEvict,
-        remove: (name) => this.#remove(name),
+        remove: (name, judge) => this.remove(name, judge),
         now,
       },
       world.profile.limits,
@@ -207,12 +207,11 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     return true;
   }
 
-  remove(name: BlobName): Promise<boolean> {
-    return this.#pins.has(name) ? this.#io(() => false) : this.#remove(name);
-  }
-
-  removeUnused(name: BlobName, lastUse: number): Promise<boolean> {
-    return this.#blobs.get(name.hash)?.lastUse === lastUse ? this.#remove(name) : this.#io(() => false);
+  remove(name: BlobName, judge: JudgeCopy): Promise<boolean> {
+    const blob = this.#blobs.get(name.hash);
+    const stays =
+      blob === undefined || judge({ ...blob, isPinned: this.#pins.has(name), wasUsedDuringEviction: false }).stays;
+    return stays ? this.#io(() => false) : this.#remove(name);
   }
 
   /** Removes the blob at once, before the simulated I/O completes, because the real store locks the blob. */

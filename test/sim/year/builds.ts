@@ -1,4 +1,4 @@
-import { logsAccount } from '../../../node/blobs/local/accounts.ts';
+import { logsAccount } from '../../../node/blobs/local/stored-keeping.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { ACTIONS_PER_DAY, DAY, HOUR, MB } from './company.ts';
 import { type Content, fileOf, folderOf } from './content.ts';

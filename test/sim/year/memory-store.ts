@@ -2,9 +2,9 @@ import type { Logger } from 'pino';
 import type { Disk } from '../../../node/blobs/bytes/disk.ts';
 import type { BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import { Space } from '../../../node/blobs/bytes/space.ts';
-import { buildCacheAccount } from '../../../node/blobs/local/accounts.ts';
+import { buildCacheAccount } from '../../../node/blobs/local/stored-keeping.ts';
 import type { BlobUse, IndexedBlob, UsedBlob, UsePage, UseQuery } from '../../../node/blobs/local/blob-index.ts';
-import { Eviction, type ReleaseNames } from '../../../node/blobs/local/eviction.ts';
+import { Eviction, type JudgeCopy, type ReleaseNames } from '../../../node/blobs/local/eviction.ts';
 import { RecentBlobs } from '../../../node/blobs/local/recent-blobs.ts';
 import { NeededBlobs } from '../../../node/blobs/needed/needed-blobs.ts';
 import { Rejection } from '../../../src/base/errors.ts';
@@ -92,7 +92,7 @@ export class MemoryStore {
         now,
         quotas: () => needed.quotas,
         mayEvict: async (names) => names.map(() => true),
-        remove: async (name) => this.#remove(name),
+        remove: (name, judge) => this.remove(name, judge),
         releaseNames,
       },
       limits,
@@ -140,8 +140,10 @@ export class MemoryStore {
     return blobs.find(({ digest }) => this.#find(digest) === null) ?? null;
   }
 
-  async removeUnused(name: BlobName, lastUse: number): Promise<boolean> {
-    return this.#byHash.get(name.hash)?.lastUse === lastUse && this.#remove(name);
+  async remove(name: BlobName, judge: JudgeCopy): Promise<boolean> {
+    const blob = this.#byHash.get(name.hash);
+    if (blob === undefined || judge({ ...blob, isPinned: false, wasUsedDuringEviction: false }).stays) return false;
+    return this.#remove(name);
   }
 
   endRetention({ name, lastUse }: IndexedBlob): void {

@@ -1,4 +1,4 @@
-import { logsAccount } from '../../../node/blobs/local/accounts.ts';
+import { logsAccount } from '../../../node/blobs/local/stored-keeping.ts';
 import { PIPELINE_RETENTION } from '../../../layers/gitlab/pipelines/run/record.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { GroupId } from '../../../src/base/ids.ts';

@@ -94,7 +94,7 @@ export class YearBucket {
     };
     const refuse = (): Promise<never> => Promise.reject(new Error('no file is copied from the bucket to the disk'));
     const { index, capacityBytes } = disk;
-    const local = { index, capacityBytes, removeUnused: disk.removeUnused.bind(disk), put: refuse, putMany: refuse };
+    const local = { index, capacityBytes, remove: disk.remove.bind(disk), put: refuse, putMany: refuse };
     this.cache = new DiskCache({ ...parts, ...uploads, local }, limits);
     this.#observations = observations;
   }

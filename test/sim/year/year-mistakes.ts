@@ -53,9 +53,9 @@ export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     'content stays for its retention',
     mistake(
       'blobs expire without a week of rest',
-      RETENTION,
-      'lastUse + this.#limits.bucketIdleMs <= time',
-      'lastUse <= time',
+      'src/space/verdict.ts',
+      'now < keeping.lastUse + bucketIdleMs',
+      'now < keeping.lastUse',
     ),
   ),
   ...breaking(
@@ -67,7 +67,7 @@ export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     mistake(
       'old segments and checkpoints stay',
       'node/blobs/bucket/housekeeping.ts',
-      '!described.has(id) && round < closedBefore',
+      'isGarbage(round, described.has(id))',
       'false',
     ),
   ),

@@ -13,11 +13,11 @@ test('no blob leaves the disk while the bucket is emptied', async () => {
   const objects = new BucketObjects(access as unknown as BucketObjectsDependencies, BLOB_LIMITS);
   const blob = { name: { function: 'sha256', hash: 'a'.repeat(64) }, size: 5, lastUse: 1 };
   const entry = { ...blob, position: 1, condemnedAt: null, isDamaged: false };
-  const removeUnused = vi.fn<() => Promise<boolean>>(async () => true);
+  const remove = vi.fn<() => Promise<boolean>>(async () => true);
   const fakes = {
     ...shared,
     objects,
-    local: { removeUnused, index: { bytes: 5, leastUsed: async () => ({ blobs: [blob], last: null }) } },
+    local: { remove, index: { bytes: 5, leastUsed: async () => ({ blobs: [blob], last: null }) } },
     journal: { settledPosition: 1, findCurrent: async () => [entry] },
     observations: { recordUse() {} },
     hurryUploads() {},
@@ -28,7 +28,7 @@ test('no blob leaves the disk while the bucket is emptied', async () => {
 
   await expect(objects.expectOwner()).rejects.toMatchObject({ code: 'bucketUnavailable' });
   await expect(cache.free({ bytes: 5, least: 5 })).rejects.toMatchObject({ code: 'bucketUnavailable' });
-  expect(removeUnused).not.toHaveBeenCalled();
+  expect(remove).not.toHaveBeenCalled();
 
   await claimPrefix(target, owner);
   await objects.expectOwner();

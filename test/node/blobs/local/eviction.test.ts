@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
-import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/accounts.ts';
+import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/stored-keeping.ts';
 import type { UsedBlob, UseQuery } from '../../../../node/blobs/local/blob-index.ts';
 import { Eviction, type EvictionDependencies } from '../../../../node/blobs/local/eviction.ts';
 import { RecentBlobs } from '../../../../node/blobs/local/recent-blobs.ts';

@@ -8,7 +8,7 @@ import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { descriptorPath } from '../../../../node/blobs/trees/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
-import { bytesOf, chunksOf, filesIn, nameOf, openStore, put, read, sample } from '../support.ts';
+import { asSurplus, bytesOf, chunksOf, filesIn, nameOf, openStore, put, read, sample } from '../support.ts';
 
 const HELLO = Buffer.from('hello, '.repeat(200_000) + 'world');
 const NAME = nameOf(HELLO);
@@ -91,7 +91,7 @@ describe('a blob of a few KiB', () => {
     expect((await read(again, NAMED)).equals(TINY)).toBe(true);
     const part = await again.open(NAMED, { start: 3, end: 7 });
     expect((await bytesOf(part.stream)).equals(TINY.subarray(3, 7))).toBe(true);
-    expect(await again.remove(NAMED)).toBe(true);
+    expect(await again.remove(NAMED, asSurplus)).toBe(true);
     expect(again.index.bytes).toBe(0);
     expect(await again.index.bytesOf(NAMED)).toBeNull();
   });
@@ -150,7 +150,7 @@ describe('a blob of a few KiB', () => {
     const store = await openStore(await tempFolder());
     await store.put(NAMED, chunksOf(TINY), SIZED);
     vi.spyOn(store.index, 'bytesOf').mockImplementationOnce(async () => {
-      await store.remove(NAMED);
+      await store.remove(NAMED, asSurplus);
       await store.put(NAMED, chunksOf(TINY), SIZED);
       return null;
     });
@@ -386,7 +386,7 @@ describe('a blob', () => {
     const { stream } = await store.open(NAME, { start: 0, end: HELLO.length });
     const iterator = stream[Symbol.asyncIterator]();
     const first = await iterator.next();
-    expect(await store.remove(NAME)).toBe(true);
+    expect(await store.remove(NAME, asSurplus)).toBe(true);
     const rest = await bytesOf({ [Symbol.asyncIterator]: () => iterator });
     expect(Buffer.concat([first.value ?? Buffer.alloc(0), rest]).equals(HELLO)).toBe(true);
   });
@@ -582,7 +582,7 @@ describe('space', () => {
     const pinned = sample(1, 2 * KIB);
     await put(store, pinned);
     expect(await store.pin(nameOf(pinned), 60_000)).toBe(true);
-    expect(await store.remove(nameOf(pinned))).toBe(false);
+    expect(await store.remove(nameOf(pinned), asSurplus)).toBe(false);
     await put(store, sample(2, KIB));
     expect(await store.stat(nameOf(pinned))).toBeNull();
   });
@@ -659,7 +659,7 @@ test('thousands of blobs are looked up and marked as used without disk access or
   await Promise.all([
     store.useAll(names, 'durable'),
     store.useAll(names.toReversed(), 'durable'),
-    store.remove(names[7]!).catch(() => {}),
+    store.remove(names[7]!, asSurplus).catch(() => {}),
   ]);
   expect(new Set(await uses())).toEqual(new Set([now]));
 });

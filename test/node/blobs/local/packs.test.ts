@@ -13,7 +13,7 @@ import { storageError } from '../../../../node/platform/fs/storage-error.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { memoryFolder } from '../../server/storage/temp-folder.ts';
-import { bytesOf, filesIn, heldBlobs, openStore, put, read } from '../support.ts';
+import { asSurplus, bytesOf, filesIn, heldBlobs, openStore, put, read } from '../support.ts';
 
 const SIZE = 4096;
 const BLOBS = heldBlobs(100, SIZE);
@@ -56,7 +56,7 @@ async function check(store: LocalStore): Promise<void> {
 }
 
 async function removeAll(store: LocalStore, blobs: readonly HeldBlob[]): Promise<void> {
-  await Promise.all(blobs.map(({ name }) => store.remove(name)));
+  await Promise.all(blobs.map(({ name }) => store.remove(name, asSurplus)));
 }
 
 /** A disk on which reads fail with this code where `isBad` says so. */

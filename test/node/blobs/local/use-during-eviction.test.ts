@@ -8,7 +8,7 @@ import { isUnavailable } from '../../../../node/worker/files/file-failures.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
-import { chunksOf, nameOf, openStore, put, read, sample } from '../support.ts';
+import { asSurplus, chunksOf, nameOf, openStore, put, read, sample } from '../support.ts';
 
 const SMALL = 2048;
 const LARGE = 2 * BLOB_LIMITS.shortBytes;
@@ -108,7 +108,7 @@ test('a job stores an output again whose blob is removed during the comparison',
   const { store, oldest } = await fullStore(LARGE);
   async function* source(): AsyncGenerator<Uint8Array> {
     yield oldest;
-    await store.remove(nameOf(oldest));
+    await store.remove(nameOf(oldest), asSurplus);
   }
   await expect(store.put(nameOf(oldest), source(), { ...UNKEPT, size: LARGE })).rejects.toSatisfy(isUnavailable);
 });
@@ -133,6 +133,8 @@ describe('a member that checks its copy of a blob for another', () => {
 
   test('does not confirm it once it is gone', async () => {
     const { store, oldest } = await fullStore(LARGE);
-    await expect(take(store, oldest, () => store.remove(nameOf(oldest)))).rejects.toMatchObject({ code: 'diskFull' });
+    await expect(take(store, oldest, () => store.remove(nameOf(oldest), asSurplus))).rejects.toMatchObject({
+      code: 'diskFull',
+    });
   });
 });
