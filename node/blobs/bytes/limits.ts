@@ -39,6 +39,11 @@ export const BLOB_LIMITS = {
   /** This fraction of the disk stays free, up to `reservedBytes`: a node stops when it cannot write its log. */
   reservedPart: 0.05,
   reservedBytes: 512 * MIB,
+  /**
+   * If evicting what a disk lacks was not enough, this much more is evicted. An eviction itself writes to the index
+   * and rewrites packs, which can take more room than a few small blobs give.
+   */
+  diskMarginBytes: 2 * MIB,
   /** When there is no room, this fraction of the capacity, up to `evictedBytes`, is evicted at once while puts wait. */
   evictedPart: 1 / 64,
   evictedBytes: 256 * MIB,

@@ -219,7 +219,8 @@ export class Space {
     const { evict } = this.#dependencies;
     let room = this.#missingOnDisk(needed());
     for (let round = 0; room.missing > 0 && round < DISK_EVICTIONS; round += 1) {
-      const freed = await evict({ bytes: room.missing, least: room.missing, isOnDisk: true });
+      const bytes = room.missing + (round === 0 ? 0 : this.#options.limits.diskMarginBytes);
+      const freed = await evict({ bytes, least: bytes, isOnDisk: true });
       room = this.#missingOnDisk(needed());
       if (freed === 0) break;
     }

@@ -5,6 +5,7 @@ import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Space, type SpaceDependencies } from '../../../../node/blobs/bytes/space.ts';
 
 const GIB = 1024 ** 3;
+const MARGIN = BLOB_LIMITS.diskMarginBytes;
 const FULL = { code: 'diskFull' };
 
 /** The space for blobs on a disk with this many free bytes besides those for the log. */
@@ -106,13 +107,13 @@ test.each([
   {
     disk: 'that others write to is evicted from until the blob fits',
     gained: [-1, 3, 2],
-    evicted: [4, 5, 2],
+    evicted: [4, 5 + MARGIN, 2 + MARGIN],
     fits: true,
   },
   {
     disk: 'on which deleting frees nothing is evicted from only a few times',
     gained: [],
-    evicted: [4, 4, 4, 4],
+    evicted: [4, 4 + MARGIN, 4 + MARGIN, 4 + MARGIN],
     fits: false,
   },
 ])('a disk $disk', async ({ gained, evicted, fits }) => {
@@ -129,4 +130,17 @@ test.each([
   const [reserved] = await Promise.allSettled([space.reserve(4)]);
   expect(reserved.status).toBe(fits ? 'fulfilled' : 'rejected');
   expect(evictions).toEqual(evicted);
+});
+
+test('a disk on which an eviction takes more room than the shortfall is freed by a margin', async () => {
+  const indexWrites = 100_000;
+  let free = BLOB_LIMITS.reservedBytes;
+  const evict: SpaceDependencies['evict'] = async ({ least }) => {
+    free += least - indexWrites;
+    return least;
+  };
+  const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => ({ free, total: 100 * GIB }) };
+  const dependencies = { disk, folder: '/', used: () => 0, evict, expectShare: async () => {} };
+  const space = new Space(dependencies, { capacityBytes: GIB, limits: BLOB_LIMITS });
+  await expect(space.reserve(4000)).resolves.toBeDefined();
 });
