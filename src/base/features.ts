@@ -262,6 +262,8 @@ export const FEATURES = {
   resetManualJobs: 5,
   /** A manifest that loses its last tag is marked as replaced, and the cluster deletes unused images. */
   unusedImages: 5,
+  /** A name records the size of each of its blobs, and a project is charged once for those that its names share. */
+  blobSizesOfNames: 6,
   /** The test runs of a pipeline's jobs are kept as long as the pipeline. */
   testRunsStayWithPipeline: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
@@ -289,6 +291,8 @@ export const FEATURES = {
   restoredState: 3,
   /** The S3 address of scheduled backups can have options. */
   s3Options: 4,
+  /** An S3 address can have a tenant and `endpoint=profile`, and stored credentials can have certificates. */
+  s3Settings: 6,
   /** A change of settings can require that nobody has changed them since they were read. */
   conditionalChanges: 4,
   /** The index of a schedule stays valid for a conditional change while the schedule is planned and fired. */

@@ -37,6 +37,11 @@ export interface NamedContent {
   readonly parts: readonly string[];
   /** The total size of all files of the content. */
   readonly bytes: number;
+  /**
+   * The size of what `digest` refers to, followed by that of each part. A manifest that an index lists has the size 0,
+   * because its own name is charged for it. Without this field, the content is charged as a whole.
+   */
+  readonly sizes?: readonly number[];
   readonly attributes: Readonly<Record<string, string>>;
   /** The name expires when it was not used for this long; null: never. */
   readonly ttlMs: number | null;

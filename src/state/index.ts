@@ -7,7 +7,7 @@ export { isAttemptEnd } from './admission/field-checks.ts';
 export { type LimitFill, type KeptContent, type LimitUse, needsWarning, usedPart } from './admission/limit-uses.ts';
 export { limitJob } from './admission/limited-jobs.ts';
 export { demandOverLimit, someRunnerCouldHold } from './admission/planning.ts';
-export { storageOf } from './admission/quotas.ts';
+export { sizesOfName, storageOf } from './admission/quotas.ts';
 export type { ChangeEvent } from './apply.ts';
 export { activeBackupSchedule, lastBackupsOf } from './cluster/backups.ts';
 export { bucketOf, journalOf, refuseOtherBucket, writableBucket } from './cluster/bucket.ts';

@@ -9,6 +9,13 @@ export function push(name: string, tags: readonly string[] = [], some: Partial<N
   return { kind: 'changeNames', set, deleted: [], owner: null };
 }
 
+/** Returns the content of an image whose manifest has one byte, with these layers and their sizes. */
+export function layered(layers: Readonly<Record<string, number>>): Partial<NamedContent> {
+  const sizes = [1, ...Object.values(layers)];
+  const parts = Object.keys(layers).map((name) => `d:${name}`);
+  return { parts, sizes, bytes: sizes.reduce((sum, size) => sum + size, 0) };
+}
+
 export function listing(...manifests: readonly string[]): Partial<NamedContent> {
   return { parts: manifests.map((name) => `d:${name}`), attributes: { lists: 'manifests' } };
 }

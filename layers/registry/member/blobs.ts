@@ -1,6 +1,6 @@
 import { Fault } from '../../../src/base/errors.ts';
 import type { ImageRepository } from '../../../src/content/images/repository.ts';
-import type { ClusterState, NewName } from '../../../src/state/index.ts';
+import { type ClusterState, type NewName, sizesOfName } from '../../../src/state/index.ts';
 import type { RouteAnswer } from '../../../node/server/index.ts';
 import { contentAnswer, findByDigest } from './content.ts';
 import { RegistryError } from './registry-error.ts';
@@ -39,7 +39,8 @@ export async function nameBlob(
   { identity }: RegistryRequest,
 ): Promise<RouteAnswer> {
   const content = { digest, content: 'blob', parts: [], bytes, attributes: {}, ttlMs: UPLOADED_TTL_MS } as const;
-  const set = [{ ...uploadName(repository, digest), ...content }];
+  const sizes = await core.state.read('stale', (state) => sizesOfName(state, [bytes]));
+  const set = [{ ...uploadName(repository, digest), ...content, ...sizes }];
   await core.state.propose(identity, { kind: 'changeNames', set, deleted: [], owner: null }, () => null);
   const location = `/v2/${repository.name}/blobs/${digest}`;
   const headers = { location, 'docker-content-digest': digest };

@@ -6,7 +6,7 @@ import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type ContentName, nameKey, type NameReference } from '../../../src/content/content-name.ts';
 import { INDEX_ATTRIBUTE } from '../../../src/content/images/manifest-links.ts';
 import { isDigest, nameOfImage, type ImageRepository } from '../../../src/content/images/repository.ts';
-import type { ClusterState, NewName } from '../../../src/state/index.ts';
+import { type ClusterState, type NewName, sizesOfName } from '../../../src/state/index.ts';
 import { NO_RETENTION } from '../../../node/blobs/index.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { type RouteAnswer, type Headers, mediaType, readBytes } from '../../../node/server/index.ts';
@@ -76,11 +76,13 @@ export async function putManifest(
     project: repository.project,
   });
   const { parts, attributes } = content;
+  const sizes = [size, ...parts.map((part) => files.get(part) ?? 0)];
   const named = {
     digest,
     content: 'blob',
     parts,
-    bytes: content.childBytes + files + size,
+    bytes: sizes.reduce((sum, one) => sum + one, content.childBytes),
+    ...(await core.state.read('stale', (state) => sizesOfName(state, sizes))),
     attributes,
     ttlMs: null,
   } as const;
@@ -144,15 +146,17 @@ async function expectBlobs({ blobs }: RegistryContext, digests: readonly string[
   refuseMissing(missing.map(formatName));
 }
 
-/** Returns the total stored size of the blobs. The sizes in a manifest are only what its client declares. */
-async function measureBlobs({ blobs }: RegistryContext, digests: readonly string[]): Promise<number> {
-  const sizeOf = async (digest: string): Promise<number> => {
+/** Returns the stored size of each blob. The sizes in a manifest are only what its client declares. */
+async function measureBlobs(
+  { blobs }: RegistryContext,
+  digests: readonly string[],
+): Promise<ReadonlyMap<string, number>> {
+  const measure = async (digest: string): Promise<readonly [string, number]> => {
     const found = await blobs.stat(parseName(digest));
     if (found === null) refuseMissing([digest]);
-    return found?.size ?? 0;
+    return [digest, found?.size ?? 0];
   };
-  const sizes = Readable.from(digests).map(sizeOf, { concurrency: CONCURRENT_STATS });
-  return await sizes.reduce((sum: number, size: number) => sum + size, 0);
+  return new Map(await Readable.from(digests).map(measure, { concurrency: CONCURRENT_STATS }).toArray());
 }
 
 function refuseMissing(digests: readonly string[]): void {

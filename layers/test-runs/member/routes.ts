@@ -142,7 +142,7 @@ function headersFor(path: string): Headers {
 /** Returns the routes that record and cancel test runs. */
 function writeRoutes(core: CoreServices, blobs: ServedBlobs, stored: StoredCases): readonly HttpRoute[] {
   async function checkResults(digest: string): Promise<StoredResults> {
-    const bytes = await expectContent(blobs, { digest, content: 'tree', parts: [] });
+    const { bytes } = await expectContent(blobs, { digest, content: 'tree', parts: [] });
     const { files } = await stored.folder(digest, [RESULTS_TREE.files]);
     return { digest, bytes, reports: files.slice(0, LIMITS.testRunReports).map(({ name }) => name) };
   }

@@ -4,9 +4,10 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { Shares } from '../../../src/base/shares.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type ContentName, nameKey } from '../../../src/content/content-name.ts';
+import type { Tally } from '../../../src/projects/named-bytes.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
-import { type Command, limitOf, storageOf } from '../../../src/state/index.ts';
+import { type Command, limitOf, type NewName, storageOf } from '../../../src/state/index.ts';
 import { findUnusedImage, hooksOf } from '../../../src/state/member.ts';
 import type { NeededSize } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
@@ -82,15 +83,19 @@ export class NameRelease {
   }
 
   /**
-   * Makes room in a project that is at its limit, by deleting names with a total size of `bytes` from it and its
-   * subprojects. Deletes nothing if the candidates have fewer bytes.
-   * @param spared returns true for the names that must stay
+   * Makes room in a project that is at its limit, by deleting names from it and its subprojects until `bytes` are free.
+   * Deletes nothing if that would free fewer bytes.
+   * @param wanted the names for which the room is needed. Neither they nor the blobs that they share make any room
    * @returns whether any name was deleted
    * @throws as `Replica.propose`
    */
-  async releaseBytes(project: string, bytes: number, spared: (name: ContentName) => boolean): Promise<boolean> {
-    const candidates = (await this.#candidatesIn(project)).filter(({ name }) => !spared(name));
-    return bytesOf(candidates) >= bytes && (await this.#delete(firstWithBytes(candidates, bytes)));
+  async releaseBytes(project: string, bytes: number, wanted: readonly NewName[] = []): Promise<boolean> {
+    const spared = new Set(wanted.map(nameKey));
+    const candidates = (await this.#candidatesIn(project)).filter(({ name }) => !spared.has(nameKey(name)));
+    const tally = this.#member.replica.state.names.bytes.tally(project);
+    for (const name of wanted) tally.add(name);
+    const chosen = firstThatFree(candidates, bytes, tally);
+    return chosen !== null && (await this.#delete(chosen));
   }
 
   /**
@@ -99,7 +104,7 @@ export class NameRelease {
    */
   async releaseForJobs(project: string): Promise<void> {
     const missing = bytesMissingForJobs(this.#member.replica.state, project);
-    if (missing > 0) await this.releaseBytes(project, missing, () => false);
+    if (missing > 0) await this.releaseBytes(project, missing);
   }
 
   /**
@@ -130,8 +135,11 @@ export class NameRelease {
       const limit = limits.storageBytes;
       if (limit === null || storageOf(state, project).files < limit * FULL_PART) continue;
       const { images, others } = divide(await this.#candidatesIn(project));
-      const bytes = storageOf(state, project).files - bytesOf(images);
-      if (bytes >= limit * FULL_PART) await this.#delete(firstWithBytes(others, bytes - limit * TRIMMED_PART));
+      const tally = state.names.bytes.tally(project);
+      const bytes = images.reduce((left, image) => left - freedBy(image, tally), storageOf(state, project).files);
+      if (bytes >= limit * FULL_PART) {
+        await this.#delete(firstThatFree(others, bytes - limit * TRIMMED_PART, tally) ?? others);
+      }
       await this.releaseForJobs(project);
     }
   }
@@ -251,6 +259,17 @@ function firstInLine(candidates: readonly Candidate[]): readonly Candidate[] {
 function isHoldable({ name }: Candidate): boolean {
   const kind = kindOfName(name);
   return kind !== null && HOLDABLE_KINDS.includes(kind);
+}
+
+/** Returns the first candidates whose deletion frees at least `bytes`, or null if all of them free less. */
+function firstThatFree(candidates: readonly Candidate[], bytes: number, tally: Tally): readonly Candidate[] | null {
+  let sum = 0;
+  const last = candidates.findIndex((candidate) => (sum += freedBy(candidate, tally)) >= bytes);
+  return last === -1 ? null : candidates.slice(0, last + 1);
+}
+
+function freedBy({ names }: Candidate, tally: Tally): number {
+  return names.reduce((sum, name) => sum + tally.remove(name), 0);
 }
 
 /** Returns the first candidates whose sizes add up to at least `bytes`, and at least one. */

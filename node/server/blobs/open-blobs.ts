@@ -24,6 +24,7 @@ import { ImageRelease } from './image-release.ts';
 import type { LayerWithNeeds } from './layer-needs.ts';
 import { MemberFeed } from './member-feed.ts';
 import { NameRelease } from './name-release.ts';
+import { NameSizing } from './name-sizing.ts';
 import { NeedFeed, type NeedFeedDependencies } from './need-feed.ts';
 import { StorageAdmission } from './storage-admission.ts';
 
@@ -129,8 +130,10 @@ export async function openBlobs(
   feed = neededBlobs;
   const storage = new StorageAdmission(member, { feed: neededBlobs, names, blobs: blobs.space });
   replica.setGate(storage);
+  const sizing = new NameSizing(member, blobs.store);
   const keepRoom = (): void => {
     if (!replica.isLeader) return;
+    sizing.recordMissing().catch((err: unknown) => logger.info({ err }, 'the sizes of names could not be recorded'));
     names.keepRoom().catch((err: unknown) => logger.info({ err }, 'names could not be deleted'));
     images.deleteExpired().catch((err: unknown) => logger.info({ err }, 'expired images could not be deleted'));
   };

@@ -3,7 +3,6 @@ import type { Consistency } from '../../../src/api/fields/fields.ts';
 import { formatSize } from '../../../src/api/wording/format.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { nameKey } from '../../../src/content/content-name.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { isNameKind } from '../../../src/space/kinds.ts';
 import { type Command, type CommandResult, storageOf } from '../../../src/state/index.ts';
@@ -173,12 +172,14 @@ export class StorageAdmission implements ProposalGate {
     return unread > 0 && (await blobs.measure(project, 'all')).bytes <= size.share;
   }
 
-  #exceededQuota({ project, use, namedBytes }: StorageClaim, { inputs }: NeededSize): Quota | null {
+  #exceededQuota({ project, use, growthOf }: StorageClaim, { inputs }: NeededSize): Quota | null {
     const { state } = this.#member.replica;
-    if (use === 'names' && namedBytes <= 0) return null;
     return findInProjectOrAbove(state, project, (name, { storageBytes }) => {
-      const bytes = storageOf(state, name).files + inputsIn(inputs, name) + namedBytes;
-      return storageBytes === null || bytes <= storageBytes ? null : { project: name, value: storageBytes, bytes };
+      if (storageBytes === null) return null;
+      const growth = growthOf(name);
+      if (use === 'names' && growth <= 0) return null;
+      const bytes = storageOf(state, name).files + inputsIn(inputs, name) + growth;
+      return bytes <= storageBytes ? null : { project: name, value: storageBytes, bytes };
     });
   }
 
@@ -187,8 +188,7 @@ export class StorageAdmission implements ProposalGate {
     const { names } = this.#dependencies;
     if (!claim.mayReleaseNames || !isWithinShare(claim, size)) return false;
     if (quota === null) return size.isCrowdedByNames && (await names.releaseHalf(topLevelOf(claim.project)));
-    // Deleting a name that the claim replaces would not help: the quota already counts it as gone.
-    return await names.releaseBytes(quota.project, quota.bytes - quota.value, (name) => claim.names.has(nameKey(name)));
+    return await names.releaseBytes(quota.project, quota.bytes - quota.value, claim.names);
   }
 
   /**

@@ -111,10 +111,10 @@ export interface StorageClaim {
   readonly project: string;
   readonly use: 'inputs' | 'names';
   readonly needs: readonly ContentNeed[];
-  /** The keys of the names that the command sets. */
-  readonly names: ReadonlySet<string>;
-  /** The number of bytes by which the size of the project's names changes in the state. */
-  readonly namedBytes: number;
+  /** The names that the command sets. */
+  readonly names: readonly NewName[];
+  /** Returns the number of bytes by which the names of the project, or of one above it, grow in the state. */
+  readonly growthOf: (project: string) => number;
   /** Whether other names of the project may give way for the claim. */
   readonly mayReleaseNames: boolean;
 }
@@ -155,7 +155,7 @@ function inputsOf(caller: Caller, kept: Exclude<KeptByCommand, NameChange>): rea
 function claimsOfInputs(caller: Caller, needs: readonly ContentNeed[]): readonly StorageClaim[] {
   const project = needs[0]?.project;
   if (project === undefined || !mayIn(caller, 'jobs:write', project)) return [];
-  return [{ project, use: 'inputs', needs, names: new Set(), namedBytes: 0, mayReleaseNames: true }];
+  return [{ project, use: 'inputs', needs, names: [], growthOf: () => 0, mayReleaseNames: true }];
 }
 
 /**
@@ -177,11 +177,13 @@ function claimsOfNames({ names }: ClusterState, caller: Caller, { set, deleted }
       project,
       use: 'names',
       needs: added.flatMap((name) => needsOfPush(names, name)),
-      names: new Set(added.map(nameKey)),
-      namedBytes: names.bytes.growth(
-        added,
-        removed.filter((name) => name.project === project),
-      ),
+      names: added,
+      growthOf: (payer) =>
+        names.bytes.growth(
+          payer,
+          added,
+          removed.filter((name) => name.project === project),
+        ),
       mayReleaseNames: mayIn(caller, 'jobs:write', project),
     }),
   );

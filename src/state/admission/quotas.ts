@@ -51,6 +51,14 @@ export function chargedTo(state: Pick<ClusterState, 'cluster'>, project: string)
   return clusterHas(state, 'sharedLimits') ? { project } : {};
 }
 
+/** Returns the field `sizes` of a new name. Lower cluster levels do not store the field. */
+export function sizesOfName(
+  state: Pick<ClusterState, 'cluster'>,
+  sizes: readonly number[],
+): { readonly sizes?: readonly number[] } {
+  return clusterHas(state, 'blobSizesOfNames') ? { sizes } : {};
+}
+
 type StorageState = Pick<ClusterState, 'projects' | 'storedBytes' | 'names'>;
 
 /** Returns the bytes that a project and all projects below it have stored. Caches and images count as files. */
@@ -62,11 +70,17 @@ export function storageOf({ storedBytes, names }: Omit<StorageState, 'projects'>
 /**
  * Refuses to store more while the project, or one that contains it, has reached its limit. Jobs that were accepted
  * before still store their files and logs.
- * @param growth the additional bytes of files, or null for a job, whose files and logs are not known yet
+ * @param growthOf returns the additional bytes of files in a project. It is null for a job, whose files and logs are
+ *   not known yet
  */
-export function refuseFullStorage(state: StorageState, project: string, growth: number | null): Refusal | null {
-  if (growth !== null && growth <= 0) return null;
+export function refuseFullStorage(
+  state: StorageState,
+  project: string,
+  growthOf: ((project: string) => number) | null,
+): Refusal | null {
   return findInProjectOrAbove(state, project, (name, { storageBytes, logBytes }) => {
+    const growth = growthOf?.(name) ?? null;
+    if (growth !== null && growth <= 0) return null;
     const { files, logs } = storageOf(state, name);
     if (storageBytes !== null && files + (growth ?? 1) > storageBytes) {
       const what = `the project ${name} stores ${files} bytes of ${storageBytes} in outputs, caches and images`;

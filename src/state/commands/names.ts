@@ -42,12 +42,14 @@ export type NewName = NameReference & NamedContent;
 
 const NAME_FIELDS = { space: isKeyPart, project: isKeyPart, name: textUpTo(LIMITS.contentNameLength) };
 const isDigest = textUpTo(LIMITS.nameLength);
+const isSizes = listOf(LIMITS.contentParts + 1, isCount);
 const isNewName = shape({
   ...NAME_FIELDS,
   digest: isDigest,
   content: oneOf('tree', 'blob'),
   parts: listOf(LIMITS.contentParts, isDigest),
   bytes: isCount,
+  sizes: optional(isSizes),
   attributes: recordOf(isString),
   ttlMs: orNull(isCount),
 } satisfies ChecksOf<NewName>);
@@ -73,6 +75,7 @@ export const changeNames = defineLogCommand({
     owner: orNull(isName),
   },
   feature: 'contentNames',
+  featuresOfFields: ({ set }) => [set.some(({ sizes }) => sizes !== undefined) && 'blobSizesOfNames'],
   scope: 'blobs:write',
   system: 'may',
   permitJob: permitWithAccess,
@@ -114,13 +117,13 @@ export const changeNames = defineLogCommand({
     if (isUnprotected) pinImages(changes, trackedImages(state, set));
     for (const name of leaving) changes.put(state.names, nameKey(name), null);
     let existed = set.length > 0;
-    for (const { space, project, name, digest, content, parts, bytes, attributes, ttlMs } of set) {
+    for (const { space, project, name, digest, content, parts, bytes, sizes, attributes, ttlMs } of set) {
       const key = nameKey({ space, project, name });
       const known = state.names.get(key);
       existed &&= known !== undefined;
       const by = caller.kind === 'system' ? (owner ?? caller.id) : caller.id;
       const times = { createdAt: known?.createdAt ?? now.at, changedAt: now.at, usedAt: now.at };
-      const what = { digest, content, parts, bytes, attributes, ttlMs };
+      const what = { digest, content, parts, bytes, ...(sizes !== undefined && { sizes }), attributes, ttlMs };
       const mark = isUnprotected && space === IMAGE_SPACE && { byUnprotectedJob: true as const };
       changes.put(state.names, key, { space, project, name, ...what, owner: by, ...mark, ...times });
     }
@@ -157,7 +160,7 @@ function checkStorage(state: ClusterState, set: readonly NewName[], deleted: rea
   const removed = [...replaced].flatMap((key) => state.names.get(key) ?? []);
   for (const [project, added] of Map.groupBy(set, (name) => name.project)) {
     const gone = removed.filter((name) => name.project === project);
-    const full = refuseFullStorage(state, project, state.names.bytes.growth(added, gone));
+    const full = refuseFullStorage(state, project, (payer) => state.names.bytes.growth(payer, added, gone));
     if (full !== null) return full;
   }
   return null;
@@ -193,6 +196,27 @@ export const useName = defineLogCommand({
     const key = nameKey(name);
     const known = names.get(key);
     if (known !== undefined) changes.put(names, key, { ...known, usedAt: Math.max(known.usedAt, changes.now.at) });
+    return DONE;
+  },
+});
+
+/** Adds `sizes` to a name that was set without them. The cluster itself proposes this. */
+export const sizeName = defineLogCommand({
+  kind: 'sizeName',
+  fields: {
+    ...NAME_FIELDS,
+    /** The `changedAt` of the name that was measured. The command has no effect if the name was set again. */
+    changedAt: isTime,
+    sizes: isSizes,
+  },
+  feature: 'blobSizesOfNames',
+  scope: null,
+  system: 'may',
+  apply(changes, { changedAt, sizes, ...name }) {
+    const { names } = changes.state;
+    const key = nameKey(name);
+    const known = names.unsized.get(key);
+    if (known?.changedAt === changedAt) changes.put(names, key, { ...known, sizes });
     return DONE;
   },
 });

@@ -14,7 +14,7 @@ export { cancelGroup, closeGroup, createGroup, expireGroupLease } from './groups
 export { createSchedule, deleteSchedule, setSchedule } from './schedules.ts';
 export { fireSchedule, planSchedule, triggerSchedule } from './schedule-firings.ts';
 export { deleteSecret, setSecret } from './secrets.ts';
-export { changeNames, deleteManifest, deleteUnusedImage, useName } from './names.ts';
+export { changeNames, deleteManifest, deleteUnusedImage, sizeName, useName } from './names.ts';
 export { deleteProject, resetQueue, setProject, setQueue } from './queues-and-projects.ts';
 export { drainRunner, leaveRunner, loseRunner, registerRunner, stopRunner } from './runners.ts';
 export { deletePool, pausePool, setPool, setPoolManager } from './pools.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../base/errors.ts';
 import { CACHE_SPACE, type ContentName, expiryOfName } from '../../content/content-name.ts';
 import { ManifestLinks } from '../../content/images/manifest-links.ts';
-import { NamedBytes } from '../../projects/stored-bytes.ts';
+import { NamedBytes } from '../../projects/named-bytes.ts';
 import { kindOfName } from '../../space/kinds.ts';
 import { type Due, DueTimes } from './due-times.ts';
 import { Table } from './table.ts';
@@ -18,6 +18,8 @@ export class NameTable extends Table<'contentName', string, ContentName> {
   readonly bytes = new NamedBytes();
   /** How much the names of lasting content use of the limits on names, and of the storage limits of their projects. */
   readonly lasting = { contentNames: 0, allContentParts: 0, bytes: new NamedBytes() };
+  /** The names that have parts but no `sizes`, by their keys. */
+  readonly unsized = new Map<string, ContentName>();
   readonly #groups = new Map<string, Map<string, ContentName>>();
 
   constructor() {
@@ -44,6 +46,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.caches.add(key, value);
     this.bytes.add(value);
     this.#countLasting(value, 1);
+    if (value.parts.length > 0 && value.sizes === undefined) this.unsized.set(key, value);
     const group = `${value.space} ${value.project}`;
     const known = this.#groups.get(group);
     if (known === undefined) this.#groups.set(group, new Map([[value.name, value]]));
@@ -67,6 +70,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.images.clear();
     this.caches.clear();
     this.bytes.clear();
+    this.unsized.clear();
     this.lasting.contentNames = 0;
     this.lasting.allContentParts = 0;
     this.lasting.bytes.clear();
@@ -77,6 +81,7 @@ export class NameTable extends Table<'contentName', string, ContentName> {
     this.images.remove(name);
     this.caches.remove(key, name);
     this.bytes.remove(name);
+    this.unsized.delete(key);
     this.#countLasting(name, -1);
   }
 

@@ -88,6 +88,7 @@ describe('the audit log', () => {
         "restartWaits",
         "setClock",
         "setPoolManager",
+        "sizeName",
         "startBackup",
         "started",
         "stopRunner",

@@ -17,7 +17,7 @@ import {
   permitNames,
 } from '../../../../src/content/content-name.ts';
 import { kindOfName } from '../../../../src/space/kinds.ts';
-import type { ClusterState } from '../../../../src/state/index.ts';
+import { type ClusterState, sizesOfName } from '../../../../src/state/index.ts';
 import { readDirectory } from '../../../blobs/trees/index.ts';
 import { NameUses } from '../../replica/name-uses.ts';
 import type { CoreServices } from '../../service/core.ts';
@@ -55,7 +55,9 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
     handle(setName, async ({ body: { ttl, ...named }, identity }) => {
       // The permission is checked first, because reading a large tree takes a while.
       expectPermission(identity, 'blobs:write', named);
-      const name = { ...named, bytes: await expectContent(blobs, named), ttlMs: ttl ?? null };
+      const { bytes, sizes } = await expectContent(blobs, named);
+      const ofLevel = await core.state.read('stale', (state) => sizesOfName(state, sizes));
+      const name = { ...named, bytes, ...ofLevel, ttlMs: ttl ?? null };
       // A pipeline is displayed with its plans, so keep them as long as the pipeline, even if their name is evicted.
       if (kindOfName(name) === 'sources' && named.content === 'blob')
         await blobs.keepAsLog(parseName(named.digest), named.project, Date.now() + LIMITS.pipelineTtlMs);
@@ -100,23 +102,24 @@ function unknownName({ space, project, name }: NameReference, fallbacks: readonl
 }
 
 /**
- * Checks that all blobs of the content exist. The check also protects them from eviction until the name is set.
- * @returns the size of all files
+ * Checks that all blobs of the content exist, and measures them. The check also protects them from eviction until the
+ * name is set.
  * @throws Rejection `notFound` with the name of a blob that is missing; `invalidTree`, `tooLarge`
  */
 export async function expectContent(
   blobs: ReadBlobs,
   { digest, content, parts }: Pick<NamedContent, 'digest' | 'content' | 'parts'>,
-): Promise<number> {
+): Promise<Required<Pick<NamedContent, 'bytes' | 'sizes'>>> {
   const root = parseName(digest);
   const others = parts.map(parseName);
   const named = content === 'tree' ? others : [root, ...others];
   await expectAll(blobs, named);
-  const sizes = Readable.from(named).map(async (name: WantedBlob) => (await blobs.stat(name))?.size ?? 0, {
+  const stats = Readable.from(named).map(async (name: WantedBlob) => (await blobs.stat(name))?.size ?? 0, {
     concurrency: CONCURRENT_STATS,
   });
-  const bytes = await sizes.reduce((sum: number, size: number) => sum + size, 0);
-  return content === 'tree' ? bytes + (await expectTree(blobs, root)) : bytes;
+  const ofBlobs: readonly number[] = await stats.toArray();
+  const sizes = content === 'tree' ? [await expectTree(blobs, root), ...ofBlobs] : ofBlobs;
+  return { bytes: sizes.reduce((sum, size) => sum + size, 0), sizes };
 }
 
 async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { responseTo, readReply, type Reply } from '../../../node/server/http/serving.ts';
+import { FEATURES } from '../../../../src/base/features.ts';
 import { codesOf, digestOf, IMAGE, imageOf, INDEX, LAYER, serveRegistry } from './serve-registry.ts';
 
 const DOCKER = 'application/vnd.docker.distribution.manifest.v2+json';
@@ -58,6 +59,22 @@ describe('manifests in the registry', () => {
     const image = { ...imageOf('layer'), layers: [{ mediaType: LAYER, digest: digestOf('layer'), size: 0 }] };
     expect((await putManifest('team/app', '1', image)).status).toBe(201);
     expect(core.replica.state.names.bytes.of('team')).toBe(`{}layer${JSON.stringify(image)}`.length);
+  });
+
+  it('count the blobs that they share once, also with an index that lists them', async () => {
+    const { pushBlob, putManifest, core } = await serveRegistry();
+    core.replica.system({ kind: 'raiseLevel', level: FEATURES.blobSizesOfNames });
+    const image = imageOf('layer');
+    const other = { ...image, annotations: { commit: '2' } };
+    const index = { schemaVersion: 2, mediaType: INDEX, manifests: [childOf(digestOf(JSON.stringify(image)))] };
+    for (const repository of ['team/app', 'team/tool']) {
+      for (const blob of ['{}', 'layer']) await pushBlob(repository, blob);
+    }
+    expect((await putManifest('team/app', '1', image)).status).toBe(201);
+    expect((await putManifest('team/tool', '2', other)).status).toBe(201);
+    expect((await putManifest('team/app', 'all', index, {})).status).toBe(201);
+    const stored = ['{}', 'layer', ...[image, other, index].map((manifest) => JSON.stringify(manifest))];
+    expect(core.replica.state.names.bytes.of('team')).toBe(stored.join('').length);
   });
 
   it('may be a cache of BuildKit, which is an index of blobs', async () => {

@@ -10,7 +10,7 @@ import type { ContentName } from '../../../../src/content/content-name.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { limitOf } from '../../../../src/state/tables/limit-of.ts';
 import { cancel, changeNames, createSchedule, setProject, submit, TestReplica } from '../../../src/builders.ts';
-import { listing, manifestsIn, pull, push, signing, untag } from '../../../src/image-builders.ts';
+import { layered, listing, manifestsIn, pull, push, signing, untag } from '../../../src/image-builders.ts';
 import { testMember } from '../../../support/test-member.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -89,9 +89,9 @@ describe('a replaced image, at a limit,', () => {
 
   it('gives way after newer caches, and counts with the manifests that it lists', async () => {
     const { names, left } = await withCache();
-    await names.releaseBytes('team', 20, () => false);
+    await names.releaseBytes('team', 20);
     expect(left()).toEqual(['1', '2']);
-    await names.releaseBytes('team', 20, () => false);
+    await names.releaseBytes('team', 20);
     expect(left()).toEqual(['2']);
   });
 
@@ -134,6 +134,33 @@ describe('a replaced image, at a limit,', () => {
     await names.keepRoom();
     expect(applied.state.names.in('cache', 'team').size).toBeLessThan(caches);
     expect(left().slice(0, 2)).toEqual(['1', '2']);
+  });
+});
+
+describe('replaced images on a common base, at a limit,', () => {
+  /** Each of the two replaced images has 10 bytes of its own. Only they have the base. */
+  async function withBase() {
+    const world = await setUp([], FEATURES.blobSizesOfNames);
+    for (const name of ['1', '2', '3']) {
+      world.applied.at += 1;
+      world.change(push(name, ['main'], layered(name === '3' ? {} : { base: 100, [`own${name}`]: 9 })));
+    }
+    return { ...world, left: () => manifestsIn(world.applied, 'replaced') };
+  }
+
+  it('free the base only together', async () => {
+    const { names, left } = await withBase();
+    expect(await names.releaseBytes('team', 121)).toBe(false);
+    expect(left()).toEqual(['1', '2']);
+    expect(await names.releaseBytes('team', 11)).toBe(true);
+    expect(left()).toEqual([]);
+  });
+
+  it('stay if the image that does not fit needs that base too', async () => {
+    const { names, left } = await withBase();
+    const { set } = changeNames(['image', 'team', 'app:4'], layered({ base: 100, large: 500 }));
+    expect(await names.releaseBytes('team', 21, set)).toBe(false);
+    expect(left()).toEqual(['1', '2']);
   });
 });
 

@@ -47,7 +47,7 @@ it('deletes the least recently used part of one kind of one project', async () =
 it('never deletes images with their tag, nor the names of other tools', async () => {
   const { release, left } = setUp('image a app:1', 'file a toolchain');
   expect(await release.releasePart('a', 'replacedImages', 1)).toBe(false);
-  expect(await release.releaseBytes('a', 1, () => false)).toBe(false);
+  expect(await release.releaseBytes('a', 1)).toBe(false);
   expect(await release.releaseHalf('a')).toBe(false);
   expect(left()).toBe('app:1 toolchain');
 });

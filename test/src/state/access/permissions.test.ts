@@ -94,6 +94,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
     reason: 'replaced',
     usedAt: 1,
   },
+  sizeName: { kind: 'sizeName', space: 'image', project: 'p', name: 'app:1', changedAt: 1, sizes: [1] },
   useName: { kind: 'useName', space: 'cache', project: 'p', name: 'deps' },
   archiveLogs: archiveLogs(`sha256:${'0'.repeat(64)}`, 1),
   keepLog: { kind: 'keepLog', job: jobId(1), attempt: 1, times: 0, stdout: 1, stderr: 0, bytes: 'eA==' },
