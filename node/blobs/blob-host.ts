@@ -126,11 +126,11 @@ export class BlobHost {
     // The parts for the callers.
     this.store = new ClientBlobs({ replication, small, folders, resultBlobs }, limits);
     this.results = new Results({ ...shared, peers, holders, durability, table: results }, { ...limits, copies });
-    this.treeBlobs = clusterTreeBlobs({ local, cluster, small, folders }, limits);
+    this.space = new BlobSpace({ ...shared, replication, folders }, settings);
+    this.treeBlobs = clusterTreeBlobs({ local, cluster, small, folders, arriving: this.space.needed.arriving }, limits);
     this.logs = blobsForLogs(cluster);
     this.workers = blobsForWorkers({ replication, treeBlobs: this.treeBlobs }, { self, copies });
     this.mirror = replication.mirror;
-    this.space = new BlobSpace({ ...shared, replication, folders }, settings);
     this.bucket = new BucketControl({ local, replication, space: this.space });
     this.#setHooks(logger);
 

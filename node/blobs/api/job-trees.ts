@@ -150,6 +150,8 @@ export interface TreeBlobs {
   readFolder(name: BlobName): Promise<Uint8Array>;
   /** Stores a file that is no longer written to. */
   putFile(digest: Digest, path: string, options: KeepOptions): Promise<unknown>;
+  /** Protects the blobs of a tree that is being stored from eviction, until the result is disposed. */
+  protect?(digests: readonly Digest[]): Disposable;
   /**
    * @param removable bytes that count as free
    * @throws Fault `diskFull`, `diskFailed` while this node cannot store blobs because of its disk

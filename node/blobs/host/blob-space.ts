@@ -76,14 +76,14 @@ export class BlobSpace {
 
   /**
    * Measures the content that all projects keep from eviction, or returns null while the needed blobs are unknown. This
-   * node's part is estimated without reading the index: blobs are assumed to be spread evenly, and a blob that several
-   * projects need counts once for each.
+   * node's part is estimated without reading the index: blobs are assumed to be spread evenly, and a file that the trees
+   * of several projects have counts once for each.
    */
   async measureAll(precision: MeasurementMode): Promise<KeptContent | null> {
     const { local, replication } = this.#dependencies;
     const kept = await this.needed.measureAll(precision);
     if (kept === null) return null;
-    const total = kept.shares.values().reduce((sum, { used }) => sum + used, 0);
+    const total = this.needed.keptBytes;
     const { bucket } = replication;
     if (bucket !== null) return { ...kept, store: { used: total, max: bucket.spaceBytes } };
     return { ...kept, store: { used: Math.ceil(total / this.#membersPerCopy()), max: local.capacityBytes } };

@@ -7,6 +7,7 @@ import type { ClusterStore } from '../cluster/cluster-store.ts';
 import type { SmallReads } from '../cluster/small-reads.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { checkDisk } from '../local/open-local-store.ts';
+import type { ArrivingTrees } from '../needed/arriving-trees.ts';
 import type { FolderCache } from '../trees/folder-cache.ts';
 
 export interface ClusterTreeBlobsDependencies {
@@ -14,6 +15,7 @@ export interface ClusterTreeBlobsDependencies {
   readonly cluster: Pick<ClusterStore, 'read' | 'putMany' | 'putFile'>;
   readonly small: Pick<SmallReads, 'read'>;
   readonly folders: FolderCache;
+  readonly arriving: Pick<ArrivingTrees, 'protect'>;
 }
 
 /** The `TreeBlobs` of a member, which can also read a range of a blob. */
@@ -24,7 +26,7 @@ export interface ClusterTreeBlobs extends TreeBlobs {
 
 /** Returns the blobs of the cluster in the form in which trees are read and stored, for jobs and for workers. */
 export function clusterTreeBlobs(
-  { local, cluster, small, folders }: ClusterTreeBlobsDependencies,
+  { local, cluster, small, folders, arriving }: ClusterTreeBlobsDependencies,
   limits: BlobLimits,
 ): ClusterTreeBlobs {
   const readMany = (digests: readonly Digest[]): Promise<readonly Uint8Array[]> => small.read(digests);
@@ -39,6 +41,7 @@ export function clusterTreeBlobs(
       for (const { name, bytes, kind } of blobs) if (kind === 'folder') folders.remember(name, bytes);
     },
     putFile: (name, path, options) => cluster.putFile(name, path, options),
+    protect: (digests) => arriving.protect(digests, local.space.bytes),
     checkDisk: (removable) => checkDisk(local, limits, removable),
   };
 }

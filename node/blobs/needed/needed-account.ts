@@ -11,7 +11,8 @@ import {
   RETENTION_PURPOSES,
 } from './needs.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { NeededSet, type NeededSetDependencies, type NeededTotals } from './needed-set.ts';
+import { LayerUses } from './layer-uses.ts';
+import { type AccountTotals, NeededSet, type NeededSetDependencies, type NeededTotals } from './needed-set.ts';
 
 export interface NeededAccountDependencies extends NeededSetDependencies {
   /**
@@ -34,7 +35,7 @@ const SURPLUS_DROPPED = 1000;
  * all dropped needs, an idle set makes the totals too high until an exact count.
  */
 export class NeededAccount {
-  readonly totals: NeededTotals = { bytes: 0, folders: 0, files: 0 };
+  readonly totals: AccountTotals = { bytes: 0, folders: 0, files: 0, layers: new LayerUses() };
   readonly #dependencies: NeededAccountDependencies;
   readonly #limits: BlobLimits;
   readonly #sets = new Map<string, NeededSet>();
@@ -167,9 +168,10 @@ export class NeededAccount {
     const parts = Array.from(this.#sets.values(), (set) => ({
       project: set.project,
       use: set.use,
-      bytes: this.#ownBytesOf(set),
+      bytes: this.#storedBytesOf(set),
     }));
-    const imageBytes = parts.reduce((sum, { use, bytes }) => (use === 'replacedImages' ? sum + bytes : sum), 0);
+    const images = this.#sets.values().filter(({ use }) => use === 'replacedImages');
+    const imageBytes = images.reduce((sum, set) => sum + this.#ownBytesOf(set), 0);
     const excess = Math.max(0, this.totals.bytes + imageBytes - share);
     const partAboveShare = Math.min(1, excess / Math.max(1, imageBytes));
     return parts.map((part) => (part.use === 'replacedImages' ? { ...part, partAboveShare } : part));
@@ -209,10 +211,22 @@ export class NeededAccount {
     if (this.#idleSince.delete(set)) this.#sets.delete(keyOfSet(set));
   }
 
-  /** Returns the size of a set. For replaced images, it leaves out the layers that they share with lasting ones. */
+  /** Returns the size of a set. For replaced images, it leaves out the layers of this account's lasting ones. */
   #ownBytesOf(set: NeededSet): number {
-    const lasting = this.#sets.get(keyOfSet({ use: 'names', project: set.project }));
-    return lasting === undefined ? set.bytes : set.bytes - set.layerBytesAlsoIn(lasting);
+    if (set.use !== 'replacedImages') return set.bytes;
+    return set.bytesWithLayers((hash) => (this.totals.layers.of(hash) > 0 ? 0 : 1));
+  }
+
+  /**
+   * Returns the part of the store that a set accounts for. A layer is divided among the lasting images of all projects
+   * that have it, or else among their replaced images. Deleting replaced images thus frees no more than their parts.
+   */
+  #storedBytesOf(set: NeededSet): number {
+    const { names, replacedImages } = this.#dependencies.clusterLayers;
+    return set.bytesWithLayers((hash) => {
+      if (set.use === 'names') return 1 / names.of(hash);
+      return names.of(hash) > 0 ? 0 : 1 / replacedImages.of(hash);
+    });
   }
 
   #sumOf(amount: keyof NeededTotals, isCounted: (use: ContentNeed['use']) => boolean): number {

@@ -8,6 +8,8 @@ import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { LimitFill, KeptContent } from '../../../src/state/index.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import { ArrivingTrees } from './arriving-trees.ts';
+import { newClusterLayers } from './layer-uses.ts';
 import { NeededAccount } from './needed-account.ts';
 import type { NeededSetDependencies } from './needed-set.ts';
 import {
@@ -58,6 +60,7 @@ const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
  * a project that is within its limits has all its needed blobs marked.
  */
 export class NeededBlobs {
+  readonly arriving = new ArrivingTrees();
   readonly #dependencies: NeededBlobsDependencies;
   readonly #limits: BlobLimits;
   /** The account of each top-level project. */
@@ -65,6 +68,7 @@ export class NeededBlobs {
   /** Accounts that may have something to mark. */
   readonly #changed = new Set<NeededAccount>();
   readonly #sizes = createLru<string, number>(KNOWN_SIZES);
+  #layers = newClusterLayers();
   #storage: StorageLimits = { quotas: new Map(), exempt: 'none' };
   /** False until the first `all` change arrives. */
   #isKnown = false;
@@ -87,11 +91,21 @@ export class NeededBlobs {
     return this.#storage.quotas;
   }
 
+  /** The size of what all projects keep, as far as it has been read. A layer that they share counts once. */
+  get keptBytes(): number {
+    const sum = this.#accounts
+      .values()
+      .reduce((all, { totals }) => all + totals.bytes + totals.layers.repeatedBytes, 0);
+    return sum - this.#layers.names.repeatedBytes;
+  }
+
   change(change: NeededChange): void {
     switch (change.kind) {
       case 'all':
         this.#accounts.clear();
         this.#changed.clear();
+        // The old accounts may still be reading, and keep the old counts.
+        this.#layers = newClusterLayers();
         this.#isKnown = true;
         this.#isStale = true;
         for (const need of change.needed) this.#add(need);
@@ -213,11 +227,11 @@ export class NeededBlobs {
   }
 
   /**
-   * Returns whether the blob is marked as needed. From `forgetStale` until the end of the next `mark`, every blob
-   * counts as needed.
+   * Returns whether the blob is marked as needed, or belongs to an arriving tree. From `forgetStale` until the end of
+   * the next `mark`, every blob counts as needed.
    */
   has({ hash }: BlobName, size: number): boolean {
-    if (this.#isIncomplete) return true;
+    if (this.#isIncomplete || this.arriving.has(hash)) return true;
     return this.#marks !== null && (this.#marks.has(hash, size) || this.#marks.has(hash, null));
   }
 
@@ -279,6 +293,7 @@ export class NeededBlobs {
         sizeOf: (name) => this.#sizeOf(name),
         mark: (hash, size) => (this.#marks ??= createMarks()).add(hash, size),
         markOverBudget: (hash, size) => (this.#overBudgetMarks ??= createMarks()).add(hash, size),
+        clusterLayers: this.#layers,
         budget: () => Math.min(this.#shareOf(project), this.quotas.get(project) ?? Infinity),
         clock: this.#dependencies.clock,
       },

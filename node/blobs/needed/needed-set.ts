@@ -2,6 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, type Digest, parseName } from '../../../src/content/cas/digest.ts';
 import type { Directory } from '../../../src/content/cas/directory.ts';
 import { isNameKind } from '../../../src/space/kinds.ts';
+import type { ClusterLayers, LayerUses } from './layer-uses.ts';
 import { keyOfNeed, type ContentNeed, JOB_PURPOSES } from './needs.ts';
 
 export interface NeededSetDependencies {
@@ -16,13 +17,19 @@ export interface NeededSetDependencies {
   readonly mark: (hash: string, size: number | null) => void;
   /** Records a blob that is needed, but that the budget does not protect from eviction. */
   readonly markOverBudget: (hash: string, size: number) => void;
+  readonly clusterLayers: ClusterLayers;
 }
 
 export interface NeededTotals {
-  /** The size of the content. The totals of an account leave out content of the `NAME_KINDS`, such as caches. */
   bytes: number;
   folders: number;
   files: number;
+}
+
+/** The totals of one top-level project. `bytes` leaves out content of the `NAME_KINDS`, such as caches. */
+export interface AccountTotals extends NeededTotals {
+  /** The layers of lasting images. `bytes` counts each once, however many subprojects have it. */
+  readonly layers: LayerUses;
 }
 
 /** What is known about the content so far. */
@@ -35,7 +42,7 @@ interface Walk extends NeededTotals {
   readonly missing: Set<Unread>;
   /** The folders, single blobs and large files that are counted, or are in `unread` or `missing`. */
   readonly seen: Set<string>;
-  /** The sizes of the counted blobs of replaced images, by their keys in `seen`. It is empty for any other use. */
+  /** The sizes of the single blobs of lasting names and of replaced images, by hash. It is empty for other uses. */
   readonly layers: Map<string, number>;
   /** The number of needs that are counted although they were dropped. */
   dropped: number;
@@ -67,12 +74,12 @@ export class NeededSet {
   readonly project: string;
   readonly use: ContentNeed['use'];
   readonly #dependencies: NeededSetDependencies;
-  readonly #totals: NeededTotals;
+  readonly #totals: AccountTotals;
   readonly #needs = new Map<string, ContentNeed>();
   #walk = newWalk([]);
 
   /** @param totals the totals that all sets of one top-level project share */
-  constructor(dependencies: NeededSetDependencies, { project, use }: ContentNeed, totals: NeededTotals) {
+  constructor(dependencies: NeededSetDependencies, { project, use }: ContentNeed, totals: AccountTotals) {
     this.project = project;
     this.use = use;
     this.#dependencies = dependencies;
@@ -127,10 +134,13 @@ export class NeededSet {
     return [...this.#walk.missing].filter(({ content }) => content === 'tree').map(({ name }) => name);
   }
 
-  /** Returns the size of the blobs of this set's replaced images that the other set counts too. */
-  layerBytesAlsoIn(other: NeededSet): number {
-    const { seen } = other.#walk;
-    return this.#walk.layers.entries().reduce((sum, [key, size]) => (seen.has(key) ? sum + size : sum), 0);
+  /**
+   * Returns the size of the set if its layers count only in part.
+   * @param partOf returns the fraction with which the layer with this hash counts
+   */
+  bytesWithLayers(partOf: (hash: string) => number): number {
+    const { bytes, layers } = this.#walk;
+    return Math.round(layers.entries().reduce((sum, [hash, size]) => sum - size * (1 - partOf(hash)), bytes));
   }
 
   add(need: ContentNeed): void {
@@ -148,7 +158,8 @@ export class NeededSet {
 
   /** Forgets what was read, and with it what is no longer needed. */
   restart(): void {
-    const { bytes, folders, files } = this.#walk;
+    const { bytes, folders, files, layers } = this.#walk;
+    for (const [hash, size] of layers) this.#countLayer(hash, size, -1);
     this.#count({ bytes: -bytes, folders: -folders, files: -files });
     this.#walk = newWalk(this.#needs);
   }
@@ -202,8 +213,8 @@ export class NeededSet {
       // anyway.
       if (this.isOfNames) mark(item.name.hash, null);
     } else {
+      if (item.content === 'blob') this.#countLayer(item.name.hash, size, 1);
       this.#keep({ ...item.name, size }, budget);
-      if (this.use === 'replacedImages') walk.layers.set(keyOfUnread(item), size);
     }
     for (const { digest } of folder?.directory.files ?? []) {
       if (digest.size < REMEMBERED_FILE_BYTES || this.#isNew(`${digest.size} ${digest.hash}`))
@@ -218,6 +229,18 @@ export class NeededSet {
     if (this.#totals.bytes <= budget) return this.#dependencies.mark(hash, size);
     this.#dependencies.markOverBudget(hash, size);
     this.#walk.isCut = true;
+  }
+
+  #countLayer(hash: string, size: number, by: 1 | -1): void {
+    const { use } = this;
+    if (use !== 'names' && use !== 'replacedImages') return;
+    if (by === 1) this.#walk.layers.set(hash, size);
+    this.#dependencies.clusterLayers[use].count(hash, size, by);
+    if (use === 'replacedImages') return;
+    const { layers } = this.#totals;
+    const repeatedBefore = layers.repeatedBytes;
+    layers.count(hash, size, by);
+    this.#totals.bytes -= layers.repeatedBytes - repeatedBefore;
   }
 
   #enqueue(item: Unread): void {

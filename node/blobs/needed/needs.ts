@@ -25,7 +25,7 @@ export interface ContentNeed {
 
 /** The size of all that a project needs for one use, with one copy of each blob. */
 export interface BytesByPurpose extends Pick<ContentNeed, 'project' | 'use'> {
-  /** For replaced images, this leaves out the layers that the project's lasting images have too. */
+  /** A layer that several projects have is divided among them. Replaced images leave out those of lasting ones. */
   readonly bytes: number;
   /** For replaced images, the fraction that does not fit into the share beside lasting content and unfinished work. */
   readonly partAboveShare?: number;

@@ -59,6 +59,8 @@ export async function putTree(
     mayLink(source) ? blobs.putFile(digest, source, options) : putOpen(blobs, digest, source, options);
   const batches = [...inBatches([...small, ...directories.values().filter(isNew)], ({ digest }) => digest.size)];
   const last = batches.pop();
+  const isOnePut = large.length === 0 && batches.length === 0;
+  using _ = isOnePut ? null : blobs.protect?.([...files.values(), ...directories.values()].map(({ digest }) => digest));
   large.sort((a, b) => b.digest.size - a.digest.size);
   await forEachAtOnce([...large, ...batches], AT_ONCE, (next) =>
     Array.isArray(next) ? putBatch(next) : putLarge(next),

@@ -337,11 +337,64 @@ describe('what a project keeps', () => {
     expect(needed.parts()).toContainEqual({ project: 'a', use: 'replacedImages', bytes: 10, partAboveShare: 1 / 2 });
   });
 
+  describe('with a layer that other projects have too', () => {
+    const layersOf = (project: string, use: 'names' | 'replacedImages', ...texts: readonly string[]): ContentNeed[] =>
+      blobsOf(...texts.map(textOf)).map((need) => ({ ...need, project, use }));
+
+    it('counts it once for all its subprojects, until the last has dropped it', async () => {
+      const { needed } = setUp();
+      const web = layersOf('a/web', 'names', 'base', 'web');
+      const api = layersOf('a/api', 'names', 'base', 'api');
+      needed.change(all(...web, ...api));
+      expect((await needed.measure('a', 'exact')).bytes).toBe(15);
+      needed.change({ kind: 'some', added: [], dropped: web });
+      expect((await needed.measure('a', 'exact')).bytes).toBe(10);
+      needed.change({ kind: 'some', added: [], dropped: api });
+      expect((await needed.measure('a', 'exact')).bytes).toBe(0);
+    });
+
+    it('counts it in its share, while the store counts it once', async () => {
+      const { needed } = setUp();
+      needed.change(all(...['a/web', 'a/api', 'b', 'c', 'd'].flatMap((project) => layersOf(project, 'names', 'base'))));
+      expect((await needed.measureAll('exact'))?.shares.get('b')?.used).toBe(5);
+      expect(needed.keptBytes).toBe(5);
+      expect(needed.parts().map(({ bytes }) => bytes)).toEqual([1, 1, 1, 1, 1]);
+    });
+
+    it('does not offer it as space that its replaced images could free', async () => {
+      const { needed } = setUp();
+      needed.change(all(...layersOf('a', 'replacedImages', 'base', 'old'), ...layersOf('b', 'names', 'base')));
+      await needed.mark();
+      expect(needed.parts()).toContainEqual({ project: 'a', use: 'replacedImages', bytes: 5, partAboveShare: 0 });
+    });
+  });
+
   it('leaves the rest of its share for its uploads', async () => {
     const { folders, needed } = setUp({}, 10 * MB);
     needed.change(all(...inputs(folders.add([file('input', 3 * MB)]))));
     await needed.expectShare('a', 0.19);
     await needed.expectShare('b', 0.5);
     await expect(needed.expectShare('a', 0.2)).rejects.toMatchObject({ code: 'storageFull' });
+  });
+});
+
+describe('a tree that is being stored', () => {
+  it('is needed until every upload of it has ended', () => {
+    const { needed, has } = setUp();
+    const blob = textOf('output');
+    const first = needed.arriving.protect([blob], 100);
+    const second = needed.arriving.protect([blob], 100);
+    first[Symbol.dispose]();
+    expect(has(blob)).toBe(true);
+    second[Symbol.dispose]();
+    expect(has(blob)).toBe(false);
+  });
+
+  it('is not needed if such trees would take more than half of the store', () => {
+    const { needed, has } = setUp();
+    using _first = needed.arriving.protect([textOf('first')], 20);
+    using _second = needed.arriving.protect([textOf('second')], 20);
+    expect(has(textOf('first'))).toBe(true);
+    expect(has(textOf('second'))).toBe(false);
   });
 });
