@@ -1,5 +1,6 @@
-import type { SpaceUsage } from '../../../../src/space/kinds.ts';
+import { kindOfName, type SpaceUsage } from '../../../../src/space/kinds.ts';
 import {
+  type ChangeEvent,
   type LimitFill,
   type KeptContent,
   type LimitUse,
@@ -15,6 +16,11 @@ import { keptBytesOf } from './kept-bytes.ts';
 import { limitWarnings } from './limit-warnings.ts';
 
 const REVIEW_MS = 30_000;
+/**
+ * Once lasting names of this fraction of the store were set, the content is measured at once. Pushes of images can
+ * fill a store between two periodic reviews, and the jobs of other teams would then fail before any warning.
+ */
+const REVIEWED_GROWTH_PART = 1 / 20;
 /** Between exact measurements, the sizes may include content that is no longer needed. */
 const EXACT_EVERY_MS = 5 * 60_000;
 /**
@@ -47,6 +53,8 @@ export class LimitWatch {
   #exactAt = Number.NEGATIVE_INFINITY;
   #uses: readonly LimitUse[] = [];
   #isMeasuring = false;
+  /** The size of the lasting names that were set since the last measurement began. */
+  #namedBytes = 0;
   #timer: Repeating | null = null;
 
   constructor(member: Member, dependencies: LimitWatchDependencies) {
@@ -71,19 +79,20 @@ export class LimitWatch {
     this.#timer = null;
   }
 
+  changed(changes: readonly ChangeEvent[]): void {
+    for (const change of changes) {
+      const name = change.kind === 'contentName' ? change.name : null;
+      if (name !== null && kindOfName(name) === null) this.#namedBytes += name.bytes;
+    }
+    this.#measureIfGrown();
+  }
+
   /** Updates the uses. The limits of the state are evaluated first, so that they do not wait for a slow measurement. */
   async review(): Promise<void> {
     this.#heaps = [...this.#heaps, this.#dependencies.heap()].slice(-HEAP_SAMPLES);
     this.#evaluate();
     if (this.#isMeasuring) return;
-    this.#isMeasuring = true;
-    try {
-      await this.#measure();
-    } catch (err) {
-      this.#member.logger.debug({ err }, 'the content that cannot be evicted was not measured');
-    } finally {
-      this.#isMeasuring = false;
-    }
+    await this.#tryToMeasure();
     await this.#countIfFilling();
   }
 
@@ -101,6 +110,24 @@ export class LimitWatch {
    */
   async refresh(): Promise<void> {
     await this.#exactMeasurement.get();
+  }
+
+  #measureIfGrown(): void {
+    const hasGrown = this.#namedBytes > (this.#content?.store.max ?? 0) * REVIEWED_GROWTH_PART;
+    if (hasGrown && this.#timer !== null && !this.#isMeasuring) void this.#tryToMeasure();
+  }
+
+  async #tryToMeasure(): Promise<void> {
+    this.#isMeasuring = true;
+    this.#namedBytes = 0;
+    try {
+      await this.#measure();
+    } catch (err) {
+      this.#member.logger.debug({ err }, 'the content that cannot be evicted was not measured');
+    } finally {
+      this.#isMeasuring = false;
+    }
+    this.#measureIfGrown();
   }
 
   /**

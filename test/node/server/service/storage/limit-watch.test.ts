@@ -1,6 +1,7 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { severityAndRepairOf } from '../../../../../node/doctor/report/warning-repairs.ts';
 import { NodeWarnings } from '../../../../../node/platform/node-warnings.ts';
 import { NAMED_SERIES } from '../../../../../node/server/service/jobs/use-metrics.ts';
@@ -8,7 +9,8 @@ import { registerLimitMetrics } from '../../../../../node/server/service/storage
 import { LimitWatch } from '../../../../../node/server/service/storage/limit-watch.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { KeptContent } from '../../../../../src/state/admission/limit-uses.ts';
-import { TestReplica } from '../../../../src/builders.ts';
+import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
+import { changeNames, TestReplica } from '../../../../src/builders.ts';
 import { testMember } from '../../../../support/test-member.ts';
 
 /** Each project has a share of 100 bytes, and the store has 1,000. */
@@ -108,6 +110,27 @@ it('counts a store that is filling, because it may hold more than its even part'
   expect(warnings.list(), 'a store that is full of build cache').toEqual([]);
   node.keptHere = 850;
   await watch.review();
+  expect(warnings.list()).toMatchObject([{ detail: expect.stringContaining('(store)') }]);
+});
+
+it('warns as soon as pushes have filled the store, without measuring after each', async () => {
+  const { watch, warnings, node } = setUp();
+  const applied = TestReplica.founded();
+  applied.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  const set = async (space: string, name: string, bytes: number): Promise<void> => {
+    applied.local(changeNames([space, 'team', name], { bytes }));
+    watch.changed(applied.last.events);
+    await nextTurn();
+  };
+  watch.start();
+  onTestFinished(() => watch.stop());
+  await nextTurn();
+  node.exact = content({}, 900);
+  node.rough = Promise.resolve(node.exact);
+  await set('cache', 'deps', 500);
+  await set('image', 'app:1', 30);
+  expect(warnings.list()).toEqual([]);
+  await set('image', 'app:2', 30);
   expect(warnings.list()).toMatchObject([{ detail: expect.stringContaining('(store)') }]);
 });
 
