@@ -2,6 +2,8 @@ import { Rejection } from '../base/errors.ts';
 
 const OPTIONS = {
   addressing: /^(path|virtual)$/,
+  /** The endpoint comes from the AWS profile of the machine, unless its variables name one. */
+  endpoint: /^profile$/,
   /** Any algorithm name is accepted, because services other than AWS have algorithms of their own. */
   sse: /^[\w:/]+$/,
   'sse-kms-key-id': /^[\w:/.-]+$/,
@@ -22,6 +24,8 @@ export interface StoredCredentials {
   readonly secretAccessKey: string;
   readonly region?: string | undefined;
   readonly endpoint?: string | undefined;
+  /** The certificates of further authorities to trust, in PEM. Version 0.5.0 ignores them. */
+  readonly caBundle?: string | undefined;
 }
 
 const START = 's3://';
@@ -30,6 +34,8 @@ const START = 's3://';
  * services disagree on how to escape them.
  */
 const NAME = /^\w[\w.-]*$/;
+/** The tenant in Ceph's `TENANT:BUCKET`. A number after the colon is the port of a mistyped endpoint instead. */
+const TENANT = /^\w+:(?!\d+$)/;
 
 /**
  * Parses the target of a backup, and returns null if it is a folder.
@@ -44,7 +50,7 @@ export function parseS3Address(target: string): S3Address | null {
   const options = query.length === 0 ? {} : parseOptions(query.join('?'));
   const [bucket = '', ...names] = path.split('/');
   if (names.at(-1) === '') names.pop();
-  if ([bucket, ...names].every((name) => NAME.test(name)))
+  if ([bucket.replace(TENANT, ''), ...names].every((name) => NAME.test(name)))
     return { bucket, prefix: names.map((name) => `${name}/`).join(''), ...options };
   throw new Rejection('invalidRequest', 'the names in s3://BUCKET/PREFIX consist of letters, digits and ._-');
 }
@@ -57,13 +63,31 @@ export function locationOf(address: string): string {
   return address.replace(/\/?(\?.*)?$/, '');
 }
 
+/** Returns the address with these options added or replaced. An option whose value is undefined is removed. */
+export function withOptions(
+  address: string,
+  changes: { readonly [Name in keyof S3Options]: string | undefined },
+): string {
+  const [path = '', query] = address.split('?');
+  const options = Object.entries({ ...(query !== undefined && parseOptions(query)), ...changes });
+  const pairs = options.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`));
+  return pairs.length === 0 ? path : `${path}?${pairs.join('&')}`;
+}
+
+/** Returns whether a valid target uses anything that the feature `s3Settings` has introduced. */
+export function needsS3Settings(target: string, credentials: StoredCredentials | undefined): boolean {
+  const address = parseS3Address(target);
+  if (address === null) return false;
+  return TENANT.test(address.bucket) || address.endpoint !== undefined || credentials?.caBundle !== undefined;
+}
+
 function parseOptions(query: string): S3Options {
   const options: Record<string, string> = {};
   for (const pair of query.split('&')) {
     const [name = '', pattern] = Object.entries(OPTIONS).find(([known]) => pair.startsWith(`${known}=`)) ?? [];
     const value = pair.slice(name.length + 1);
     if (pattern?.test(value) !== true || name in options) {
-      const known = 'addressing=path or virtual, sse=ALGORITHM and sse-kms-key-id=KEY';
+      const known = 'addressing=path or virtual, endpoint=profile, sse=ALGORITHM and sse-kms-key-id=KEY';
       throw new Rejection('invalidRequest', `the options of a target in S3 are ${known}, each once and joined by &`);
     }
     options[name] = value;
@@ -80,7 +104,11 @@ export function checkEndpoint(endpoint: string): string {
   throw new Rejection('invalidRequest', 'the endpoint of S3 must be a URL such as https://s3.example.com:9000');
 }
 
+export function isRegion(text: string): boolean {
+  return /^[\w-]+$/.test(text);
+}
+
 export function checkRegion(region: string): string {
-  if (/^[\w-]+$/.test(region)) return region;
+  if (isRegion(region)) return region;
   throw new Rejection('invalidRequest', 'the region of S3 must be a name such as eu-north-1');
 }

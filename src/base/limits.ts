@@ -48,6 +48,8 @@ export const LIMITS = {
   bucketCheckpointParts: 4096,
   /** How long `quorate storage set` waits for the bucket. */
   bucketClaimMs: 20_000,
+  /** The certificates from `AWS_CA_BUNDLE` that the cluster stores with a key for S3, in bytes. */
+  s3CaBundleLength: 6 * 1024,
   /** While the bucket fails, a job waits this long for its inputs or its image, or for room for its outputs. */
   bucketWaitMs: 60 * 60 * 1000,
   /** Blobs that one request names or uploads. */

@@ -14,6 +14,6 @@ import type { StorageTarget } from '../../platform/object-storage/target.ts';
 export async function openTarget(text: string, env: NodeJS.ProcessEnv): Promise<StorageTarget> {
   const address = parseS3Address(text);
   if (address === null) return new FolderTarget(text);
-  const api = new S3Api(await readS3Settings(env), { ...address, retries: S3_RETRIES });
+  const api = new S3Api(await readS3Settings(env, address), { ...address, retries: S3_RETRIES });
   return new S3Target(api, { ...address, partBytes: PART_BYTES, signal: new AbortController().signal });
 }

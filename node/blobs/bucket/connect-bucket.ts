@@ -20,6 +20,6 @@ const PART_BYTES = 8 * 1024 * 1024;
 export async function connectBucket({ address, env }: Pick<BucketSettings, 'address' | 'env'>): Promise<StorageTarget> {
   const parsed = address.startsWith('s3://') ? parseS3Address(address) : null;
   if (parsed === null) throw new Rejection('invalidRequest', 'a bucket is named as s3://BUCKET/PREFIX');
-  const api = new S3Api(await readS3Settings(env), { ...parsed, retries: RETRIES });
+  const api = new S3Api(await readS3Settings(env, parsed), { ...parsed, retries: RETRIES });
   return new S3Target(api, { ...parsed, partBytes: PART_BYTES, signal: new AbortController().signal });
 }

@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { AwsV4Signer } from 'aws4fetch';
 import { retry } from '../../../src/async/retry.ts';
 import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { backoffMs, type BackoffLimits, withJitter } from '../../../src/base/backoff.ts';
@@ -8,7 +7,9 @@ import { shorten } from '../../../src/base/text.ts';
 import { awsHost, readXmlRoot, textAt, type XmlElement } from '../http/aws-protocol.ts';
 import type { HttpAnswer } from '../http/http-answer.ts';
 import { HttpClient } from '../http/http-client.ts';
-import type { S3Credentials, S3Settings } from './s3-settings.ts';
+import type { S3Location } from './s3-location.ts';
+import type { S3Settings } from './s3-settings.ts';
+import { S3Signer, type SigningScope } from './s3-signer.ts';
 
 const STALL_MS = 60_000;
 /**
@@ -17,13 +18,38 @@ const STALL_MS = 60_000;
  */
 const FIRST_RETRIES = 3;
 const DOCUMENT_BYTES = 16 * 1024 * 1024;
-/**
- * The maximum number of cached signing keys. The signer derives one for each secret and day, which is most of the work
- * of a signature.
- */
-const SIGNING_KEYS_MAX = 8;
-/** The codes of temporary errors that S3 reports with the status 400, 409 or 200. */
-const TEMPORARY = /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|SlowDown|BadDigest)$/;
+/** The most that `Retry-After` adds to a delay, as in AWS's SDK. */
+const RETRY_AFTER_MAX_MS = 5000;
+/** The error of a clock that can explain a refusal, as in AWS's SDK. */
+const CLOCK_SKEW_MS = 4 * 60_000;
+/** How often a refused request is signed again: once for the clock, and once for the credentials. */
+const CORRECTIONS_MAX = 2;
+/** The codes of errors that may pass whatever their status is, which can be 200, 400, 403 or 409. */
+const TEMPORARY = new Set([
+  'BadDigest',
+  'BandwidthLimitExceeded',
+  'ConditionalRequestConflict',
+  'InternalError',
+  'KMS.ThrottlingException',
+  'LimitExceededException',
+  'OperationAborted',
+  'PriorRequestNotComplete',
+  'RequestLimitExceeded',
+  'RequestThrottled',
+  'RequestThrottledException',
+  'RequestTimeout',
+  'RequestTimeoutException',
+  'ServiceUnavailable',
+  'SlowDown',
+  'ThrottledException',
+  'Throttling',
+  'ThrottlingException',
+  'TooManyRequestsException',
+]);
+/** The codes with which S3 refuses a session token, with the status 400. */
+const BAD_TOKEN = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/;
+/** The codes with which services refuse a region. Some use `SignatureDoesNotMatch` instead. */
+const WRONG_REGION = /Region|Redirect|LocationConstraint|AuthorizationHeaderMalformed/;
 
 type Bucket = Pick<S3Address, 'bucket' | 'addressing'>;
 
@@ -57,22 +83,48 @@ export class S3Refusal extends Rejection {
   }
 }
 
-/** Sends signed requests to one bucket, and repeats them after temporary failures. */
+/** An answer that reports a temporary failure. */
+class S3Failure extends Fault {
+  /** The pause that the service asks for, or 0. */
+  readonly retryAfterMs: number;
+
+  constructor(message: string, answer: HttpAnswer) {
+    super('peerUnreachable', message);
+    this.retryAfterMs = answer.retryAfterMs || Number(answer.headers['x-amz-retry-after']) || 0;
+  }
+}
+
+/** A successful answer, with the region and the credentials of its request. */
+interface Exchange {
+  readonly answer: HttpAnswer;
+  readonly scope: SigningScope;
+}
+
+/**
+ * Sends signed requests to one bucket. A request passes through three loops, from the outside in:
+ *
+ * 1. `#repeat` waits and tries again after a temporary failure.
+ * 2. `#sendToAnyRegion` tries the candidates for the region, until the service has accepted one.
+ * 3. `#sendWithCorrections` signs the request again if the clock was wrong or the credentials have been replaced.
+ */
 export class S3Api {
   readonly #settings: S3Settings;
   readonly #http: HttpClient;
-  readonly #bucket: string;
-  readonly #url: string;
+  readonly #signer = new S3Signer();
+  readonly #address: Bucket;
   readonly #retries: S3Retries;
-  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  #regions: S3Location['regions'];
   #hasAnswered = false;
 
+  /** @throws the errors of `bucketUrl` */
   constructor(settings: S3Settings, { retries, ...address }: Bucket & { readonly retries: S3Retries }) {
     this.#settings = settings;
     this.#http = new HttpClient({ trusts: () => true, stallMs: STALL_MS, ca: settings.ca, env: settings.env });
-    this.#bucket = address.bucket;
-    this.#url = bucketUrl(settings, address);
+    this.#address = address;
     this.#retries = retries;
+    this.#regions = settings.regions;
+    // An address that has no URL is refused before the first request.
+    this.#urlOf({ key: '' }, settings.regions[0]);
   }
 
   /**
@@ -80,7 +132,7 @@ export class S3Api {
    * @throws S3Refusal, Fault `peerUnreachable`
    */
   send(request: S3Request): Promise<HttpAnswer> {
-    return this.#repeat(request.signal, () => this.#sendOnce(request));
+    return this.#repeat(request.signal, async () => (await this.#sendToAnyRegion(request)).answer);
   }
 
   /**
@@ -89,10 +141,10 @@ export class S3Api {
    */
   document(name: string, request: S3Request): Promise<XmlElement> {
     return this.#repeat(request.signal, async () => {
-      const answer = await this.#sendOnce(request);
+      const { answer, scope } = await this.#sendToAnyRegion(request);
       const root = await readDocument(answer);
       if (root?.name === name) return root;
-      if (root?.name === 'Error') throw this.#errorOf(request, answer, root, await this.#settings.findCredentials());
+      if (root?.name === 'Error') throw this.#errorOf(request, answer, root, scope);
       throw new Fault('peerUnreachable', `${answer.summary}, but not as S3 does`);
     });
   }
@@ -104,19 +156,9 @@ export class S3Api {
    * @throws Rejection `unauthenticated`
    */
   async presign(key: string, lifetimeMs: number, headers: Readonly<Record<string, string>> = {}): Promise<string> {
-    if (this.#signingKeys.size >= SIGNING_KEYS_MAX) this.#signingKeys.clear();
-    const { url } = await new AwsV4Signer({
-      ...(await this.#settings.findCredentials()),
-      service: 's3',
-      region: this.#settings.region,
-      url: this.#urlOf({ key, query: { 'X-Amz-Expires': String(Math.ceil(lifetimeMs / 1000)) } }).href,
-      signQuery: true,
-      headers,
-      // Without this option, the signer would not sign `Range`.
-      allHeaders: true,
-      cache: this.#signingKeys,
-    }).sign();
-    return url.href;
+    const [region] = this.#regions;
+    const url = this.#urlOf({ key, query: { 'X-Amz-Expires': String(Math.ceil(lifetimeMs / 1000)) } }, region);
+    return await this.#signer.signUrl(url, headers, { region, credentials: await this.#settings.credentials.find() });
   }
 
   /**
@@ -133,7 +175,9 @@ export class S3Api {
   delayMs(error: unknown, retries: number): number | null {
     if (!(error instanceof Fault) || retries >= this.#retries.count) return null;
     if (!this.#hasAnswered && retries >= FIRST_RETRIES) return null;
-    return withJitter(backoffMs(retries, this.#retries), Math.random);
+    const backoff = withJitter(backoffMs(retries, this.#retries), Math.random);
+    const wanted = error instanceof S3Failure ? error.retryAfterMs : 0;
+    return Math.max(backoff, Math.min(wanted, backoff + RETRY_AFTER_MAX_MS));
   }
 
   #repeat<Result>(signal: AbortSignal, step: () => Promise<Result>): Promise<Result> {
@@ -146,52 +190,82 @@ export class S3Api {
     });
   }
 
-  async #sendOnce(request: S3Request): Promise<HttpAnswer> {
+  async #sendToAnyRegion(request: S3Request): Promise<Exchange> {
+    const errors: unknown[] = [];
+    for (const region of this.#regions) {
+      try {
+        const exchange = await this.#sendWithCorrections(request, region);
+        this.#regions = [region];
+        return exchange;
+      } catch (error) {
+        if (!this.#mayDependOnRegion(error)) throw error;
+        errors.push(error);
+      }
+    }
+    // One of the regions is wrong anyway, so any other error says more.
+    throw errors.find(isRefusalInAnyRegion) ?? errors.find((error) => error instanceof Fault) ?? errors[0];
+  }
+
+  #mayDependOnRegion(error: unknown): boolean {
+    if (error instanceof S3Refusal) return error.status <= 403;
+    // At AWS the region is a part of the host name, so a wrong one may get no answer.
+    return this.#settings.endpoint === null && error instanceof Fault && !(error instanceof S3Failure);
+  }
+
+  async #sendWithCorrections(request: S3Request, region: string): Promise<Exchange> {
+    const { credentials } = this.#settings;
+    for (let corrections = 0; ; corrections += 1) {
+      request.signal.throwIfAborted();
+      const scope = { region, credentials: await credentials.find() };
+      const signedOffsetMs = this.#signer.clockOffsetMs;
+      const answer = await this.#sendOnce(request, scope);
+      if (answer.status >= 200 && answer.status < 300) return { answer, scope };
+      const error = this.#errorOf(request, answer, await readDocument(answer), scope);
+      if (!(error instanceof S3Refusal) || error.status > 403 || corrections === CORRECTIONS_MAX) throw error;
+      if (Math.abs(this.#signer.clockOffsetMs - signedOffsetMs) >= CLOCK_SKEW_MS) continue;
+      const blamesCredentials = error.code === 'forbidden' || BAD_TOKEN.test(error.reason);
+      if (!blamesCredentials || !(await credentials.replace(scope.credentials))) throw error;
+    }
+  }
+
+  async #sendOnce(request: S3Request, scope: SigningScope): Promise<HttpAnswer> {
     const { method, body, signal } = request;
-    signal.throwIfAborted();
-    const credentials = await this.#settings.findCredentials();
-    const url = this.#urlOf(request);
-    const { headers } = await new AwsV4Signer({
-      ...credentials,
-      service: 's3',
-      region: this.#settings.region,
-      method,
-      url: url.href,
-      headers: {
-        ...request.headers,
-        'x-amz-content-sha256': hash('sha256', body ?? ''),
-        // Some services verify only this checksum.
-        ...(body !== undefined && { 'content-md5': hash('md5', body, 'base64') }),
-      },
-    }).sign();
-    const signed = { method, headers: Object.fromEntries(headers), signal };
+    const url = this.#urlOf(request, scope.region);
+    const unsigned = {
+      ...request.headers,
+      'x-amz-content-sha256': hash('sha256', body ?? ''),
+      // Some services verify only this checksum.
+      ...(body !== undefined && { 'content-md5': hash('md5', body, 'base64') }),
+    };
+    const signed = { method, headers: await this.#signer.signHeaders(method, url, unsigned, scope), signal };
     const answer = await this.#http.send(url, body === undefined ? signed : { ...signed, body });
     this.#hasAnswered = true;
-    if (answer.status >= 200 && answer.status < 300) return answer;
-    throw this.#errorOf(request, answer, await readDocument(answer), credentials);
+    this.#signer.adjustClock(answer);
+    return answer;
   }
 
-  #urlOf({ key, query = {} }: Pick<S3Request, 'key' | 'query'>): URL {
+  #urlOf({ key, query = {} }: Pick<S3Request, 'key' | 'query'>, region: string): URL {
+    const bucket = bucketUrl({ endpoint: this.#settings.endpoint, region }, this.#address);
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     const path = key === '' ? '' : `/${key.split('/').map(encodeURIComponent).join('/')}`;
-    return new URL(`${this.#url}${path}${search.length === 0 ? '' : `?${search.join('&')}`}`);
+    return new URL(`${bucket}${path}${search.length === 0 ? '' : `?${search.join('&')}`}`);
   }
 
-  #errorOf(request: S3Request, answer: HttpAnswer, root: XmlElement | undefined, used: S3Credentials): Error {
+  #errorOf(request: S3Request, answer: HttpAnswer, root: XmlElement | undefined, scope: SigningScope): Error {
     const { method, key } = request;
     const reason = textAt(root, 'Code') ?? '';
-    const region = answer.headers['x-amz-bucket-region'] ?? this.#settings.region;
-    const isElsewhere = region !== this.#settings.region && answer.status <= 400;
+    const region = answer.headers['x-amz-bucket-region'] ?? scope.region;
+    const isElsewhere = region !== scope.region && answer.status <= 400;
     const said = isElsewhere ? `the bucket is in another region: set AWS_REGION=${region}` : textAt(root, 'Message');
     // The service's message may quote the request, so the credentials are masked.
     const detail = [reason, said ?? '']
       .filter(Boolean)
       .join(': ')
-      .replaceAll(used.sessionToken ?? used.secretAccessKey, '***');
-    const message = `${method} s3://${this.#bucket}/${key}: ${answer.summary}${detail && ` (${shorten(detail)})`}`;
-    const mayPass = (answer.isTemporaryFailure && answer.status !== 501) || TEMPORARY.test(reason);
+      .replaceAll(scope.credentials.sessionToken ?? scope.credentials.secretAccessKey, '***');
+    const message = `${method} s3://${this.#address.bucket}/${key}: ${answer.summary}${detail && ` (${shorten(detail)})`}`;
+    const mayPass = (answer.isTemporaryFailure && answer.status !== 501) || TEMPORARY.has(reason);
     return mayPass
-      ? new Fault('peerUnreachable', message)
+      ? new S3Failure(message, answer)
       : new S3Refusal(answer.status, reason, message + adviceFor(request, reason));
   }
 }
@@ -201,19 +275,23 @@ export class S3Api {
  * @throws Rejection `invalidRequest`
  */
 export function bucketUrl(
-  { endpoint, region }: Pick<S3Settings, 'endpoint' | 'region'>,
+  { endpoint, region }: { readonly endpoint: string | null; readonly region: string },
   { bucket, addressing }: Bucket,
 ): string {
   const service = endpoint ?? `https://${awsHost('s3', region)}`;
   // The wildcard certificate of AWS does not cover bucket names with dots, so these use path-style addressing.
   const usual = endpoint === null && /^[a-z0-9-]+$/.test(bucket) ? 'virtual' : 'path';
-  if ((addressing ?? usual) === 'path') return `${service}/${bucket}`;
+  if ((addressing ?? usual) === 'path') return `${service}/${encodeURIComponent(bucket)}`;
   const url = service.replace('://', `://${bucket}.`);
   if (/^[a-z0-9.-]+$/.test(bucket) && URL.canParse(url)) return url;
   throw new Rejection(
     'invalidRequest',
-    'addressing=virtual needs an endpoint with a host name, and a bucket without capitals or _',
+    'addressing=virtual needs an endpoint with a host name, and a bucket without capitals, _ or :',
   );
+}
+
+function isRefusalInAnyRegion(error: unknown): boolean {
+  return error instanceof S3Refusal && error.status >= 400 && !WRONG_REGION.test(error.reason);
 }
 
 function adviceFor({ method, headers = {}, query }: S3Request, reason: string): string {

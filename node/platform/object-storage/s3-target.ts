@@ -5,6 +5,7 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { textAt, type XmlElement } from '../http/aws-protocol.ts';
 import type { HttpAnswer } from '../http/http-answer.ts';
 import { ByteReader } from '../streams/byte-reader.ts';
+import { singleChunk } from '../streams/single-chunk.ts';
 import { type S3Api, S3Refusal, type S3Request } from './s3-api.ts';
 import { type ObjectRange, checkKey, rangeHeader, type StoredObject, type StorageTarget } from './target.ts';
 
@@ -120,28 +121,52 @@ export class S3Target implements StorageTarget {
   }
 
   async removeUnfinished(prefix: string, names: Pick<RegExp, 'test'>): Promise<void> {
-    const query = { uploads: '', prefix: this.#options.prefix + prefix };
-    const next = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' };
-    const uploads = this.#pages({ root: 'ListMultipartUploadsResult', item: 'Upload', query, next });
-    for (const upload of await Array.fromAsync(uploads)) {
-      const key = this.#field(upload, 'Key');
-      const uploadId = this.#field(upload, 'UploadId');
-      if (!key.startsWith(query.prefix) || !names.test(key.slice(query.prefix.length))) continue;
-      const request = { method: 'DELETE', key, query: { uploadId }, signal: this.#options.signal } as const;
-      await this.#change(request).catch(ignore('NoSuchUpload'));
+    const folder = this.#options.prefix + prefix;
+    let uploads = await this.#uploadsBelow(folder, { prefix: folder });
+    // MinIO takes a prefix for a whole key, so only a list of the whole bucket shows its uploads. A key that is limited
+    // to a prefix may be refused that list.
+    if (uploads.length === 0 && folder !== '') uploads = await this.#uploadsBelow(folder, {}).catch(noneIfRefused);
+    for (const upload of uploads) {
+      if (names.test(upload.key.slice(folder.length))) await this.#abort(upload, this.#options.signal);
     }
+  }
+
+  async tryParts(key: string, content: Uint8Array): Promise<void> {
+    await this.#putParts(key, content, new ByteReader(singleChunk(new Uint8Array())));
+  }
+
+  async tryAbort(key: string): Promise<void> {
+    await this.#abort(await this.#beginUpload(key, randomUUID()), this.#options.signal);
+  }
+
+  async #uploadsBelow(folder: string, filter: Listing['query']): Promise<readonly Upload[]> {
+    const query = { uploads: '', ...filter };
+    const next = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' };
+    const uploads: Upload[] = [];
+    for await (const item of this.#pages({ root: 'ListMultipartUploadsResult', item: 'Upload', query, next })) {
+      const key = this.#field(item, 'Key');
+      if (key.startsWith(folder)) uploads.push({ key, uploadId: this.#field(item, 'UploadId') });
+    }
+    return uploads;
+  }
+
+  async #beginUpload(key: string, mark: string): Promise<Upload> {
+    const object = this.#newObject(key, { [UPLOAD_HEADER]: mark });
+    const begin = { ...object, method: 'POST', query: { uploads: '' } } as const;
+    const result = await this.#api.document('InitiateMultipartUploadResult', begin);
+    return { key: object.key, uploadId: this.#field(result, 'UploadId') };
+  }
+
+  async #abort({ key, uploadId }: Upload, signal: AbortSignal): Promise<void> {
+    await this.#change({ method: 'DELETE', key, query: { uploadId }, signal }).catch(ignore('NoSuchUpload'));
   }
 
   async #putParts(key: string, first: Uint8Array, reader: ByteReader): Promise<void> {
     const { partBytes } = this.#options;
     const object = this.#object(key);
     const mark = randomUUID();
-    const begin = {
-      ...this.#newObject(key, { [UPLOAD_HEADER]: mark }),
-      method: 'POST',
-      query: { uploads: '' },
-    } as const;
-    const uploadId = this.#field(await this.#api.document('InitiateMultipartUploadResult', begin), 'UploadId');
+    const upload = await this.#beginUpload(key, mark);
+    const { uploadId } = upload;
     try {
       const parts: string[] = [];
       for (let body = first; body.length > 0; body = await readPart(reader, partBytes)) {
@@ -162,9 +187,8 @@ export class S3Target implements StorageTarget {
         if (!isGone || (await this.#markOf(key)) !== mark) throw error;
       });
     } catch (error) {
-      const signal = AbortSignal.timeout(ABORT_UPLOAD_MS);
       // If aborting the upload fails too, `removeUnfinished` finds its parts.
-      await this.#change({ ...object, method: 'DELETE', query: { uploadId }, signal }).catch(() => {});
+      await this.#abort(upload, AbortSignal.timeout(ABORT_UPLOAD_MS)).catch(() => {});
       throw error;
     }
   }
@@ -201,6 +225,22 @@ export class S3Target implements StorageTarget {
     } catch (error) {
       if (error instanceof S3Refusal && error.reason === 'NoSuchKey') return 'absent';
       if (error instanceof S3Refusal && error.status === 416) return 'empty';
+      if (error instanceof S3Refusal && error.reason === 'AccessDenied' && (await this.#isUnlisted(key)))
+        return 'absent';
+      throw error;
+    }
+  }
+
+  /**
+   * Returns whether a list proves that an object does not exist. If a key may list only a prefix, some services answer
+   * `AccessDenied` for a missing object.
+   */
+  async #isUnlisted(key: string): Promise<boolean> {
+    try {
+      for await (const found of this.list(key)) if (found.key === key) return false;
+      return true;
+    } catch (error) {
+      if (error instanceof S3Refusal) return false;
       throw error;
     }
   }
@@ -288,6 +328,12 @@ export class S3Target implements StorageTarget {
   }
 }
 
+/** An unfinished multipart upload. Its key includes the prefix of the target. */
+interface Upload {
+  readonly key: string;
+  readonly uploadId: string;
+}
+
 interface Listing {
   readonly root: string;
   readonly item: string;
@@ -306,6 +352,11 @@ async function readPart(reader: ByteReader, partBytes: number): Promise<Uint8Arr
     size += chunk.length;
   }
   return Buffer.concat(chunks);
+}
+
+function noneIfRefused(error: unknown): readonly never[] {
+  if (error instanceof S3Refusal) return [];
+  throw error;
 }
 
 function ignore(reason: string): (error: unknown) => void {

@@ -39,6 +39,13 @@ export interface StorageTarget {
    * @param key the key of an object with several bytes
    */
   enforcesRanges?(key: string): Promise<boolean>;
+  /**
+   * Stores a small object in the way in which `put` stores large ones, to test that the service allows it. A target
+   * that treats all sizes alike lacks this method and the next.
+   */
+  tryParts?(key: string, content: Uint8Array): Promise<void>;
+  /** Begins the upload of a large object and aborts it, to test that the service allows it. */
+  tryAbort?(key: string): Promise<void>;
   /** Returns the same target, whose calls fail with the reason of the signal once it has aborted. */
   until(signal: AbortSignal): StorageTarget;
 }

@@ -6,13 +6,13 @@ import type { SecretSealer } from '../secrets/sealer.ts';
 
 /** Encrypts the bucket's credentials for the state, and turns credentials into environment variables. */
 export class BucketCredentials {
+  /** The environment of this member. */
+  readonly own: NodeJS.ProcessEnv;
   readonly #sealer: Pick<SecretSealer, 'seal' | 'open'>;
-  readonly #own: NodeJS.ProcessEnv;
 
-  /** @param own the environment of this member */
   constructor(sealer: Pick<SecretSealer, 'seal' | 'open'>, own: NodeJS.ProcessEnv) {
     this.#sealer = sealer;
-    this.#own = own;
+    this.own = own;
   }
 
   /**
@@ -24,7 +24,7 @@ export class BucketCredentials {
   }
 
   environmentFor(credentials: StoredCredentials | undefined): NodeJS.ProcessEnv {
-    return environmentFor(credentials, this.#own);
+    return environmentFor(credentials, this.own);
   }
 
   /** Returns the environment variables for stored credentials, or null if this member has no key that decrypts them. */

@@ -2,6 +2,7 @@ import type { Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ONLY_RECORD_KEY } from '../../../src/backups/backups.ts';
+import { needsS3Settings } from '../../../src/backups/s3-address.ts';
 import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL, levelHas } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
@@ -67,7 +68,7 @@ export interface Restored extends Settled {
 export async function restore(source: RestoreSource, dataDir: string, options: RestoreOptions): Promise<Restored> {
   try {
     const backup = await readBackup(source.state);
-    if (options.storage !== undefined) expectLevelOfBuckets(backup.head);
+    if (options.storage !== undefined) expectLevelOfBucket(backup.head, options.storage);
     const isVolume = await isEmptyVolume(dataDir);
     await mkdir(dirname(dataDir), { recursive: true });
     const building = isVolume ? join(dataDir, RESTORING_FOLDER) : `${dataDir}${RESTORING_FOLDER}`;
@@ -111,9 +112,10 @@ async function openBackup(file: string): Promise<FileHandle> {
  * Checks the level of the backup, because the record of a bucket cannot be written into a state of an earlier level.
  * @throws Rejection `needsUpgrade`
  */
-function expectLevelOfBuckets({ level }: BackupHead): void {
-  if (levelHas(level, 'bucket')) return;
-  const need = `a bucket needs a backup of level ${FEATURES.bucket}, and this one has level ${level}`;
+function expectLevelOfBucket({ level }: BackupHead, { address }: NewStorage): void {
+  const feature = needsS3Settings(address, undefined) ? 's3Settings' : 'bucket';
+  if (levelHas(level, feature)) return;
+  const need = `${feature === 'bucket' ? 'a bucket' : address} needs a backup of level ${FEATURES[feature]}, and this one has level ${level}`;
   throw new Rejection('needsUpgrade', `${need}: restore it without --storage, and run quorate storage set afterwards`);
 }
 

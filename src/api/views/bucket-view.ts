@@ -16,6 +16,10 @@ export const bucketView = z
         'The state of the bucket. `readOnly` means that the cluster was recovered, and the bucket must be set again.',
       ),
     isBackupTarget: z.boolean().describe('Whether the scheduled or the latest backups use the same bucket and prefix.'),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe('The operations that the member could not perform. Present only in the answer to setting the bucket.'),
   })
   .meta({ id: 'Bucket' });
 export type BucketView = Wire<typeof bucketView>;

@@ -9,7 +9,9 @@ import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** The maximum length of the encrypted credentials, which are four texts with the escapes of JSON, in base64. */
-const SEALED_LENGTH = 16 * LIMITS.nameLength;
+const SEALED_KEY_LENGTH = 16 * LIMITS.nameLength;
+/** The maximum length with certificates, which need the feature `s3Settings`. */
+const SEALED_LENGTH = SEALED_KEY_LENGTH + 3 * LIMITS.s3CaBundleLength;
 
 /**
  * The step by which the round of garbage collection (`BucketRecord.round`) advances after a wrong clock has moved it
@@ -33,6 +35,7 @@ export const setBucket = defineLogCommand({
     spaceBytes: orNull(isPositive),
   },
   feature: 'bucket',
+  featuresOfFields: ({ sealed }) => [sealed !== null && sealed.length > SEALED_KEY_LENGTH && 's3Settings'],
   scope: 'admin',
   system: 'mayNot',
   audit: () => ({ action: 'setBucket', kind: 'storage', objects: [] }),

@@ -25,6 +25,19 @@ describe('the setting of a bucket', needs('s3'), () => {
     expect(await output('doctor', 'cluster')).toContain(`the content is kept in ${STORAGE_ADDRESS}`);
   });
 
+  it('tries all operations without a warning, and deletes the object of that trial', async () => {
+    const { proxy } = site();
+    const from = proxy.requests.length;
+    expect(await site().quorate(['storage', 'set', STORAGE_ADDRESS], site().s3Env)).toMatchObject({
+      code: 0,
+      stderr: '',
+    });
+    const trial = proxy.requests.slice(from).filter(({ path }) => path.includes('/trial/'));
+    const operations = trial.map(({ method, query }) => [method, ...query.keys()].join(' '));
+    expect(operations).toEqual(expect.arrayContaining(['PUT partNumber uploadId', 'POST uploadId', 'DELETE uploadId']));
+    expect(operations.at(-1)).toBe('DELETE');
+  });
+
   it('refuses a space that lacks its unit', async () => {
     const { stderr } = await site().quorate(['storage', 'set', STORAGE_ADDRESS, '--space', '5'], site().s3Env);
     expect(stderr).toContain('must be at least 1GiB');

@@ -127,7 +127,7 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     'Members gather the uploads of all projects into segments, and the leader replaces those in each round.',
   ),
   ...explained(['bucketAddressMs', 'bucketPauseMs'], 'These times apply to each address or worker separately.'),
-  ...explained(['bucketClaimMs'], 'Only administrators set the bucket.'),
+  ...explained(['bucketClaimMs', 's3CaBundleLength'], 'Only administrators set the bucket.'),
   ...explained(['bucketWaitMs'], 'This time applies to each attempt separately.'),
   ...explained(['pools', 'machines'], 'Only administrators set pools and their sizes.'),
   ...explained(['poolUseRecords'], 'It refuses nothing: the hours of further projects are counted together.'),

@@ -83,7 +83,8 @@ content and secrets. With --full and a passphrase, secrets are included; nothing
         '--detach': 'do not wait for the first backup, which starts at once',
       },
       epilog: `
-The cluster stores the passphrase, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL encrypted.
+The cluster stores the passphrase, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL and the
+certificates in AWS_CA_BUNDLE encrypted.
 
   quorate backup schedule set s3://backups/quorate --cron "0 3 * * *" --keep 7 --passphrase-file passphrase`,
     },

@@ -7,7 +7,7 @@ import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
-import { credentialsToStore } from '../../flags/s3-credentials.ts';
+import { credentialsToStore, levelOfCluster } from '../../flags/s3-credentials.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { type ActionContext, EXIT, type Result } from '../../terminal/result.ts';
@@ -43,7 +43,7 @@ async function setSchedule(context: ActionContext, target: string | undefined, o
     const example = 'quorate backup schedule set s3://backups/quorate --cron @daily --keep 7';
     throw new UsageError(`${target === undefined ? 'TARGET' : '--cron'} is missing`, example);
   }
-  const credentials = credentialsFor(target, context.env, options);
+  const credentials = await credentialsFor(context, target, options);
   const passphrase = (await readNewPassphrase(context, options)) ?? undefined;
   const client = connect(context, options);
   const body = { cron, target, ...omitUndefined({ timeZone, keep, passphrase, credentials }) };
@@ -60,8 +60,13 @@ async function setSchedule(context: ActionContext, target: string | undefined, o
   return { ...scheduleResult(view), note, exitCode: EXIT.failed };
 }
 
-function credentialsFor(target: string, env: NodeJS.ProcessEnv, options: Options): StoredCredentials | undefined {
-  if (parseS3Address(target) !== null) return credentialsToStore(env, options);
+async function credentialsFor(
+  context: ActionContext,
+  address: string,
+  options: Options,
+): Promise<StoredCredentials | undefined> {
+  const level = (): Promise<number> => levelOfCluster(connect(context, options));
+  if (parseS3Address(address) !== null) return await credentialsToStore(context, { ...options, address, level });
   if (options.memberCredentials === true) throw new UsageError('--member-credentials is only for S3');
   return undefined;
 }

@@ -77,8 +77,9 @@ export const STORAGE = defineCommand({
         '--member-credentials': "use the credentials, region and endpoint for S3 that each member's machine has",
       },
       epilog: `
-Requires the scope admin. The cluster stores AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL
-encrypted. Run the command again to change them. The bucket and the prefix cannot be changed or removed later.
+Requires the scope admin. The cluster stores AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL and
+the certificates in AWS_CA_BUNDLE encrypted. Run the command again to change them. That keeps the option ?sse= of the
+address, and ?sse=none removes it. The bucket and the prefix cannot be changed or removed later.
 
   quorate storage set s3://builds/quorate --space 5TiB`,
     },

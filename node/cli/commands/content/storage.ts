@@ -21,7 +21,7 @@ import { shortenIds } from '../../../../src/base/object-names.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
-import { credentialsToStore } from '../../flags/s3-credentials.ts';
+import { credentialsToStore, levelOfCluster } from '../../flags/s3-credentials.ts';
 import { plain } from '../../terminal/plain-text.ts';
 import { formatFields, table } from '../../terminal/table.ts';
 import type { STORAGE } from './content-commands.ts';
@@ -32,7 +32,7 @@ const PROJECT_ROWS = 40;
 const CLUSTER_ROWS = 6;
 
 const SHARED_WITH_BACKUPS =
-  'warning: the backups have the same prefix, so one mistake can destroy both: give them another bucket';
+  'the backups have the same prefix, so one mistake can destroy both: give them another bucket';
 
 export const storage: Action<typeof STORAGE> = {
   async show(context, _, { project, ...options }) {
@@ -43,10 +43,13 @@ export const storage: Action<typeof STORAGE> = {
   },
 
   async set(context, { address }, options) {
-    const credentials = credentialsToStore(context.env, options);
+    const level = (): Promise<number> => levelOfCluster(connect(context, options));
+    const credentials = await credentialsToStore(context, { ...options, address, level });
     const body = { address, ...omitUndefined({ space: options.space, credentials }) };
     const view = await connect(context, options).call('PUT /v1/storage/bucket', { body });
-    return { value: view, text: describeBucket(view), note: view.isBackupTarget ? SHARED_WITH_BACKUPS : undefined };
+    const warnings = [...(view.warnings ?? []), ...(view.isBackupTarget ? [SHARED_WITH_BACKUPS] : [])];
+    const note = warnings.map((warning) => `warning: ${plain(warning)}`).join('\n');
+    return { value: view, text: describeBucket(view), note: note === '' ? undefined : note };
   },
 };
 

@@ -10,8 +10,11 @@ import {
   TOO_LITTLE_BUCKET_SPACE,
 } from '../../../../src/space/bucket.ts';
 import type { RestoreReport } from '../../../../src/state/index.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { type Backup, backupSource, describeClusters, openTarget } from '../../../backups/index.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { withProfileEndpoint } from '../../../platform/object-storage/s3-location.ts';
+import { environmentFor } from '../../../platform/object-storage/s3-settings.ts';
 import { loadStateLayers } from '../../../server/layer.ts';
 import {
   fileSource,
@@ -88,11 +91,11 @@ function withLayerFields({ ofLayers, ...own }: { readonly ofLayers: readonly Res
   return { ...own, ...Object.fromEntries(ofLayers.flatMap(({ fields }) => Object.entries(fields))) };
 }
 
-async function restoreOptions({ program, env }: ActionContext, options: Options): Promise<RestoreOptions> {
+async function restoreOptions(context: ActionContext, options: Options): Promise<RestoreOptions> {
   return {
     original: options.takeOver === true ? 'gone' : 'mayRun',
-    storage: await openStorage(env, options),
-    layers: await loadStateLayers(program.layers),
+    storage: await openStorage(context, options),
+    layers: await loadStateLayers(context.program.layers),
   };
 }
 
@@ -100,7 +103,7 @@ async function restoreOptions({ program, env }: ActionContext, options: Options)
  * Validates `--storage` and its related flags, and returns the new storage without accessing it yet.
  * @throws UsageError
  */
-async function openStorage(env: NodeJS.ProcessEnv, options: Options): Promise<NewStorage | undefined> {
+async function openStorage(context: ActionContext, options: Options): Promise<NewStorage | undefined> {
   const { storage: address, space, memberCredentials } = options;
   if (address === undefined) {
     if (space === undefined && memberCredentials !== true) return undefined;
@@ -110,8 +113,16 @@ async function openStorage(env: NodeJS.ProcessEnv, options: Options): Promise<Ne
     throw new UsageError(`--storage must be s3://BUCKET/PREFIX, with at most ${LIMITS.nameLength} characters`);
   const spaceBytes = space === undefined ? DEFAULT_BUCKET_SPACE_BYTES : parseSize(expandSizeUnit(space));
   if (spaceBytes < LEAST_BUCKET_SPACE_BYTES) throw new UsageError(`--space ${TOO_LITTLE_BUCKET_SPACE}`);
-  const credentials = credentialsToStore(env, options);
-  return { address, spaceBytes, credentials, target: await openTarget(address, env) };
+  // The new cluster begins with a member of this version, which uses stored certificates at any level.
+  const credentials = await credentialsToStore(context, {
+    address,
+    memberCredentials,
+    level: async () => LATEST_LEVEL,
+  });
+  const stored = credentials === undefined ? await withProfileEndpoint(address, context.env) : address;
+  // The target is opened as the members will open it, so that they find the content where it was written.
+  const target = await openTarget(stored, environmentFor(credentials, context.env));
+  return { address: stored, spaceBytes, credentials, target };
 }
 
 async function restoreFile(context: ActionContext, file: string, dataDir: string, options: Options): Promise<Outcome> {

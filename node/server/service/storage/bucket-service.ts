@@ -5,15 +5,19 @@ import { assert, errorMessage, Fault, Rejection } from '../../../../src/base/err
 import { FEATURES } from '../../../../src/base/features.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import type { BucketRecord } from '../../../../src/space/bucket.ts';
 import { bucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
 import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketSettings } from '../../../blobs/index.ts';
-import { s3LocationIn } from '../../../platform/object-storage/s3-settings.ts';
+import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
 import type { StorageTarget } from '../../../platform/object-storage/target.ts';
 import type { BucketCredentials } from '../../blobs/bucket-credentials.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
+import { addressToStore } from './address-to-store.ts';
+import { keepEncryption } from './keep-encryption.ts';
+import { tryBucket } from './try-bucket.ts';
 
 export interface BucketRequest {
   readonly address: string;
@@ -23,13 +27,15 @@ export interface BucketRequest {
   readonly spaceBytes: number | null;
 }
 
+type BucketAccess = Pick<BucketSettings, 'address' | 'env'>;
+
 export interface BucketServiceDependencies {
   readonly credentials: BucketCredentials;
-  readonly connect: (access: Pick<BucketSettings, 'address' | 'env'>) => Promise<StorageTarget>;
+  readonly connect: (access: BucketAccess) => Promise<StorageTarget>;
 }
 
 /**
- * Gives the cluster its bucket. Settings reach the state only after this member has written to the bucket with them.
+ * Gives the cluster its bucket. Settings reach the state only after this member has tried the bucket with them.
  */
 export class BucketService {
   readonly #member: Pick<Member, 'replica'>;
@@ -43,41 +49,63 @@ export class BucketService {
   /** @throws Rejection `invalidRequest`, `conflict`, `needsUpgrade`; as `propose` */
   async set({ principal }: Pick<Identity, 'principal'>, request: BucketRequest): Promise<BucketView> {
     const { replica } = this.#member;
-    const { address, credentials, spaceBytes } = request;
-    parseS3Address(address);
+    const { credentials, spaceBytes } = request;
     await replica.barrier();
+    const address = await this.#addressFor(request);
     // Check before claiming the prefix, so that a refused request leaves no ownership marker in the bucket.
     const refusal = refuseBelowLevel(FEATURES.bucket, replica.state) ?? refuseOtherBucket(replica.state, address);
     if (refusal !== null) throw toRejection(refusal);
-    await this.#claim(request).catch((error: unknown) => {
+    const warnings = await this.#claim({ ...request, address }).catch((error: unknown) => {
       throw asRejection(error);
     });
     const sealed = this.#dependencies.credentials.seal(credentials);
     throwIfRefused(await replica.propose(principal, [{ kind: 'setBucket', address, sealed, spaceBytes }]));
     const view = toBucketView(replica.state);
     assert(view !== null, 'a cluster keeps its bucket');
-    return view;
+    return { ...view, warnings: [...warnings] };
   }
 
-  async #claim({ address, credentials }: BucketRequest): Promise<void> {
+  async #addressFor({ address, credentials }: BucketRequest): Promise<string> {
+    const { state } = this.#member.replica;
+    const current = toBucketView(state);
+    const requested = { address: keepEncryption(address, current?.address ?? null), credentials };
+    return await addressToStore(requested, { state, current, own: this.#dependencies.credentials.own });
+  }
+
+  /** Returns the warnings of `tryBucket`. */
+  async #claim({ address, credentials }: BucketRequest): Promise<readonly string[]> {
     const { state } = this.#member.replica;
     if (state.cluster === null) throw new Rejection('wrongState', 'there is no cluster yet');
     const { clusterId } = state.cluster;
     const bucket = bucketOf(state);
     const env = this.#dependencies.credentials.environmentFor(credentials);
     const connected = await this.#dependencies.connect({ address, env });
-    const target = connected.until(AbortSignal.timeout(LIMITS.bucketClaimMs));
-    if (bucket !== null && !this.#hasEndpointOf(bucket.sealed, env) && (await readOwner(target)) === null) {
+    const limited = (): StorageTarget => connected.until(AbortSignal.timeout(LIMITS.bucketClaimMs));
+    if (
+      bucket !== null &&
+      !(await this.#hasEndpointOf(bucket, { address, env })) &&
+      (await readOwner(limited())) === null
+    ) {
       const next = 'check AWS_ENDPOINT_URL, or copy all objects there first';
-      throw new Rejection('conflict', `${target.name} at this endpoint lacks the content of the cluster: ${next}`);
+      throw new Rejection('conflict', `${connected.name} at this endpoint lacks the content of the cluster: ${next}`);
     }
-    await claimPrefix(target, { origin: bucket?.origin ?? clusterId, clusterId });
+    const origin = bucket?.origin ?? clusterId;
+    const warnings = await tryBucket(connected, origin);
+    await claimPrefix(limited(), { origin, clusterId });
+    return warnings;
   }
 
-  #hasEndpointOf(sealed: string | null, env: NodeJS.ProcessEnv): boolean {
-    const stored = this.#dependencies.credentials.open(sealed);
-    return stored !== null && s3LocationIn(stored).endpoint === s3LocationIn(env).endpoint;
+  async #hasEndpointOf({ address, sealed }: BucketRecord, access: BucketAccess): Promise<boolean> {
+    const env = this.#dependencies.credentials.open(sealed);
+    if (env === null) return false;
+    // The stored settings may no longer lead anywhere, as when a profile has lost its endpoint.
+    const stored = await endpointOf({ address, env }).catch(() => undefined);
+    return stored === (await endpointOf(access));
   }
+}
+
+async function endpointOf({ address, env }: BucketAccess): Promise<string | null> {
+  return (await locateS3(env, parseS3Address(address) ?? {})).endpoint;
 }
 
 /**
@@ -89,5 +117,5 @@ function asRejection(error: unknown): unknown {
   const isLate = error instanceof DOMException && error.name === 'TimeoutError';
   if (!(isLate || error instanceof Rejection || error instanceof Fault)) return error;
   const reason = isLate ? 'it did not answer in time' : errorMessage(error);
-  return new Rejection('invalidRequest', `the member cannot write to the bucket: ${reason}`);
+  return new Rejection('invalidRequest', `the member cannot use the bucket: ${reason}`);
 }

@@ -1,3 +1,4 @@
+import { devNull } from 'node:os';
 import { pino } from 'pino';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { BackupContext } from '../../../../node/backups/schedule/backup-context.ts';
@@ -197,11 +198,13 @@ describe('the schedule for backups', () => {
 
   it('never mixes its credentials with those of the member', () => {
     const own = { AWS_SESSION_TOKEN: 'own', AWS_ENDPOINT_URL_S3: 'own', https_proxy: 'proxy' };
-    expect(environmentFor(undefined, own)).toEqual(own);
+    expect(environmentFor(undefined, own)).toEqual({ ...own, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' });
     expect(environmentFor({ accessKeyId: 'id', secretAccessKey: 'key' }, own)).toEqual({
       https_proxy: 'proxy',
       AWS_ACCESS_KEY_ID: 'id',
       AWS_SECRET_ACCESS_KEY: 'key',
+      AWS_CONFIG_FILE: devNull,
+      AWS_SHARED_CREDENTIALS_FILE: devNull,
     });
   });
 });

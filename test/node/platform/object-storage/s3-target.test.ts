@@ -71,7 +71,7 @@ describe('a bucket as a target', () => {
   });
 
   it.each([
-    [error(403, 'AccessDenied', 'session-token is bad'), /403 \(AccessDenied: \*\*\* is bad\)/],
+    [error(403, 'InvalidToken', 'session-token is bad'), /403 \(InvalidToken: \*\*\* is bad\)/],
     [error(403, 'SecondLevelDomainForbidden'), /addressing=virtual/],
     [error(404, 'NoSuchBucket'), /NoSuchBucket/],
     [ok('<html>not found</html>', {}, 404), /answered with 404$/],
@@ -80,6 +80,31 @@ describe('a bucket as a target', () => {
     const { target, requests } = await serve(reply);
     await expect(target.get('k')).rejects.toThrow(message);
     expect(requests).toHaveLength(1);
+  });
+
+  it('takes AccessDenied for a missing object only if a list shows that it is missing', async () => {
+    const denied = error(403, 'AccessDenied');
+    const listOf = (key: string): Reply => page(`${item(key)}<IsTruncated>false</IsTruncated>`);
+    const missing = await serve(denied, listOf('k2'));
+    expect(await missing.target.get('k')).toBeNull();
+    expect(missing.requests[1]).toBe('GET /b?list-type=2&prefix=p%2Fk');
+    await expect((await serve(denied, listOf('k'))).target.get('k')).rejects.toThrow(
+      /GET s3:\/\/b\/p\/k.*AccessDenied/,
+    );
+    await expect((await serve(denied)).target.get('k')).rejects.toThrow(/GET s3:\/\/b\/p\/k.*AccessDenied/);
+  });
+
+  it('finds unfinished uploads in a service that does not list them by prefix', async () => {
+    const uploadsOf = (...keys: readonly string[]): Reply => {
+      const uploads = keys.map((key) => `<Upload><Key>${key}</Key><UploadId>u</UploadId></Upload>`).join('');
+      return ok(`<ListMultipartUploadsResult>${uploads}<IsTruncated>false</IsTruncated></ListMultipartUploadsResult>`);
+    };
+    const { target, requests } = await serve(uploadsOf(), uploadsOf('p/f/own', 'p/f/other', 'q/f/own'), ok());
+    await target.removeUnfinished('f/', /^own$/);
+    expect(requests).toEqual(['GET /b?uploads=&prefix=p%2Ff%2F', 'GET /b?uploads=', 'DELETE /b/p/f/own?uploadId=u']);
+
+    const limited = await serve(uploadsOf(), error(403, 'AccessDenied'));
+    await expect(limited.target.removeUnfinished('f/', /^own$/)).resolves.toBeUndefined();
   });
 
   it('continues a broken download, of the same object only', async () => {
@@ -161,6 +186,7 @@ describe('a bucket as a target', () => {
     ['s3://b', null, 'eusc-de-east-1', 'https://b.s3.eusc-de-east-1.amazonaws.eu'],
     ['s3://a.b', null, 'cn-north-1', 'https://s3.cn-north-1.amazonaws.com.cn/a.b'],
     ['s3://b?addressing=path', null, 'us-gov-west-1', 'https://s3.us-gov-west-1.amazonaws.com/b'],
+    ['s3://tenant:b/p', 'http://store.test', 'any', 'http://store.test/tenant%3Ab'],
     ['s3://b/p/?addressing=virtual', 'http://store.test:9000', 'any', 'http://b.store.test:9000'],
   ])('finds the URL of %s', (address, endpoint, region, url) => {
     expect(bucketUrl({ endpoint, region }, parseS3Address(address)!)).toBe(url);
@@ -185,6 +211,7 @@ describe('a bucket as a target', () => {
     ['s3://b?addressing=virtual', { AWS_ENDPOINT_URL: 'http://127.0.0.1:1' }, /host name/],
     ['s3://', {}, /consist of letters/],
     ['s3://id:password@bucket', {}, /^(?!.*password).*consist of letters/],
+    ['s3://localhost:9000/bucket', {}, /consist of letters/],
     ['s3://bucket/../other', {}, /consist of letters/],
     ['s3://bucket', { AWS_ENDPOINT_URL: 'localhost:9000' }, /must be a URL/],
     ['s3://bucket', { AWS_REGION: 'x.example/' }, /region/],

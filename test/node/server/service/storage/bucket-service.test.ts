@@ -3,10 +3,11 @@ import { BucketCredentials } from '../../../../../node/server/blobs/bucket-crede
 import { SecretSealer } from '../../../../../node/server/secrets/sealer.ts';
 import { type BucketRequest, BucketService } from '../../../../../node/server/service/storage/bucket-service.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
 import { bucketOf } from '../../../../../src/state/index.ts';
 import { LOCAL, R1, type TestReplica } from '../../../../src/builders.ts';
 import { ADDRESS, replicaAtLevel } from '../../../../support/bucket/bucket-state.ts';
-import { MemoryBucket } from '../../../../support/bucket/memory-target.ts';
+import { MemoryBucket, type RequestHook } from '../../../../support/bucket/memory-target.ts';
 import { testMember } from '../../../../support/test-member.ts';
 
 const KEY = { accessKeyId: 'id', secretAccessKey: 'the-secret', endpoint: 'http://127.0.0.1:1' };
@@ -56,6 +57,33 @@ describe('setting the bucket', () => {
       message: expect.stringContaining('wrong key'),
     });
     expect(bucketOf(log.state)).toBeNull();
+  });
+
+  it('claims nothing with a key that cannot read, and only warns about one that cannot list', async () => {
+    const { buckets, set } = setUp();
+    const deny =
+      (denied: string): RequestHook =>
+      ({ method, key }) => {
+        if (method === denied && key !== 'quorate-storage.json') throw new Rejection('forbidden', 'AccessDenied');
+      };
+    buckets.first.beforeRequest = deny('get');
+    await expect(set()).rejects.toMatchObject({ code: 'invalidRequest' });
+    expect(buckets.first.keys()).toEqual([]);
+    buckets.first.beforeRequest = deny('list');
+    expect(await set()).toMatchObject({ state: 'active', warnings: [expect.stringContaining('cannot list')] });
+  });
+
+  it('keeps the encryption when it is repeated', async () => {
+    const { set } = setUp();
+    await set({ address: `${ADDRESS}?sse=AES256` });
+    expect(await set()).toMatchObject({ address: `${ADDRESS}?sse=AES256` });
+  });
+
+  it('stores the largest bundle of certificates', async () => {
+    const { log, credentials, set } = setUp();
+    const caBundle = '\n'.repeat(LIMITS.s3CaBundleLength);
+    await set({ credentials: { ...KEY, caBundle } });
+    expect(Object.values(credentials.open(bucketOf(log.state)?.sealed ?? null) ?? {})).toContain(caBundle);
   });
 
   it("refuses another cluster's prefix", async () => {

@@ -1,0 +1,107 @@
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { errorMessage, Rejection } from '../../../src/base/errors.ts';
+import { profileSourceIn } from './aws-profile.ts';
+
+const SEARCH_MS = 30_000;
+/** The minimum time between two searches after refusals. A search can start a program or ask a service. */
+const SEARCH_PAUSE_MS = 5000;
+
+export interface S3Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export interface CredentialSource {
+  /** @throws Rejection `unauthenticated` */
+  find(): Promise<S3Credentials>;
+  /** Looks for other credentials after the service has refused these, and returns whether `find` now has any. */
+  replace(refused: S3Credentials): Promise<boolean>;
+}
+
+type Provider = () => Promise<S3Credentials>;
+
+/**
+ * Returns the key in the variables, or else the credentials of the machine.
+ * @param region the region in which roles are assumed
+ * @throws Rejection `invalidRequest`
+ */
+export function credentialSourceFor(env: NodeJS.ProcessEnv, region: string): CredentialSource {
+  const given = s3CredentialsIn(env);
+  if (given !== null) return { find: async () => given, replace: async () => false };
+  return new MachineCredentials(async () => {
+    const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+    return defaultProvider({ ...profileSourceIn(env), clientConfig: { region } });
+  });
+}
+
+/** @throws Rejection `invalidRequest` */
+export function s3CredentialsIn(env: NodeJS.ProcessEnv): S3Credentials | null {
+  if (!env['AWS_ACCESS_KEY_ID'] && !env['AWS_SECRET_ACCESS_KEY']) return null;
+  const read = (name: string): string => {
+    const value = env[name]?.trim() ?? '';
+    // The value is checked here, because the error for an invalid header would contain it.
+    if (/^[!-~]+$/.test(value)) return value;
+    throw new Rejection('invalidRequest', value === '' ? `${name} is not set` : `${name} must be one word of ASCII`);
+  };
+  return {
+    accessKeyId: read('AWS_ACCESS_KEY_ID'),
+    secretAccessKey: read('AWS_SECRET_ACCESS_KEY'),
+    ...(env['AWS_SESSION_TOKEN'] && { sessionToken: read('AWS_SESSION_TOKEN') }),
+  };
+}
+
+/**
+ * The credentials of profiles, web identities and the roles of machines. A provider renews those that have an expiry,
+ * but keeps all others forever, so a key that was rotated in a file takes a new provider.
+ */
+export class MachineCredentials implements CredentialSource {
+  readonly #createProvider: () => Promise<Provider>;
+  readonly #clock: () => number;
+  #provider: Promise<Provider> | undefined;
+  #search: Promise<void> = Promise.resolve();
+  #noSearchUntil = Number.NEGATIVE_INFINITY;
+
+  /** @param clock a monotonic clock in milliseconds */
+  constructor(createProvider: () => Promise<Provider>, clock = (): number => performance.now()) {
+    this.#createProvider = createProvider;
+    this.#clock = clock;
+  }
+
+  async find(): Promise<S3Credentials> {
+    this.#provider ??= this.#createProvider();
+    return await ask(await this.#provider);
+  }
+
+  async replace(refused: S3Credentials): Promise<boolean> {
+    if (this.#clock() >= this.#noSearchUntil) this.#search = this.#searchAgain();
+    await this.#search;
+    const { accessKeyId, secretAccessKey, sessionToken } = await this.find();
+    return (
+      accessKeyId !== refused.accessKeyId ||
+      secretAccessKey !== refused.secretAccessKey ||
+      sessionToken !== refused.sessionToken
+    );
+  }
+
+  async #searchAgain(): Promise<void> {
+    this.#noSearchUntil = Number.POSITIVE_INFINITY;
+    try {
+      const provider = await this.#createProvider();
+      await ask(provider);
+      this.#provider = Promise.resolve(provider);
+    } catch {
+      // The earlier credentials stay, because the refusal may concern only one request. The caller reports it.
+    }
+    this.#noSearchUntil = this.#clock() + SEARCH_PAUSE_MS;
+  }
+}
+
+async function ask(provider: Provider): Promise<S3Credentials> {
+  const none = (reason: string): never => {
+    const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
+    throw new Rejection('unauthenticated', `found no credentials for S3 (${reason}): ${advice}`);
+  };
+  const found = await withTimeout(provider(), SEARCH_MS).catch((error: unknown) => none(errorMessage(error)));
+  return found === TIMED_OUT ? none('their source did not answer in time') : found;
+}
