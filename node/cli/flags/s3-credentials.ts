@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { parseS3Address, type StoredCredentials } from '../../../src/backups/s3-address.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
-import { FEATURES, FIRST_LEVEL } from '../../../src/base/features.ts';
+import { FEATURES, FIRST_LEVEL, levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { UsageError } from '../../client/usage-error.ts';
@@ -57,7 +57,7 @@ type Bundle =
   | { readonly kind: 'omitted'; readonly reason: string };
 
 async function bundleToStore(env: NodeJS.ProcessEnv, level: number): Promise<Bundle> {
-  if (level < FEATURES.s3Settings) return { kind: 'omitted', reason: `that needs level ${FEATURES.s3Settings}` };
+  if (!levelHas(level, 's3Settings')) return { kind: 'omitted', reason: `that needs level ${FEATURES.s3Settings}` };
   try {
     // Only the certificates are taken, because such a file can also have comments and a private key.
     const found = (await readCaBundle(env))?.match(CERTIFICATE) ?? [];
