@@ -6,7 +6,6 @@ type Named = Pick<ContentName, 'project' | 'digest' | 'parts' | 'bytes' | 'sizes
 
 /** A blob or a tree that a project pays for once, however many names refer to it. */
 interface Charge {
-  /** The key includes the size, so that a removal always subtracts what was added. */
   readonly key: string;
   readonly bytes: number;
 }
@@ -14,12 +13,11 @@ interface Charge {
 /** The named content of one project and of everything below it. */
 interface Account {
   bytes: number;
-  /** How many names refer to each charge, by its key. */
-  readonly uses: Map<string, number>;
+  readonly uses: ChargeUses;
 }
 
 /** Follows what a series of changes would do to the size of one project, without making them. */
-export interface Tally {
+export interface ChargeTally {
   /** Returns the bytes that the name would add, after the changes so far. */
   add(name: Named): number;
   /** Returns the bytes that removing the name would free, after the changes so far. */
@@ -57,15 +55,14 @@ export class NamedBytes {
   }
 
   /** Begins a tally for names in a project or below it. It is valid until the next change of this object. */
-  tally(project: string): Tally {
+  tally(project: string): ChargeTally {
     const present = this.#accounts.get(project)?.uses;
-    const changed = new Map<string, number>();
+    const changes = new ChargeUses();
     const count = (name: Named, by: 1 | -1): number => {
       let sum = 0;
-      for (const { key, bytes } of chargesOf(name, project)) {
-        const before = changed.get(key) ?? present?.get(key) ?? 0;
-        changed.set(key, before + by);
-        if (before === 0 || before + by === 0) sum += bytes;
+      for (const charge of chargesOf(name, project)) {
+        const before = (present?.of(charge) ?? 0) + changes.add(charge, by);
+        if (before === 0 || before + by === 0) sum += charge.bytes;
       }
       return sum;
     };
@@ -74,16 +71,45 @@ export class NamedBytes {
 
   #count(name: Named, by: 1 | -1): void {
     for (let project: string | null = name.project; project !== null; project = projectAbove(project)) {
-      const account = this.#accounts.get(project) ?? { bytes: 0, uses: new Map<string, number>() };
-      for (const { key, bytes } of chargesOf(name, project)) {
-        const before = account.uses.get(key) ?? 0;
-        if (before + by === 0) account.uses.delete(key);
-        else account.uses.set(key, before + by);
-        if (before === 0 || before + by === 0) account.bytes += by * bytes;
+      const account = this.#accounts.get(project) ?? { bytes: 0, uses: new ChargeUses() };
+      for (const charge of chargesOf(name, project)) {
+        const before = account.uses.add(charge, by);
+        if (before === 0 || before + by === 0) account.bytes += by * charge.bytes;
       }
-      if (account.uses.size === 0) this.#accounts.delete(project);
+      if (account.uses.isEmpty) this.#accounts.delete(project);
       else this.#accounts.set(project, account);
     }
+  }
+}
+
+/**
+ * Counts how many names refer to each charge. Charges with one key but different sizes count separately, so that a
+ * removal always subtracts what was added. The size is not joined to the key, because a start would then spend seconds
+ * on building and hashing a string for every layer.
+ */
+class ChargeUses {
+  readonly #counts = new Map<string, { readonly bytes: number; uses: number }[]>();
+
+  get isEmpty(): boolean {
+    return this.#counts.size === 0;
+  }
+
+  of({ key, bytes }: Charge): number {
+    return this.#counts.get(key)?.find((count) => count.bytes === bytes)?.uses ?? 0;
+  }
+
+  /** Changes the number of uses, and returns the number before the change. */
+  add({ key, bytes }: Charge, by: 1 | -1): number {
+    const counts = this.#counts.get(key) ?? [];
+    const count = counts.find((known) => known.bytes === bytes);
+    if (count === undefined) {
+      this.#counts.set(key, counts.concat({ bytes, uses: by }));
+      return 0;
+    }
+    count.uses += by;
+    if (count.uses === 0) counts.splice(counts.indexOf(count), 1);
+    if (counts.length === 0) this.#counts.delete(key);
+    return count.uses - by;
   }
 }
 
@@ -92,11 +118,6 @@ export class NamedBytes {
  * shares only within its own project, because members of earlier versions count it so.
  */
 function chargesOf({ project, digest, parts, bytes, sizes }: Named, payer: string): readonly Charge[] {
-  if (sizes === undefined) {
-    return [{ key: payer === project ? `${bytes} ${digest}` : `${bytes} ${digest} ${project}`, bytes }];
-  }
-  return [digest, ...parts].map((blob, at) => {
-    const size = sizes[at] ?? 0;
-    return { key: `${size} ${blob}`, bytes: size };
-  });
+  if (sizes === undefined) return [{ key: payer === project ? digest : `${digest} ${project}`, bytes }];
+  return [digest, ...parts].map((key, at) => ({ key, bytes: sizes[at] ?? 0 }));
 }

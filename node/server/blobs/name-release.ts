@@ -4,7 +4,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { Shares } from '../../../src/base/shares.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type ContentName, nameKey } from '../../../src/content/content-name.ts';
-import type { Tally } from '../../../src/projects/named-bytes.ts';
+import type { ChargeTally } from '../../../src/projects/named-bytes.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import { type Command, limitOf, type NewName, storageOf } from '../../../src/state/index.ts';
@@ -262,13 +262,17 @@ function isHoldable({ name }: Candidate): boolean {
 }
 
 /** Returns the first candidates whose deletion frees at least `bytes`, or null if all of them free less. */
-function firstThatFree(candidates: readonly Candidate[], bytes: number, tally: Tally): readonly Candidate[] | null {
+function firstThatFree(
+  candidates: readonly Candidate[],
+  bytes: number,
+  tally: ChargeTally,
+): readonly Candidate[] | null {
   let sum = 0;
   const last = candidates.findIndex((candidate) => (sum += freedBy(candidate, tally)) >= bytes);
   return last === -1 ? null : candidates.slice(0, last + 1);
 }
 
-function freedBy({ names }: Candidate, tally: Tally): number {
+function freedBy({ names }: Candidate, tally: ChargeTally): number {
   return names.reduce((sum, name) => sum + tally.remove(name), 0);
 }
 

@@ -34,6 +34,16 @@ describe('a blob that names share', () => {
     expect(bytesOf('team')).toBe(0);
   });
 
+  it('is charged for each size that its names give it, in whatever order they are deleted', () => {
+    const { set, remove, bytesOf } = setUp(FEATURES.blobSizesOfNames);
+    set('team', '1', layered({ base: 0 }));
+    set('team', '2', layered({ base: 100 }));
+    expect(bytesOf('team')).toBe(102);
+    remove('team', '1');
+    set('team', '3', layered({ base: 100 }));
+    expect(bytesOf('team')).toBe(102);
+  });
+
   it('is charged to each subproject, and once to the project above them', () => {
     const { set, bytesOf } = setUp(FEATURES.blobSizesOfNames);
     set('team/web', '1', layered({ base: 100 }));
