@@ -35,7 +35,7 @@ export interface PeerAnswersDependencies {
   readonly peers: Pick<Peers, 'read'>;
   readonly holders: Pick<Holders, 'selfLeaves' | 'promisedCopies' | 'agreesWith' | 'unlocated'>;
   readonly count: Pick<CopyCount, 'least'>;
-  /** Returns the table of action results, which is opened on first use. */
+  /** Returns the table of action results. */
   readonly results: () => Promise<ResultTable>;
   readonly partUploads: Pick<PartUploads, 'append'>;
   readonly mirror: Pick<Mirror, 'fetchForMember' | 'openHere'>;
@@ -127,9 +127,14 @@ export class PeerAnswers {
       case 'append':
         return SHORT_PROTOCOL.encodeAnswer('append', { upload: await this.#dependencies.partUploads.append(request) });
       case 'readResult':
-        return SHORT_PROTOCOL.encodeAnswer('readResult', {
-          bytes: (await this.#dependencies.results()).get(request.key),
-        });
+        return SHORT_PROTOCOL.encodeAnswer('readResult', await (await this.#dependencies.results()).read(request.key));
+      case 'noteMissedResult':
+        (await this.#dependencies.results()).missed.note(request.members);
+        return NOTHING;
+      case 'readMissedMark': {
+        const { missed } = await this.#dependencies.results();
+        return SHORT_PROTOCOL.encodeAnswer('readMissedMark', { mark: missed.markFor(request.member) });
+      }
       case 'readSegment':
         return SHORT_PROTOCOL.encodeAnswer('readSegment', {
           bytes: this.#dependencies.bucket()?.recentSegment(request.id) ?? null,

@@ -6,13 +6,13 @@ import type { MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts'
 import type { WorkerBlobs } from './api/worker-blobs.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
 import { SmallReads } from './cluster/small-reads.ts';
-import { BlobMembership } from './host/blob-membership.ts';
-import { BlobSpace } from './host/blob-space.ts';
-import { blobsForLogs } from './host/blobs-for-logs.ts';
-import { blobsForWorkers } from './host/blobs-for-workers.ts';
-import { BucketControl } from './host/bucket-control.ts';
-import { ClientBlobs } from './host/client-blobs.ts';
-import { type ClusterTreeBlobs, clusterTreeBlobs } from './host/cluster-tree-blobs.ts';
+import { BlobMembership } from './blob-membership.ts';
+import { BlobSpace } from './blob-space.ts';
+import { blobsForLogs } from './blobs-for-logs.ts';
+import { blobsForWorkers } from './blobs-for-workers.ts';
+import { BucketControl } from './bucket-control.ts';
+import { ClientBlobs } from './client-blobs.ts';
+import { type ClusterTreeBlobs, clusterTreeBlobs } from './cluster-tree-blobs.ts';
 import { FolderCheck } from './local/folder-check.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { openLocalStore } from './local/open-local-store.ts';
@@ -22,8 +22,10 @@ import type { BulkHandlers } from './network/bulk-network.ts';
 import { LazyNetwork } from './network/lazy-network.ts';
 import { type BulkSettings, type StartNetwork, startNetwork } from './network/start-network.ts';
 import { Replication } from './replication.ts';
-import { LazyResultTable } from './results/lazy-result-table.ts';
+import { MissedWrites } from './results/missed-writes.ts';
+import { ProjectResults } from './results/project-results.ts';
 import { ResultBlobs } from './results/result-blobs.ts';
+import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
 import { FolderCache } from './trees/folder-cache.ts';
 import { DiskJobTrees } from './trees/job-trees.ts';
@@ -52,7 +54,7 @@ interface Settings extends BlobHostOptions {
  */
 export class BlobHost {
   readonly store: ClientBlobs;
-  readonly results: Results;
+  readonly results: ProjectResults;
   readonly treeBlobs: ClusterTreeBlobs;
   readonly logs: LogArchives;
   readonly workers: WorkerBlobs;
@@ -63,7 +65,7 @@ export class BlobHost {
   readonly #capacityBytes: number;
   readonly #local: LocalStore;
   readonly #network: LazyNetwork;
-  readonly #resultTable: LazyResultTable;
+  readonly #resultTable: ResultTable;
   readonly #replication: Replication;
   readonly #small: SmallReads;
   readonly #check: FolderCheck;
@@ -103,8 +105,7 @@ export class BlobHost {
       request: (_from, body) => replication.answers.answerShort(body),
     };
     const network = new LazyNetwork({ start, handlers, logger }, settings.network);
-    const resultTable = new LazyResultTable(logger, { location: join(settings.folder, 'results'), limits });
-    const results = () => resultTable.open();
+    const results = async (): Promise<ResultTable> => resultTable;
     const replication: Replication = new Replication({ ...shared, network, results }, { copies, mirrors, limits });
     const { cluster, holders, peers, durability, repair } = replication;
     const small = new SmallReads({
@@ -115,6 +116,9 @@ export class BlobHost {
       readOne: (digest) => readListed(this.store, digest),
     });
     const folders = new FolderCache((name) => readDirectory(this.store, name), { maxBytes: limits.folderBytes });
+    const missed = new MissedWrites({ ...shared, peers, holders }, limits);
+    const resultTable = new ResultTable({ missed, logger }, { location: join(settings.folder, 'results'), limits });
+    const allResults = new Results({ self, peers, holders, durability, table: resultTable }, { ...limits, copies });
     const resultBlobs = new ResultBlobs({ ...shared, cluster, small }, limits);
     this.#capacityBytes = settings.capacityBytes;
     this.#local = local;
@@ -125,7 +129,7 @@ export class BlobHost {
 
     // The parts for the callers.
     this.store = new ClientBlobs({ replication, small, folders, resultBlobs }, limits);
-    this.results = new Results({ ...shared, peers, holders, durability, table: results }, { ...limits, copies });
+    this.results = new ProjectResults({ ...shared, results: allResults });
     this.space = new BlobSpace({ ...shared, replication, folders }, settings);
     this.treeBlobs = clusterTreeBlobs({ local, cluster, small, folders, arriving: this.space.needed.arriving }, limits);
     this.logs = blobsForLogs(cluster);

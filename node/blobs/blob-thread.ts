@@ -5,6 +5,7 @@ import type { Address } from '../platform/net/address.ts';
 import type { TlsConfig } from '../platform/net/tls-config.ts';
 import { connectToParent } from '../platform/threads/thread-calls.ts';
 import type { BucketLog } from './api/bucket.ts';
+import type { ReadDiscards } from './api/result-store.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
 import type { ReleaseNames } from './local/eviction.ts';
 import type { ContentNeed } from './needed/needs.ts';
@@ -46,6 +47,7 @@ export interface MainThreadCalls {
   log(line: string): void;
   readonly releaseNames: ReleaseNames;
   readonly bucketLog: BucketLog;
+  readonly readDiscards: ReadDiscards;
 }
 
 /** The configuration of the gRPC server. */
@@ -87,6 +89,7 @@ export function runBlobThread(startGrpc: StartGrpc): void {
     const host = await BlobHost.open(data, logger);
     host.space.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
     host.bucket.useBucketLog(main.remote.bucketLog);
+    host.results.readDiscardsWith((after) => main.remote.readDiscards(after));
     const staged = new StagedNeeds();
     let grpc: GrpcServer | null = null;
     return {

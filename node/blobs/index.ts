@@ -27,7 +27,7 @@ export {
   parseMirroredRegistry,
   type RegistryMirror,
 } from './api/registry-mirror.ts';
-export type { ResultStore } from './api/result-store.ts';
+export type { ReadDiscards, ResultLookUp, ResultName, ResultStore } from './api/result-store.ts';
 export type {
   AddressedBlob,
   AddressedRun,
@@ -40,10 +40,10 @@ export type {
   WorkerBlobs,
 } from './api/worker-blobs.ts';
 export type { BlobHost, BlobHostOptions } from './blob-host.ts';
-export type { BlobMembership } from './host/blob-membership.ts';
-export type { BlobSpace } from './host/blob-space.ts';
-export type { BucketControl } from './host/bucket-control.ts';
-export type { ClientBlobs } from './host/client-blobs.ts';
+export type { BlobMembership } from './blob-membership.ts';
+export type { BlobSpace } from './blob-space.ts';
+export type { BucketControl } from './bucket-control.ts';
+export type { ClientBlobs } from './client-blobs.ts';
 export { reservedDiskBytes } from './bytes/space.ts';
 export { readExportHeader } from './export-blobs.ts';
 export { logsAccount } from './local/stored-keeping.ts';
@@ -63,7 +63,7 @@ export {
 export type { SentChange } from './needed/staged-needs.ts';
 export { BulkConnections } from './network/bulk-connections.ts';
 export type { BlobMember, BlobMembers } from './peers/holders.ts';
-export type { ResultLookUp, Results } from './results/results.ts';
+export type { ProjectResults } from './results/project-results.ts';
 export { receiptFor } from './workers/receipts.ts';
 export {
   WORKER_BATCH_LIMITS,

@@ -455,6 +455,10 @@ export const LIMITS = {
   grants: 32,
   /** Projects, or queues, that one grant names. */
   grantNames: 64,
+  /** Projects whose build cache was ever discarded. */
+  cacheDiscards: 100_000,
+  /** The time after which every member knows that a build cache was discarded. The request waits this long. */
+  cacheDiscardMs: 1000,
   /** Identity providers of the cluster. */
   identityProviders: 100,
   /** Rules of one identity provider. */

@@ -38,5 +38,5 @@ export {
   memoryRuleOf,
   oldestQueued,
 } from './tables/queries.ts';
-export type { RunnerRecord, TokenRecord } from './tables/records.ts';
+export type { CacheDiscardRecord, RunnerRecord, TokenRecord } from './tables/records.ts';
 export { type Allocation, ClusterState, isLive, projectSettingsOf, queueSettingsOf } from './tables/state.ts';

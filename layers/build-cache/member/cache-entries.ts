@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Logger } from 'pino';
 import { z } from 'zod';
-import type { BlobStore, ResultStore } from '../../../node/blobs/index.ts';
+import type { BlobStore, ResultName, ResultStore } from '../../../node/blobs/index.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { type Headers, holdBackLastChunk } from '../../../node/server/index.ts';
 import { type CacheSection, READ_SECTIONS } from '../../../src/access/cache-section.ts';
@@ -77,12 +77,12 @@ export class CacheEntries {
     expectWithin('cacheHeaderBytes', Buffer.byteLength(JSON.stringify(headers)));
     const digest = await blobs.putUnnamed(limited(content), { size, project: name.project });
     signal.throwIfAborted();
-    await results.put(resultKey(name), Buffer.from(JSON.stringify({ digest: formatDigest(digest), headers })));
+    await results.put(resultName(name), Buffer.from(JSON.stringify({ digest: formatDigest(digest), headers })));
   }
 
   async #findIn(name: EntryName): Promise<BuildCacheEntry | null> {
     const { blobs, results } = this.#dependencies;
-    const bytes = await results.get(resultKey(name));
+    const bytes = await results.get(resultName(name));
     if (bytes === null) return null;
     const stored = storedEntry.safeParse(parseJsonOrNull(Buffer.from(bytes).toString()));
     if (!stored.success) return null;
@@ -119,11 +119,11 @@ export class CacheEntries {
 }
 
 /**
- * Returns the key of an entry in the table of results. Neither a project nor a key contains white space, so the
+ * Returns the name of an entry in the table of results. Neither a project nor a key contains white space, so the
  * hashed text differs from that of any other entry, and from that of any Bazel action in the same table.
  */
-function resultKey({ project, section, key }: EntryName): string {
-  return hash('sha256', `${project}\nhttp ${section} ${key}`);
+function resultName({ project, section, key }: EntryName): ResultName {
+  return { project, key: hash('sha256', `${project}\nhttp ${section} ${key}`) };
 }
 
 async function* limited(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {

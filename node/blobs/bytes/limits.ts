@@ -146,6 +146,8 @@ export const BLOB_LIMITS = {
   resultBytes: 2048 * MIB,
   /** Each action result is stored on this many members, which means all members in most clusters. */
   resultCopies: 5,
+  /** A node that was left out of the write of a result stops returning the earlier result within this time. */
+  resultLeaseMs: 1000,
   /** Blobs of builds up to this size get copies beyond the configured number, so that more look-ups are local. */
   spareCopyBytes: 64 * KIB,
   /** The follow-up work for the blobs of cache hits is collected for this long, and for at most `followUps` blobs. */

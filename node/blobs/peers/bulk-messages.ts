@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, parseName } from '../../../src/content/cas/digest.ts';
-import { bytes, count, defineCall, defineStream, text } from '../../platform/messages/declarations.ts';
+import { bytes, count, defineCall, defineStream, nodeId, text } from '../../platform/messages/declarations.ts';
 import { answerCodec, MemberProtocol } from '../../platform/messages/member-protocol.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 
@@ -212,8 +213,17 @@ export const SHORT_PROTOCOL = new MemberProtocol([
   /** Appends bytes to an upload that the receiver has begun. No version before 0.4 begins such uploads. */
   defineCall('append', append, z.object({ upload: appended })),
   /** Reads the cached result of an action. The bytes are null if there is none. */
-  defineCall('readResult', z.object({ key: resultKey }), z.object({ bytes: bytes.nullable() })),
+  defineCall(
+    'readResult',
+    z.object({ key: resultKey }),
+    // Versions before 0.6 send only the bytes. `LocalResult` explains the other fields.
+    z.object({ bytes: bytes.nullable(), isCurrent: z.boolean().optional(), isNearlyFull: z.boolean().optional() }),
+  ),
   defineCall('giveResult', z.object({ key: resultKey, bytes }), empty),
+  /** Reports the holders that a write of a result has missed. This request needs the feature `missedResults`. */
+  defineCall('noteMissedResult', z.object({ members: z.array(nodeId).max(LIMITS.members).readonly() }), empty),
+  /** Reads the receiver's mark for a member (`MissedWrites`). This request needs the feature `missedResults`. */
+  defineCall('readMissedMark', z.object({ member: nodeId }), z.object({ mark: text })),
   /**
    * Reads a segment of the bucket's journal. The bytes are null if the member does not have it in memory. This request
    * needs the feature `bucket`.

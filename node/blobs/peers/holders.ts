@@ -146,6 +146,13 @@ export class Holders {
     return Math.min(this.#options.copies, Math.floor(Math.max(0, voters.length - leavers) / 2) + 1);
   }
 
+  /** Returns whether these nodes include a majority of the voters. */
+  isMajority(ids: readonly NodeId[]): boolean {
+    const all = [this.#options.self, ...this.members.map(({ id }) => id)];
+    const voters = all.filter((id) => this.#known.learners?.includes(id) !== true);
+    return voters.filter((id) => ids.includes(id)).length > voters.length / 2;
+  }
+
   /** Returns the members that copies are distributed over, including this node unless it is leaving. */
   all(): readonly NodeId[] {
     return this.#withSelf(this.members.filter((member) => this.#counts(member)));

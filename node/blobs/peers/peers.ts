@@ -12,6 +12,7 @@ import {
 } from '../api/blob-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
+import type { LocalResult } from '../api/result-store.ts';
 import {
   type Append,
   type Appended,
@@ -274,14 +275,25 @@ export class Peers {
     return SHORT_PROTOCOL.decodeAnswer('readSegment', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
-  /** Returns a member's cached result of an action, or null if it has none. */
-  async readResult(from: NodeId, key: string): Promise<Uint8Array | null> {
+  async readResult(from: NodeId, key: string): Promise<LocalResult> {
     const request = SHORT_PROTOCOL.encode({ kind: 'readResult', key });
-    return SHORT_PROTOCOL.decodeAnswer('readResult', await this.#network.request(from, request, this.#stallMs)).bytes;
+    const answer = await this.#network.request(from, request, this.#stallMs);
+    const { bytes, isCurrent = false, isNearlyFull = false } = SHORT_PROTOCOL.decodeAnswer('readResult', answer);
+    return { bytes, isCurrent, isNearlyFull };
   }
 
   async pushResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
     await this.#network.request(at, SHORT_PROTOCOL.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
+  }
+
+  async noteMissedResult(at: NodeId, members: readonly NodeId[]): Promise<void> {
+    await this.#network.request(at, SHORT_PROTOCOL.encode({ kind: 'noteMissedResult', members }), this.#stallMs);
+  }
+
+  async readMissedMark(from: NodeId, member: NodeId): Promise<string> {
+    const request = SHORT_PROTOCOL.encode({ kind: 'readMissedMark', member });
+    return SHORT_PROTOCOL.decodeAnswer('readMissedMark', await this.#network.request(from, request, this.#stallMs))
+      .mark;
   }
 
   async #lastChunk<Answer>(at: NodeId, request: Uint8Array, decode: (bytes: Uint8Array) => Answer): Promise<Answer> {

@@ -1,276 +1,92 @@
-import { rm } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
-import { Fault } from '../../../src/base/errors.ts';
-import { type Database, openDatabase } from '../../platform/fs/database.ts';
-import { ALL_TABLES, checkBeforeOpening, isCorrupt } from '../../platform/leveldb/check-database.ts';
-import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
+import type { Logger } from 'pino';
+import type { LocalResult } from '../api/result-store.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { MissedWrites } from './missed-writes.ts';
+import { ResultDatabase, type ResultDatabaseOptions } from './result-database.ts';
 
-export interface ResultTableOptions {
-  /** Maximum number of results; the least recently used ones are dropped first. */
-  readonly max: number;
-  /** The maximum total size of all results. */
-  readonly maxBytes: number;
-  /** A use is recorded only when the last recorded use is at least this old. */
-  readonly touchEveryMs: number;
-  /** Milliseconds since the epoch. */
-  readonly now: () => number;
-  /** Returns whether the cluster has the feature `valueChecksums`. Default: false. */
-  readonly hasChecksums?: () => boolean;
-  /** Called when results are lost, because they could not be written or are damaged. */
-  readonly onLost: (error: unknown) => void;
+export interface ResultTableDependencies {
+  readonly missed: MissedWrites;
+  readonly logger: Pick<Logger, 'warn'>;
 }
-
-interface Row {
-  readonly lastUse: number;
-  readonly bytes: Uint8Array;
-}
-
-/** A change to the result of a key. A null row means that there is no result. */
-interface Change {
-  readonly key: string;
-  readonly row: Row | null;
-  readonly before: Row | null;
-}
-
-const OPTIONS = {
-  keys: 'view',
-  compression: 'none',
-  writeBufferBytes: 4 * 1024 * 1024,
-  cacheBytes: 8 * 1024 * 1024,
-} as const;
-const VERSIONS = { plain: 1, checked: 2 } as const;
-/** The size of a version or a letter followed by a time. */
-const HEAD_BYTES = 1 + 8;
-const CHECKSUM_BYTES = 4;
-const LETTERS = { result: 0x72, use: 0x75 } as const;
-/** When there are too many results, this fraction of the maximum is dropped. */
-const DROPPED_PART = 1 / 64;
-/** Changes are written together after this time, or once they have this many bytes. */
-const GATHERED = { ms: 100, bytes: 1024 * 1024 } as const;
 
 /**
- * The action results on this node: short byte strings under keys of 32 bytes. It is a cache, so results are written
- * shortly after they are accepted, nothing is synced, a damaged result counts as missing, and a damaged database is
- * discarded (docs/internals/formats.md#the-action-cache).
+ * The results on this node, and whether each is known to be current. The database is opened on first use, because
+ * opening reads all of it and many clusters never use it. Every method throws as `ResultDatabase.open`.
  */
 export class ResultTable {
-  #database: Database<Uint8Array>;
-  #watch: DatabaseWatch;
-  /** The replacement of a damaged database. Until it has succeeded, no result is returned or stored. */
-  #discarding: Promise<void> | null = null;
-  readonly #options: ResultTableOptions;
-  readonly #totals = { count: 0, bytes: 0 };
-  /** The last change of each key that the database does not have yet. */
-  readonly #unwritten = new Map<string, Change>();
-  readonly #gathered: Change[] = [];
-  /** The total size of the changes that are gathered or being written. */
-  #gatheredBytes = 0;
-  #timer: NodeJS.Timeout | undefined;
-  #written: Promise<void> = Promise.resolve();
-  #dropping: Promise<void> | null = null;
+  readonly missed: MissedWrites;
+  readonly #logger: ResultTableDependencies['logger'];
+  readonly #location: string;
+  readonly #options: ResultDatabaseOptions;
+  #opening: Promise<ResultDatabase> | null = null;
+  #hasChecksums = false;
+
+  constructor(
+    { missed, logger }: ResultTableDependencies,
+    { location, limits }: { readonly location: string; readonly limits: BlobLimits },
+  ) {
+    this.missed = missed;
+    this.#logger = logger;
+    this.#location = location;
+    this.#options = {
+      max: limits.results,
+      maxBytes: limits.resultBytes,
+      touchEveryMs: limits.touchEveryMs,
+      now: Date.now,
+      doubts: () => missed.doubts,
+      hasChecksums: () => this.#hasChecksums,
+      onLost: (err) => logger.warn({ err }, 'results of actions were lost, so they will run again'),
+    };
+  }
+
+  /** Enables the feature `valueChecksums`. */
+  allowChecksums(): void {
+    this.#hasChecksums = true;
+  }
+
+  /** Returns what this node has under a key. An unreadable result counts as missing. */
+  async read(key: string): Promise<LocalResult> {
+    const database = await this.#open();
+    const found = this.#find(database, key);
+    const { isNearlyFull } = database;
+    if (found?.isConfirmed !== true) return { bytes: found?.bytes ?? null, isNearlyFull, isCurrent: false };
+    const { doubts } = this.missed;
+    const isCurrent = (await this.missed.isInformed()) && this.missed.doubts === doubts;
+    return { bytes: found.bytes, isNearlyFull, isCurrent };
+  }
+
+  /** @throws as `ResultDatabase.put` */
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const [database] = await Promise.all([this.#open(), this.missed.readFirstMarks()]);
+    await database.put(key, bytes);
+  }
 
   /**
-   * Opens the table, and discards its database if that is damaged.
-   * @throws Fault `diskFull`, `diskFailed`
+   * Stores the result on which the holders have agreed, so that the next look-up needs no other member.
+   * @param doubts the value of `MissedWrites.doubts` before the holders were asked
    */
-  static async open(location: string, options: ResultTableOptions): Promise<ResultTable> {
-    const database = await openIntact(location).catch((error: unknown) => {
-      if (!isCorrupt(error)) throw error;
-      options.onLost(error);
-      return openEmpty(location);
-    });
-    const table = new ResultTable(database, options);
-    for await (const value of database.values(ALL_RESULTS)) table.#count(1, resultIn(value).length);
-    return table;
-  }
-
-  private constructor(database: Database<Uint8Array>, options: ResultTableOptions) {
-    this.#database = database;
-    this.#options = options;
-    this.#watch = this.#startWatch();
-  }
-
-  /** Returns the result of a key of 64 hexadecimal digits, or null if there is none. */
-  get(key: string): Uint8Array | null {
-    const row = this.#discarding === null ? this.#read(key) : null;
-    if (row === null) return null;
-    const now = this.#options.now();
-    if (now - row.lastUse >= this.#options.touchEveryMs) this.#change(key, { ...row, lastUse: now }, row);
-    return row.bytes;
-  }
-
-  /** Stores a result, and replaces any earlier one. */
-  async put(key: string, bytes: Uint8Array): Promise<void> {
-    if (this.#discarding !== null) return;
-    // The bytes are copied, because they may be a view of a large buffer, or of a buffer that is reused.
-    this.#change(key, { lastUse: this.#options.now(), bytes: new Uint8Array(bytes) }, this.#read(key));
-    if (this.#gatheredBytes >= GATHERED.bytes) await this.#written;
-    if (this.#discarding !== null || !this.#isOverLimit()) return;
-    await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
-  }
-
-  /** Verifies the database at once, and discards it if it is damaged. */
-  async check(): Promise<void> {
-    await this.#watch.checkAll().catch(() => this.#discarding);
+  async confirm(key: string, bytes: Uint8Array, doubts: number): Promise<void> {
+    const database = await this.#open();
+    // A later result may have been written during the vote, here or elsewhere.
+    if (this.missed.doubts !== doubts || this.#find(database, key)?.isConfirmed === true) return;
+    await database.put(key, bytes).catch((err: unknown) => this.#logger.warn({ err, key }, 'a result cannot be kept'));
   }
 
   async close(): Promise<void> {
-    await this.#discarding;
-    await this.#watch.stop();
-    await this.#flush();
-    await this.#database.close();
+    // A database that failed to open has nothing to close.
+    await (await this.#opening?.catch(() => null))?.close();
   }
 
-  #startWatch(): DatabaseWatch {
-    return new DatabaseWatch(this.#database.location, (fault) => {
-      this.#options.onLost(fault);
-      this.#discarding = this.#discard().catch(this.#options.onLost);
-    });
+  #open(): Promise<ResultDatabase> {
+    return (this.#opening ??= ResultDatabase.open(this.#location, this.#options));
   }
 
-  async #discard(): Promise<void> {
-    // The put that began the dropping reports its failure.
-    await this.#dropping?.catch(() => undefined);
-    await this.#flush();
-    await this.#database.close();
-    this.#database = await openEmpty(this.#database.location);
-    this.#count(-this.#totals.count, -this.#totals.bytes);
-    this.#watch = this.#startWatch();
-    this.#discarding = null;
-  }
-
-  #read(key: string): Row | null {
-    const unwritten = this.#unwritten.get(key);
-    if (unwritten !== undefined) return unwritten.row;
-    const value = this.#database.getSync(resultKey(key));
-    if (value === undefined) return null;
-    if (isIntact(key, value)) return { lastUse: timeIn(value), bytes: resultIn(value) };
-    this.#options.onLost(new Fault('corrupt', `the result ${key} is damaged`));
-    this.#drop(key);
-    return null;
-  }
-
-  #change(key: string, row: Row | null, before: Row | null): void {
-    const change = { key, row, before };
-    this.#unwritten.set(key, change);
-    this.#gathered.push(change);
-    this.#replaceInTotals(before, row);
-    this.#gatheredBytes += row?.bytes.length ?? 0;
-    if (this.#gatheredBytes >= GATHERED.bytes) void this.#flush();
-    else this.#timer ??= setTimeout(() => void this.#flush(), GATHERED.ms);
-  }
-
-  /** Writes the gathered changes. The promise never rejects. */
-  #flush(): Promise<void> {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    return (this.#written = this.#written.then(() => this.#write(this.#gathered.splice(0))));
-  }
-
-  async #write(changes: readonly Change[]): Promise<void> {
+  #find(database: ResultDatabase, key: string): ReturnType<ResultDatabase['find']> {
     try {
-      const version = this.#options.hasChecksums?.() === true ? VERSIONS.checked : VERSIONS.plain;
-      if (changes.length > 0) await this.#database.batch(changes.flatMap((change) => operationsOf(change, version)));
-    } catch (error) {
-      for (const { row, before } of changes) this.#replaceInTotals(row, before);
-      this.#options.onLost(error);
-    }
-    for (const change of changes) {
-      this.#gatheredBytes -= change.row?.bytes.length ?? 0;
-      if (this.#unwritten.get(change.key) === change) this.#unwritten.delete(change.key);
+      return database.find(key);
+    } catch (err) {
+      this.#logger.warn({ err, key }, 'a result cannot be read');
+      return null;
     }
   }
-
-  #replaceInTotals(before: Row | null, row: Row | null): void {
-    if (before !== null) this.#count(-1, -before.bytes.length);
-    if (row !== null) this.#count(1, row.bytes.length);
-  }
-
-  #count(results: number, bytes: number): void {
-    this.#totals.count += results;
-    this.#totals.bytes += bytes;
-  }
-
-  #isOverLimit(): boolean {
-    return this.#totals.count > this.#options.max || this.#totals.bytes > this.#options.maxBytes;
-  }
-
-  async #dropOldest(): Promise<void> {
-    await this.#flush();
-    do {
-      const limit = Math.ceil(Math.min(this.#totals.count, this.#options.max) * DROPPED_PART);
-      const uses = await this.#database.keys({ ...ALL_USES, limit }).all();
-      if (uses.length === 0) return;
-      for (const use of uses) this.#drop(Buffer.from(use.subarray(HEAD_BYTES)).toString('hex'));
-      await this.#flush();
-      // This also removes uses without a result, and throws while nothing can be written.
-      await this.#database.batch(uses.map((key) => ({ type: 'del', key })));
-    } while (this.#isOverLimit());
-  }
-
-  /** Drops a result, even if it cannot be read. A result that was just used or replaced stays. */
-  #drop(key: string): void {
-    const value = this.#unwritten.has(key) ? undefined : this.#database.getSync(resultKey(key));
-    if (value === undefined) return;
-    this.#change(key, null, { lastUse: 0, bytes: resultIn(value) });
-  }
-}
-
-async function openIntact(location: string): Promise<Database<Uint8Array>> {
-  await checkBeforeOpening(location, ALL_TABLES);
-  return await openDatabase<Uint8Array>(location, OPTIONS);
-}
-
-async function openEmpty(location: string): Promise<Database<Uint8Array>> {
-  await rm(location, { recursive: true, force: true });
-  return await openDatabase<Uint8Array>(location, OPTIONS);
-}
-
-function headBytesOf(version: number | undefined): number {
-  return version === VERSIONS.checked ? HEAD_BYTES + CHECKSUM_BYTES : HEAD_BYTES;
-}
-
-function resultIn(value: Uint8Array): Uint8Array {
-  return value.subarray(headBytesOf(value[0]));
-}
-
-/** The checksum includes the key, so that a damaged key cannot lead to the result of another action. */
-function checksumOf(key: string, result: Uint8Array): number {
-  return crc32(result, crc32(key));
-}
-
-function isIntact(key: string, value: Uint8Array): boolean {
-  const [version] = value;
-  if (value.length < headBytesOf(version)) return false;
-  if (version !== VERSIONS.checked) return version === VERSIONS.plain;
-  return new DataView(value.buffer, value.byteOffset).getUint32(HEAD_BYTES) === checksumOf(key, resultIn(value));
-}
-
-function operationsOf({ key, row, before }: Change, version: number) {
-  if (row === null) return [{ type: 'del' as const, key: resultKey(key) }];
-  const head = Buffer.alloc(headBytesOf(version), version);
-  head.writeBigUInt64BE(BigInt(row.lastUse), 1);
-  if (version === VERSIONS.checked) head.writeUInt32BE(checksumOf(key, row.bytes), HEAD_BYTES);
-  return [
-    ...(before === null ? [] : [{ type: 'del' as const, key: useKey(key, before.lastUse) }]),
-    { type: 'put' as const, key: resultKey(key), value: Buffer.concat([head, row.bytes]) },
-    { type: 'put' as const, key: useKey(key, row.lastUse), value: new Uint8Array(0) },
-  ];
-}
-
-const ALL_RESULTS = { gte: Buffer.of(LETTERS.result), lt: Buffer.of(LETTERS.result + 1) };
-const ALL_USES = { gte: Buffer.of(LETTERS.use), lt: Buffer.of(LETTERS.use + 1) };
-
-function resultKey(key: string): Buffer {
-  return Buffer.concat([Buffer.of(LETTERS.result), Buffer.from(key, 'hex')]);
-}
-
-function useKey(key: string, lastUse: number): Buffer {
-  const head = Buffer.alloc(HEAD_BYTES, LETTERS.use);
-  head.writeBigUInt64BE(BigInt(lastUse), 1);
-  return Buffer.concat([head, Buffer.from(key, 'hex')]);
-}
-
-function timeIn(value: Uint8Array): number {
-  return Number(new DataView(value.buffer, value.byteOffset, value.byteLength).getBigUint64(1));
 }

@@ -11,6 +11,7 @@ import type {
   JobTreeStore,
   LogArchives,
   NeededChange,
+  ReadDiscards,
   RegistryMirror,
   ReleaseNames,
   ResultStore,
@@ -50,6 +51,7 @@ export interface BlobClientDependencies {
   readonly onFatal: (error: Error) => void;
   readonly releaseNames: ReleaseNames;
   readonly bucketLog: BucketLog;
+  readonly readDiscards: ReadDiscards;
   /** Called with each write of outputs or logs. */
   readonly onJobWrite?: (write: Promise<unknown>) => void;
 }
@@ -139,7 +141,7 @@ export async function startBlobClient(
 }
 
 async function startThread(
-  { entry, logger: parent, onFatal, releaseNames, bucketLog }: BlobClientDependencies,
+  { entry, logger: parent, onFatal, releaseNames, bucketLog, readDiscards }: BlobClientDependencies,
   options: BlobHostOptions,
 ): Promise<Thread<BlobThreadCalls>> {
   const logger = parent.child({ part: 'blobs' });
@@ -155,6 +157,7 @@ async function startThread(
   thread.serve<MainThreadCalls>({
     releaseNames,
     bucketLog,
+    readDiscards,
     log(line) {
       const { level, time: _time, msg = '', ...fields } = JSON.parse(line) as Record<string, unknown>;
       logger[LOG_LEVELS[Number(level)] ?? 'info'](fields, String(msg));

@@ -86,6 +86,10 @@ export async function openBlobs(
         onFatal: fatal,
         releaseNames: (project, kind, part) => names.releasePart(project, kind, part),
         bucketLog: createBucketLog(replica, async () => await feed?.ready()),
+        async readDiscards(after) {
+          await replica.barrier();
+          return [...replica.state.cacheDiscards.values()].filter(({ index }) => index > after);
+        },
         onJobWrite: (write) => warning.observe(write),
       },
       {

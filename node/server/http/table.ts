@@ -11,6 +11,7 @@ import type { HttpLogger } from './requests/serve.ts';
 import { auditRoutes } from './routes/audit.ts';
 import { backupRoutes } from './routes/backups.ts';
 import { blobRoutes, type ServedBlobs } from './routes/blobs.ts';
+import { buildCacheRoutes } from './routes/build-caches.ts';
 import { clusterRoutes, healthRoutes } from './routes/cluster.ts';
 import { eventRoutes } from './routes/events.ts';
 import { execRoutes } from './routes/exec.ts';
@@ -69,6 +70,7 @@ function handledRoutes(dependencies: TableDependencies): readonly HttpRoute[] {
     ...auditRoutes(core, followers.audit, api.endpoints),
     ...scheduleRoutes(core),
     ...projectRoutes(core),
+    ...buildCacheRoutes(core),
     ...clusterRoutes(core),
     ...backupRoutes(core, blobs),
     ...tokenRoutes(core),

@@ -115,6 +115,16 @@ export const deleteProject = endpoint({
   answer: (state, { params }) => toProjectView(state, params.name),
 });
 
+export const discardBuildCache = endpoint({
+  method: 'DELETE',
+  path: '/v1/projects/:name/build-cache',
+  scope: 'secrets:write',
+  project: 'each',
+  summary: "Discard a project's results of Bazel and its entries of the build cache; needs cluster level 6",
+  params: nameParams,
+  responses: { 204: { description: 'No member returns the results any more.' } },
+});
+
 function toProjectLimits(body: NonNullable<z.output<typeof projectBody>['limits']>): Partial<ProjectLimits> {
   const { queued, storage, logs, requests, ...limits } = body;
   return {

@@ -38,6 +38,12 @@ export class ProjectsClient {
     this.#calls.ignoreOptions(others);
     return this.#calls.call('DELETE /v1/projects/:name', { params: { name }, repeat: 'always', signal });
   }
+
+  /** Discards a project's results of Bazel and its entries of the build cache. Subprojects keep theirs. */
+  async discardBuildCache(name: string, { signal, ...others }: CallOptions = {}): Promise<void> {
+    this.#calls.ignoreOptions(others);
+    await this.#calls.call('DELETE /v1/projects/:name/build-cache', { params: { name }, repeat: 'always', signal });
+  }
 }
 
 /** A change of a queue's settings. Omitted fields are unchanged. */

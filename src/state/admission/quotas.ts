@@ -23,6 +23,7 @@ const COUNTED = {
   allPipelineSettingsLength: 'characters of pipeline settings',
   tokens: 'tokens',
   exchangedTokens: 'exchanged identity tokens',
+  cacheDiscards: 'projects with a discarded build cache',
 } as const satisfies Partial<Record<StateLimit, string>>;
 
 /** Refuses amounts that would exceed a limit which all projects share, unless each project stays within its share. */

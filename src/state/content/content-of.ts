@@ -20,6 +20,7 @@ const CORE_CONTENT: ContentRules<CoreRecords> = {
   backupSchedule: null,
   bucket: null,
   bucketSegment: null,
+  cacheDiscard: null,
   cluster: null,
   exchange: null,
   followUp: null,

@@ -18,6 +18,7 @@ const SHARED = [
   'allPipelineSettingsLength',
   'tokens',
   'exchangedTokens',
+  'cacheDiscards',
 ] as const satisfies readonly LimitName[];
 
 /** The limits of the replicated state that all projects share. */

@@ -261,6 +261,13 @@ export interface ProjectRecord extends ProjectSettings {
   readonly index: number;
 }
 
+/** The last discard of a project's build cache. It never expires, because the results would then be found again. */
+export interface CacheDiscardRecord {
+  readonly project: string;
+  /** The index of its log entry. */
+  readonly index: number;
+}
+
 /** The single record with the values of the whole cluster. */
 export interface ClusterRecord {
   readonly clusterId: string;

@@ -38,6 +38,7 @@ const NAMED = {
   backupSchedule: 'backups',
   bucket: 'bucket',
   bucketSegment: 'bucket',
+  cacheDiscard: 'cacheDiscards',
   lastBackups: 'backups',
   leasedPermits: 'leasesOfRemovedRunners',
   machine: 'pools',

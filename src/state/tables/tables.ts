@@ -23,6 +23,7 @@ import type { LayerTables, ValuesOf } from './layer-types.ts';
 import { NameTable } from './name-table.ts';
 import { ProjectTable } from './project-table.ts';
 import type {
+  CacheDiscardRecord,
   ClusterRecord,
   FollowUpRecord,
   IdempotencyRecord,
@@ -128,6 +129,10 @@ export class Tables {
   });
   /** What the jobs of projects have stored. Key: the name of the project. */
   readonly storedBytes = new Table<'storedBytes', string, ProjectStoredBytes>('storedBytes');
+  /** Key: the name of the project. */
+  readonly cacheDiscards = new Table<'cacheDiscard', string, CacheDiscardRecord>('cacheDiscard', {
+    counts: [{ limit: 'cacheDiscards', projectOf: ({ project }) => project }],
+  });
   readonly schedules = new ProjectTable<'schedule', Schedule>('schedule', {
     nameOf: nameOfSchedule,
     counts: [{ limit: 'schedules', projectOf: ({ spec }) => spec.project ?? DEFAULT_NAME }],

@@ -21,6 +21,18 @@ for (const client of [CCACHE, SCCACHE]) {
   });
 }
 
+it('discards the entries of one project at every member', async () => {
+  const { api } = cluster().node(0);
+  for (const project of ['broken', 'broken~below'])
+    await api.http.send('PUT', `/cache/${project}/key`, { body: 'content' });
+  const statuses = (project: string) =>
+    Promise.all(cluster().nodes.map(async (node) => (await node.api.http.get(`/cache/${project}/key`)).status));
+  expect(await statuses('broken')).toEqual([200, 200, 200]);
+  expect((await api.http.send('DELETE', '/v1/projects/broken/build-cache', {})).status).toBe(204);
+  expect(await statuses('broken')).toEqual([404, 404, 404]);
+  expect(await statuses('broken~below')).toEqual([200, 200, 200]);
+});
+
 it('gives a job in a sandbox the address of its cache', needs('sandboxes', 'curl'), async () => {
   await cluster().untilOffered('sandbox');
   const team = await cluster().node(0).withToken(token);

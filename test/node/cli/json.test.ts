@@ -175,6 +175,11 @@ const CASES: Readonly<Record<string, Case>> = {
   'project show': changed(PROJECT, 'team-a'),
   'project set': changed(PROJECT, 'team-a', '--weight', '2'),
   'project delete': changed(PROJECT, 'team-a'),
+  'project discard-build-cache': {
+    args: ['team-a'],
+    answer: (_request, response) => response.writeHead(204).end(),
+    printed: [{ project: 'team-a' }],
+  },
   top: {
     args: ['--once', '--interval', '100ms'],
     answer: top,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ResultTable } from '../../../node/blobs/results/result-table.ts';
+import { ResultDatabase } from '../../../node/blobs/results/result-database.ts';
 import { ANY_ROOM } from '../../../node/server/storage/log-room.ts';
 import { createSnapshotInbox } from '../../../node/server/storage/snapshot-inbox.ts';
 import { openStateStore } from '../../../node/server/storage/state-store.ts';
@@ -82,19 +82,19 @@ describe('an action cache that is damaged while it is open', () => {
       hasChecksums: () => format === 'checked',
       onLost: (loss: unknown) => void losses.push(loss),
     };
-    const first = await ResultTable.open(folder, options);
+    const first = await ResultDatabase.open(folder, options);
     await first.put(KEY, Buffer.from(TEXT));
     await first.close();
-    const table = await ResultTable.open(folder, options);
+    const table = await ResultDatabase.open(folder, options);
     onTestFinished(() => table.close());
-    expect(Buffer.from(table.get(KEY) ?? []).toString()).toBe(TEXT);
+    expect(Buffer.from(table.find(KEY)?.bytes ?? []).toString()).toBe(TEXT);
     return { folder, table, losses };
   }
 
   test('does not return a changed result', async () => {
     const { folder, table, losses } = await openWithTable('checked');
     await flipInTable(folder, TEXT);
-    expect(table.get(KEY)).toBeNull();
+    expect(table.find(KEY)).toBeNull();
     expect(losses).toMatchObject([{ code: 'corrupt' }]);
   });
 
@@ -102,8 +102,8 @@ describe('an action cache that is damaged while it is open', () => {
     const { folder, table } = await openWithTable('plain');
     await flipInTable(folder, TEXT);
     await table.check();
-    expect(table.get(KEY)).toBeNull();
+    expect(table.find(KEY)).toBeNull();
     await table.put(KEY, Uint8Array.of(1));
-    expect(table.get(KEY)).toEqual(Uint8Array.of(1));
+    expect(table.find(KEY)?.bytes).toEqual(Uint8Array.of(1));
   });
 });

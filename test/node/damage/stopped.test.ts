@@ -6,7 +6,7 @@ import { BLOB_LIMITS } from '../../../node/blobs/bytes/limits.ts';
 import { FolderCheck } from '../../../node/blobs/local/folder-check.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
-import { ResultTable } from '../../../node/blobs/results/result-table.ts';
+import { ResultDatabase } from '../../../node/blobs/results/result-database.ts';
 import type { AttemptKey, AttemptLayout } from '../../../node/platform/attempts/attempt-layout.ts';
 import { loadNodeKey } from '../../../node/platform/libp2p/identity.ts';
 import { type Ending, readOutcome, writeOutcome } from '../../../node/runner/folders/outcome-file.ts';
@@ -98,16 +98,16 @@ test('the result of an action is right or absent, and can be stored again', { ti
   const options = { max: 1000, maxBytes: 2 ** 30, touchEveryMs: 1000, now: () => 1, onLost: () => {} };
   const results = heldBlobs(40, 300);
   for (const some of [results.slice(0, 30), results.slice(30)]) {
-    const table = await ResultTable.open(folder, options);
+    const table = await ResultDatabase.open(folder, options);
     for (const { name, bytes } of some) await table.put(name.hash, bytes);
     await table.close();
   }
   await forEachDamage(folder, async (copy) => {
     await using stack = new AsyncDisposableStack();
-    const table = stack.adopt(await ResultTable.open(copy, options), (opened) => opened.close());
+    const table = stack.adopt(await ResultDatabase.open(copy, options), (opened) => opened.close());
     for (const { name, bytes } of results) {
-      if (table.get(name.hash) === null) await table.put(name.hash, bytes);
-      expect(Buffer.compare(table.get(name.hash)!, bytes)).toBe(0);
+      if (table.find(name.hash) === null) await table.put(name.hash, bytes);
+      expect(Buffer.compare(table.find(name.hash)!.bytes, bytes)).toBe(0);
     }
   });
 });

@@ -64,7 +64,7 @@ const SEPARATE = [
   'idempotencyKeyLength', 'idempotencyTtlMs', 'dependencies', 'childDepth', 'liveChildren', 'groupTtlMs',
   'idleGroupTtlMs', 'retentionMs', 'retentionMaxMs', 'groupRunningMax', 'cronLength', 'catchUpMaxMs',
   'groupLeaseMinMs', 'groupLeaseMaxMs', 'groupLeaseGraceMs', 'groupKeepAliveMs', 'archiveBytes', 'archiveHeaderBytes',
-  'archiveHeadersTotalBytes',
+  'archiveHeadersTotalBytes', 'cacheDiscardMs',
   'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',
   'gitlabArtifactBytes', 'gitlabAttributesBytes',
   'pipelineFileBytes', 'pipelineEventBytes', 'pipelineTagMessageLength', 'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
@@ -143,9 +143,10 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
     ['batchUnreadBytes'],
     'Each batch has 2 MiB of its own, which is enough for a client that reads its responses.',
   ),
-  // test/layers/gitlab/state/pipeline-commands.test.ts exhausts them.
+  // test/layers/gitlab/state/pipeline-commands.test.ts exhausts the first two, and
+  // test/src/state/commands/cache-discards.test.ts the third.
   ...explained(
-    ['allPipelineSettingsLength', 'pipelineCounters'],
+    ['allPipelineSettingsLength', 'pipelineCounters', 'cacheDiscards'],
     'It has a reserve for projects that hold less, like `secrets`.',
   ),
   ...explained(

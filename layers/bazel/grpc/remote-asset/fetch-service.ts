@@ -3,7 +3,7 @@ import { shareHolder } from '../../../../src/access/auth.ts';
 import { READ_SECTIONS } from '../../../../src/access/cache-section.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { type Digest, type DigestFunction, formatDigest, parseDigest } from '../../../../src/content/cas/digest.ts';
-import type { ClientBlobs, ResultStore } from '../../../../node/blobs/index.ts';
+import type { ClientBlobs, ResultName, ResultStore } from '../../../../node/blobs/index.ts';
 import { type BlobHash, blobHash, nodeHash } from '../../../../node/blobs/bytes/index.ts';
 import {
   CallStatus,
@@ -14,7 +14,7 @@ import {
   status,
   callStatusOf,
 } from '../../../../node/server/grpc/index.ts';
-import { type CachePartition, type CacheSections, entryKey } from '../remote-execution/action-cache/cache-sections.ts';
+import { type CachePartition, type CacheSections, entryName } from '../remote-execution/action-cache/cache-sections.ts';
 import { Fetch } from '../protocol/gen/build/bazel/remote/asset/v1/remote_asset_pb.js';
 import { type Checksum, checksumOf, formatChecksum } from '../translation/checksum.ts';
 import { readDigestFunction, toDigestMessage, toFunctionValue } from '../translation/digests.ts';
@@ -144,7 +144,7 @@ class FetchedFiles {
       await uploads.finish(id, name, { keepUntil: null, project });
       const digest = { ...name, size };
       if (checking !== null) {
-        await this.#host.results.put(downloadKey(wanted), Buffer.from(formatDigest(digest)));
+        await this.#host.results.put(downloadName(wanted), Buffer.from(formatDigest(digest)));
       }
       return digest;
     } catch (error) {
@@ -157,7 +157,7 @@ class FetchedFiles {
   async #findDigest(wanted: WantedFile): Promise<Digest | null> {
     if (wanted.checksum.function !== wanted.by) {
       for (const section of READ_SECTIONS[wanted.section]) {
-        const bytes = await this.#host.results.get(downloadKey({ ...wanted, section }));
+        const bytes = await this.#host.results.get(downloadName({ ...wanted, section }));
         if (bytes !== null) return parseDigest(Buffer.from(bytes).toString());
       }
       return null;
@@ -173,8 +173,8 @@ class FetchedFiles {
  * Returns the key under which the action cache has the digest of a download. Each instance and section has its own
  * entries, because an attacker can make two files with the same SHA-1.
  */
-function downloadKey({ checksum, by, ...place }: WantedFile): string {
-  return entryKey(place, `download ${formatChecksum(checksum)} ${by}`);
+function downloadName({ checksum, by, ...place }: WantedFile): ResultName {
+  return entryName(place, `download ${formatChecksum(checksum)} ${by}`);
 }
 
 async function hasherFor({ function: name }: Checksum): Promise<BlobHash> {

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import type { ClientBlobs, Results } from '../../../../node/blobs/index.ts';
+import type { ClientBlobs, ProjectResults } from '../../../../node/blobs/index.ts';
 import {
   type CoreCalls,
   GRPC_LIMITS,
@@ -36,7 +36,7 @@ import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
   readonly blobs: Pick<ClientBlobs, 'put' | 'putMany' | 'open' | 'missing' | 'resultBlobs' | 'folders'>;
-  readonly results: Pick<Results, 'get' | 'put'>;
+  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
   readonly core: CoreCalls;
   readonly sections: CacheSections;
   readonly logger: Logger;

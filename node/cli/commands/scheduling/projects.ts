@@ -31,6 +31,10 @@ export const project: Action<typeof PROJECT> = {
   async delete(context, { name }, options) {
     return projectResult(await connect(context, options).projects.delete(name));
   },
+  async 'discard-build-cache'(context, { name }, options) {
+    await connect(context, options).projects.discardBuildCache(name);
+    return { value: { project: name }, text: () => `discarded the build cache of the project ${name}` };
+  },
 };
 
 async function defaultProjectOf(client: QuorateClient): Promise<string> {

@@ -46,7 +46,10 @@ export function stateRoute(core: Pick<CoreServices, 'state' | 'sealer'>, endpoin
 
 /** Adds the size of the inputs to what the endpoints of projects answer from the state, which does not know it. */
 export function projectRoutes(core: Pick<CoreServices, 'state' | 'sealer' | 'storage'>): readonly HttpRoute[] {
-  return CORE_ENDPOINTS.filter(({ path }) => path.startsWith('/v1/projects')).map((endpoint): HttpRoute => {
+  const endpoints = CORE_ENDPOINTS.filter(
+    ({ path, answer }) => path.startsWith('/v1/projects') && answer !== undefined,
+  );
+  return endpoints.map((endpoint): HttpRoute => {
     const route = stateRoute(core, endpoint);
     return {
       ...route,

@@ -61,6 +61,7 @@ async function serveCache({
   const limits = { touchEveryMs: 0, recentMs: 0, arrivingMs: 0 };
   const blobs = await BlobHost.open({ folder, capacityBytes, copies: 1, trees, network, limits }, logger);
   onTestFinished(() => blobs.close());
+  await blobs.membership.setMembers({ members: [], selfLeaves: false });
   blobs.space.needed.change({ kind: 'all', needed: [] });
   const core = coreWithTokens(level);
   const registry = new Registry();

@@ -91,7 +91,7 @@ describe('costs', () => {
     const { a, b, sent } = await startMembers();
     const here = a.results;
     const there = b.results;
-    const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
+    const key = { project: 'web', key: blobsOf('bc', 1)[0]?.name.hash ?? '' };
     expect(await here.get(key)).toBeNull();
     expect(await here.get(key, 'again')).toBeNull();
     expect(sent).toEqual(['readResult', 'readResult']);
@@ -105,7 +105,7 @@ test('the other members are asked again for a result that was missing long ago',
   const { a, b } = await startMembers();
   const here = a.results;
   const there = b.results;
-  const key = blobsOf('bc', 1)[0]?.name.hash ?? '';
+  const key = { project: 'web', key: blobsOf('bc', 1)[0]?.name.hash ?? '' };
   await here.get(key);
   await there.put(key, Uint8Array.of(1));
   expect(await here.get(key, 'again')).toBeNull();

@@ -33,7 +33,7 @@ async function startWithLookUps() {
 
 test('every member answers a hit alone, with the latest result', async () => {
   const { a, b, c, asked } = await startWithLookUps();
-  const { hash: key } = blobOf('bc').name;
+  const key = { project: 'web', key: blobOf('bc').name.hash };
   for (const [value, writer] of [a, b].entries()) {
     await writer.results.put(key, Uint8Array.of(value));
     for (const member of [a, b, c]) expect((await member.results.get(key))?.[0]).toBe(value);
@@ -41,22 +41,23 @@ test('every member answers a hit alone, with the latest result', async () => {
   expect(asked).toEqual([]);
 });
 
-test('a member that has missed a result asks for it once', async () => {
+test('a member that has missed a result asks for it only at the first look-up', async () => {
   let isDown = true;
   const { a, b, sent } = await startMembers((_kind, at) => {
     if (isDown && at === 'a') throw new Fault('peerUnreachable', 'the member is down');
   }, LEVEL);
-  const { hash: key } = blobOf('bc').name;
+  const key = { project: 'web', key: blobOf('bc').name.hash };
   await b.results.put(key, Uint8Array.of(1));
   isDown = false;
-  const results = a.results;
-  for (const _ of ['first', 'second']) expect((await results.get(key))?.[0]).toBe(1);
-  expect(sent.filter((kind) => kind === 'readResult')).toHaveLength(1);
+  expect((await a.results.get(key))?.[0]).toBe(1);
+  sent.length = 0;
+  expect((await a.results.get(key))?.[0]).toBe(1);
+  expect(sent).not.toContain('readResult');
 });
 
 test('below its level, a member keeps no result that it would not see replaced', async () => {
   const { a, b } = await startMembers(undefined, LEVEL - 1);
-  const { hash: key } = blobOf('bc').name;
+  const key = { project: 'web', key: blobOf('bc').name.hash };
   for (const value of [1, 2]) {
     await b.results.put(key, Uint8Array.of(value));
     expect((await a.results.get(key))?.[0]).toBe(value);

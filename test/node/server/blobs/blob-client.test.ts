@@ -40,6 +40,7 @@ async function open(folder: string): Promise<BlobClient> {
       entry: new URL('../../../../node/blob-thread.ts', import.meta.url),
       logger: pino({ level: 'silent' }),
       bucketLog: new MemoryLog(Date.now).of('member'),
+      readDiscards: async () => [],
       releaseNames: async () => false,
       onFatal: (error) => {
         throw error;

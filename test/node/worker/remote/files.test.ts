@@ -49,6 +49,7 @@ beforeAll(async () => {
       entry,
       logger,
       bucketLog: new MemoryLog(Date.now).of('member'),
+      readDiscards: async () => [],
       releaseNames: async () => false,
       onFatal: (error) => expect.fail(error.message),
     },

@@ -105,6 +105,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   setQueue: setQueue('nightly', { weight: 2 }),
   resetQueue: { kind: 'resetQueue', name: 'nightly' },
   setProject: { kind: 'setProject', name: 'team-a', change: { weight: 2 } },
+  discardBuildCache: { kind: 'discardBuildCache', project: 'team-a' },
   deleteProject: { kind: 'deleteProject', name: 'team-a' },
   registerRunner: register(R1, I1),
   admitWorker: { kind: 'admitWorker', token: 't' as TokenId, hash: 'h', name: 'host' },

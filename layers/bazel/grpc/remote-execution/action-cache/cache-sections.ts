@@ -3,6 +3,7 @@ import { type Identity, jobOfPrincipal } from '../../../../../src/access/auth.ts
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
 import type { JobView } from '../../../../../src/api/views/views.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
+import type { ResultName } from '../../../../../node/blobs/index.ts';
 import type { CoreCalls } from '../../../../../node/server/grpc/index.ts';
 
 /**
@@ -14,10 +15,11 @@ export interface CachePartition {
   readonly section: CacheSection;
 }
 
-/** Returns the key of an entry in the table of results (docs/internals/formats.md#the-action-cache). */
-export function entryKey({ instance, section }: CachePartition, subject: string): string {
+/** Returns the name of an entry in the table of results (docs/internals/formats.md#the-action-cache). */
+export function entryName({ instance, section }: CachePartition, subject: string): ResultName {
+  const project = instance === '' ? DEFAULT_NAME : instance;
   const prefix = section === 'protected' ? '' : 'unprotected ';
-  return hash('sha256', `${instance === '' ? DEFAULT_NAME : instance}\n${prefix}${subject}`);
+  return { project, key: hash('sha256', `${project}\n${prefix}${subject}`) };
 }
 
 /** Decides to which section of the action cache an entry belongs. */

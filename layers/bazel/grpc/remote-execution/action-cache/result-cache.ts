@@ -4,10 +4,10 @@ import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
-import type { ResultLookUp, Results } from '../../../../../node/blobs/index.ts';
+import type { ProjectResults, ResultLookUp, ResultName } from '../../../../../node/blobs/index.ts';
 import { isBucketFault } from '../../../../../node/platform/object-storage/await-bucket.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
-import { type CachePartition, entryKey } from './cache-sections.ts';
+import { type CachePartition, entryName } from './cache-sections.ts';
 import {
   type ActionResult,
   ActionResultSchema,
@@ -21,7 +21,16 @@ import { findMissingInputs } from '../cas/missing-inputs.ts';
 export interface ResultCacheDependencies {
   /** Returns the store as one project uses it. That project is charged for the copies that its cache hits cause. */
   readonly storeOf: (project: string) => CasStore;
-  readonly results: Pick<Results, 'get' | 'put'>;
+  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
+}
+
+/** Whether a client has waited for the end of an execution, or has asked for its result only afterwards. */
+export type ClientArrival = 'waiting' | 'late';
+
+export interface EndedExecution {
+  /** The index of the log entry that has made the job final. */
+  readonly index: number;
+  readonly arrival: ClientArrival;
 }
 
 /**
@@ -64,11 +73,27 @@ export class ResultCache {
       const limit = { name: 'resultBytes', value: resultBytes };
       throw new Rejection('tooLarge', `the result of an action may have at most ${resultBytes} bytes`, { limit });
     }
-    await this.#dependencies.results.put(resultKey(place, action), bytes);
+    await this.#dependencies.results.put(resultName(place, action), bytes);
+  }
+
+  /**
+   * Caches the result of an execution. Clients can read a final job for days, which must not
+   * bring back a result that was discarded or replaced since.
+   */
+  async putExecuted(
+    place: CachePartition,
+    action: Digest,
+    result: ActionResult,
+    { index, arrival }: EndedExecution,
+  ): Promise<void> {
+    const { results } = this.#dependencies;
+    const name = resultName(place, action);
+    if (index <= (await results.lastDiscard(name.project))) return;
+    if (arrival === 'waiting' || (await results.get(name)) === null) await this.put(place, action, result);
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
-    const bytes = await this.#dependencies.results.get(resultKey(place, action), lookUp);
+    const bytes = await this.#dependencies.results.get(resultName(place, action), lookUp);
     if (bytes === null) return null;
     const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
     if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
@@ -121,7 +146,11 @@ function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult):
   );
 }
 
-/** Returns the key of an action's result in the table of results. */
+/** Returns a key that stands for an action in a part of the cache. */
 export function resultKey(place: CachePartition, action: Digest): string {
-  return entryKey(place, formatDigest(action));
+  return resultName(place, action).key;
+}
+
+function resultName(place: CachePartition, action: Digest): ResultName {
+  return entryName(place, formatDigest(action));
 }

@@ -28,7 +28,7 @@ import type { OperationSchema } from '../../protocol/gen/google/longrunning/oper
 import { specOfAction } from '../../translation/action-spec.ts';
 import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
-import { resultKey, type ResultCache } from '../action-cache/result-cache.ts';
+import { resultKey, type ResultCache, type ClientArrival } from '../action-cache/result-cache.ts';
 import type { CasStore } from '../cas/cas-store.ts';
 import { MissingInputs } from '../cas/missing-inputs.ts';
 import { patientStore } from '../cas/patient-store.ts';
@@ -58,7 +58,10 @@ interface Followed extends SharedJob {
    * without having it would remove another client's hold.
    */
   readonly hasHold: boolean;
+  readonly arrival: ClientArrival;
 }
+
+type Asked = Pick<Followed, 'action' | 'arrival'>;
 
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
@@ -89,7 +92,7 @@ export class Executions {
       return yield endedOperation(digest, failedResponse(error));
     }
     const { id, job } = await this.#submit(request, action, place, call);
-    yield* this.#follow({ id, job, digest, action, hasHold: true }, call);
+    yield* this.#follow({ id, job, digest, action, hasHold: true, arrival: 'waiting' }, call);
   }
 
   /**
@@ -100,7 +103,8 @@ export class Executions {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
-    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold }, call);
+    const arrival = isFinalView(job) ? 'late' : 'waiting';
+    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
 
   /**
@@ -112,7 +116,8 @@ export class Executions {
     const job = await core.job(id);
     // A final job never changes, so `changedJob` returns at once and needs no real signal.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
-    return operationOfJob(job, actionOfJob(job), followed && (await this.#respond(followed, null, reader)));
+    const response = followed && (await this.#respond(followed, { action: null, arrival: 'late' }, reader));
+    return operationOfJob(job, actionOfJob(job), response);
   }
 
   async #tryToHold(identity: Identity, id: JobId): Promise<boolean> {
@@ -149,7 +154,7 @@ export class Executions {
   }
 
   async *#follow(
-    { id, job: first, digest, action, hasHold }: Followed,
+    { id, job: first, digest, action, hasHold, arrival }: Followed,
     { identity, signal }: AuthenticatedCall,
   ): Operations {
     let state: JobState | null = null;
@@ -159,7 +164,7 @@ export class Executions {
         const job: FollowedJob = next ?? (await this.#dependencies.core.changedJob(id, state, signal));
         ({ state } = job);
         if (isFinalView(job)) {
-          const response = await this.#respond(job, action, identity);
+          const response = await this.#respond(job, { action, arrival }, identity);
           return yield operationOfJob(job, digest, response);
         }
         const failure = whyCannotStart(job);
@@ -176,14 +181,18 @@ export class Executions {
     }
   }
 
-  async #respond(job: FollowedJob, known: KnownAction | null, reader: Identity): Promise<ExecuteResponse> {
+  async #respond(job: FollowedJob, asked: Asked, reader: Identity): Promise<ExecuteResponse> {
     const section = await this.#dependencies.sections.ofExecution(job, reader);
-    return await this.#responses.run(`${job.id} ${job.index} ${section}`, () =>
-      this.#makeResponse(job, known, section),
+    return await this.#responses.run(`${job.id} ${job.index} ${section} ${asked.arrival}`, () =>
+      this.#makeResponse(job, asked, section),
     );
   }
 
-  async #makeResponse(job: FollowedJob, known: KnownAction | null, section: CacheSection): Promise<ExecuteResponse> {
+  async #makeResponse(
+    job: FollowedJob,
+    { action: known, arrival }: Asked,
+    section: CacheSection,
+  ): Promise<ExecuteResponse> {
     const { store, cache, logger } = this.#dependencies;
     try {
       const action = known ?? (await readAction(store, actionOfJob(job)));
@@ -195,8 +204,9 @@ export class Executions {
       // jobs that were submitted through `share` are cached.
       const isGenuine = job.isShared === true;
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
+        const place = { instance: job.spec.project ?? '', section };
         // The client gets its result even if it is too large for the cache.
-        await cache.put({ instance: job.spec.project ?? '', section }, action.digest, result).catch((err: unknown) => {
+        await cache.putExecuted(place, action.digest, result, { index: job.index, arrival }).catch((err: unknown) => {
           logger.warn({ err, job: job.id }, 'the result of an action could not be cached');
         });
       }

@@ -12,6 +12,7 @@ import {
 } from '../../../../../../layers/bazel/grpc/remote-execution/action-cache/result-cache.ts';
 import { toDigestMessage } from '../../../../../../layers/bazel/grpc/translation/digests.ts';
 import { Fault } from '../../../../../../src/base/errors.ts';
+import type { ResultName } from '../../../../../../node/blobs/index.ts';
 import { formatDigest } from '../../../../../../src/content/cas/digest.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -20,11 +21,14 @@ const ACTION = digestOf(Buffer.from('an action'));
 const TRUSTED = { instance: '', section: 'protected' } as const;
 const BRANCH = { instance: '', section: 'unprotected' } as const;
 
+const DISCARD_INDEX = 100;
+
 function setUp() {
   const stored = new Map<string, Uint8Array>();
   const results = {
-    get: async (key: string) => stored.get(key) ?? null,
-    put: async (key: string, bytes: Uint8Array) => void stored.set(key, bytes),
+    get: async ({ key }: ResultName) => stored.get(key) ?? null,
+    put: async ({ key }: ResultName, bytes: Uint8Array) => void stored.set(key, bytes),
+    lastDiscard: async () => DISCARD_INDEX,
   };
   const store = new MemoryStore();
   return { stored, store, cache: new ResultCache({ storeOf: () => store, results }) };
@@ -40,6 +44,26 @@ it('does not trust a result without outputs that version 0.1.0 cached', async ()
   expect(toBinary(ActionResultSchema, found!)).toEqual(
     toBinary(ActionResultSchema, create(ActionResultSchema, { stdoutRaw: Buffer.from('checked') })),
   );
+});
+
+it('does not cache the result of a job that ended before a discard', async () => {
+  const { cache } = setUp();
+  const result = create(ActionResultSchema, { exitCode: 1 });
+  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX - 1, arrival: 'late' });
+  expect(await cache.get(TRUSTED, ACTION)).toBeNull();
+  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX + 1, arrival: 'late' });
+  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 1 });
+});
+
+it('replaces a result only for a client that has waited for the execution', async () => {
+  const { cache } = setUp();
+  const index = DISCARD_INDEX + 1;
+  const executed = create(ActionResultSchema, { exitCode: 2 });
+  await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { exitCode: 1 }));
+  await cache.putExecuted(TRUSTED, ACTION, executed, { index, arrival: 'late' });
+  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 1 });
+  await cache.putExecuted(TRUSTED, ACTION, executed, { index, arrival: 'waiting' });
+  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 2 });
 });
 
 it('keeps protected results under the key of earlier versions', () => {

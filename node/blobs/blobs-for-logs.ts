@@ -1,6 +1,6 @@
-import type { ClusterStore } from '../cluster/cluster-store.ts';
-import { logsAccount } from '../local/stored-keeping.ts';
-import { type LogArchives, storeLogs } from '../log-archives.ts';
+import type { ClusterStore } from './cluster/cluster-store.ts';
+import { logsAccount } from './local/stored-keeping.ts';
+import { type LogArchives, storeLogs } from './log-archives.ts';
 
 /** Returns the part of the store that archives the logs of this machine. */
 export function blobsForLogs(cluster: Pick<ClusterStore, 'put'>): LogArchives {

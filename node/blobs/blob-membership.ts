@@ -1,13 +1,13 @@
-import { levelHas } from '../../../src/base/features.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
-import type { NetworkKeys } from '../../platform/libp2p/cluster-key.ts';
-import type { BulkAddresses, HandOver } from '../api/blob-store.ts';
-import type { LocalStore } from '../local/local-store.ts';
-import type { NeededBlobs } from '../needed/needed-blobs.ts';
-import type { LazyNetwork } from '../network/lazy-network.ts';
-import type { BlobMembers } from '../peers/holders.ts';
-import type { Replication } from '../replication.ts';
-import type { LazyResultTable } from '../results/lazy-result-table.ts';
+import { levelHas } from '../../src/base/features.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import type { NetworkKeys } from '../platform/libp2p/cluster-key.ts';
+import type { BulkAddresses, HandOver } from './api/blob-store.ts';
+import type { LocalStore } from './local/local-store.ts';
+import type { NeededBlobs } from './needed/needed-blobs.ts';
+import type { LazyNetwork } from './network/lazy-network.ts';
+import type { BlobMembers } from './peers/holders.ts';
+import type { Replication } from './replication.ts';
+import type { ResultTable } from './results/result-table.ts';
 
 export interface BlobMembershipDependencies {
   readonly self: NodeId;
@@ -15,7 +15,7 @@ export interface BlobMembershipDependencies {
   readonly replication: Pick<Replication, 'holders' | 'peers' | 'setMembers' | 'handOver'>;
   readonly network: LazyNetwork;
   readonly needed: Pick<NeededBlobs, 'budgetsChanged'>;
-  readonly resultTable: Pick<LazyResultTable, 'allowChecksums'>;
+  readonly resultTable: Pick<ResultTable, 'allowChecksums' | 'missed'>;
   /** Resolves once the index lists every blob of the folder. */
   readonly checked: Promise<void>;
 }
@@ -31,7 +31,7 @@ export class BlobMembership {
   }
 
   async setMembers(known: BlobMembers): Promise<void> {
-    const { replication, network, needed } = this.#dependencies;
+    const { replication, network, needed, resultTable } = this.#dependencies;
     const { members } = known;
     const before = replication.holders.members;
     const gone = before.filter(
@@ -40,6 +40,7 @@ export class BlobMembership {
     if (members.length !== before.length) needed.budgetsChanged();
     network.setMembers(members);
     replication.setMembers(known);
+    resultTable.missed.membersChanged();
     if (members.length > 0 || network.isStarted) {
       const listening = await network.listen();
       for (const { id } of gone) listening.drop(id);
@@ -50,6 +51,7 @@ export class BlobMembership {
   async setLevel(level: number): Promise<void> {
     const { local, replication, resultTable } = this.#dependencies;
     if (levelHas(level, 'valueChecksums')) resultTable.allowChecksums();
+    if (levelHas(level, 'missedResults')) resultTable.missed.allowMarks();
     if (!levelHas(level, 'packs')) return;
     local.allowPacks();
     replication.peers.allowBatches();

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../src/base/ids.ts';
-import type { WorkerBlobs } from '../api/worker-blobs.ts';
-import type { Replication } from '../replication.ts';
-import { ProvenReads } from '../workers/proven-reads.ts';
-import { checkTree, putForWorker } from '../workers/receipts.ts';
-import { TreeLocations } from '../workers/tree-locations.ts';
+import type { NodeId } from '../../src/base/ids.ts';
+import type { WorkerBlobs } from './api/worker-blobs.ts';
+import type { Replication } from './replication.ts';
+import { ProvenReads } from './workers/proven-reads.ts';
+import { checkTree, putForWorker } from './workers/receipts.ts';
+import { TreeLocations } from './workers/tree-locations.ts';
 import type { ClusterTreeBlobs } from './cluster-tree-blobs.ts';
 
 export interface BlobsForWorkersDependencies {

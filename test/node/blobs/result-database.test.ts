@@ -1,6 +1,6 @@
 import { Level } from 'level';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ResultTable } from '../../../node/blobs/results/result-table.ts';
+import { ResultDatabase } from '../../../node/blobs/results/result-database.ts';
 import { tempFolder } from '../server/storage/temp-folder.ts';
 
 const keyOf = (n: number): string => String(n).padStart(64, '0');
@@ -9,7 +9,7 @@ test('the oldest results are dropped when all have too many bytes, also after a 
   const folder = await tempFolder();
   let now = 0;
   const fill = async (numbers: readonly number[]): Promise<readonly number[]> => {
-    const table = await ResultTable.open(folder, {
+    const table = await ResultDatabase.open(folder, {
       max: 100,
       maxBytes: 300,
       touchEveryMs: 1000,
@@ -17,7 +17,7 @@ test('the oldest results are dropped when all have too many bytes, also after a 
       onLost: () => {},
     });
     for (const n of numbers) await table.put(keyOf(n), new Uint8Array(100));
-    const found = [1, 2, 3, 4, 5].map((n) => (table.get(keyOf(n)) === null ? [] : n));
+    const found = [1, 2, 3, 4, 5].map((n) => (table.find(keyOf(n)) === null ? [] : n));
     await table.close();
     return found.flat();
   };
@@ -25,8 +25,8 @@ test('the oldest results are dropped when all have too many bytes, also after a 
   expect(await fill([4, 5])).toEqual([3, 4, 5]);
 });
 
-async function openTable(folder: string, { max = 1000, onLost = (_: unknown) => {} } = {}): Promise<ResultTable> {
-  const table = await ResultTable.open(folder, { max, maxBytes: 2 ** 30, touchEveryMs: 1000, now: () => 1, onLost });
+async function openTable(folder: string, { max = 1000, onLost = (_: unknown) => {} } = {}): Promise<ResultDatabase> {
+  const table = await ResultDatabase.open(folder, { max, maxBytes: 2 ** 30, touchEveryMs: 1000, now: () => 1, onLost });
   onTestFinished(() => table.close());
   return table;
 }
@@ -50,7 +50,20 @@ test('a result that cannot be written is reported, and no longer counts for the 
   vi.runOnlyPendingTimers();
   expect(await lost.promise).toEqual(new Error('the disk is full'));
   for (const n of [1, 2]) await table.put(keyOf(n), Uint8Array.of(n));
-  expect([1, 2, 3].map((n) => table.get(keyOf(n))?.[0])).toEqual([1, 2, undefined]);
+  expect([1, 2, 3].map((n) => table.find(keyOf(n))?.bytes[0])).toEqual([1, 2, undefined]);
+});
+
+test('a replacement is synced before it is acknowledged, and fails if the earlier result remains', async () => {
+  const folder = await tempFolder();
+  const first = await openTable(folder);
+  await first.put(keyOf(1), Uint8Array.of(1));
+  await first.close();
+  const table = await openTable(folder);
+  const writes = watchWrites();
+  await table.put(keyOf(1), Uint8Array.of(2));
+  expect(writes).toHaveBeenCalledExactlyOnceWith(expect.anything(), { sync: true });
+  writes.mockRejectedValueOnce(new Error('the disk is full'));
+  await expect(table.put(keyOf(1), Uint8Array.of(3))).rejects.toMatchObject({ code: 'diskFailed' });
 });
 
 describe('costs', () => {
@@ -59,10 +72,10 @@ describe('costs', () => {
     const table = await openTable(folder);
     const writes = watchWrites();
     for (let n = 0; n < 100; n += 1) await table.put(keyOf(n % 50), Uint8Array.of(n));
-    expect(table.get(keyOf(7))?.[0]).toBe(57);
+    expect(table.find(keyOf(7))?.bytes[0]).toBe(57);
     await table.close();
     expect(writes).toHaveBeenCalledTimes(1);
-    expect((await openTable(folder)).get(keyOf(7))?.[0]).toBe(57);
+    expect((await openTable(folder)).find(keyOf(7))?.bytes[0]).toBe(57);
   });
 
   test('large results do not wait in memory', async () => {

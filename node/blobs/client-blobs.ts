@@ -1,6 +1,6 @@
-import { Fault } from '../../../src/base/errors.ts';
-import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/digest.ts';
-import { gathered } from '../../platform/threads/thread-streams.ts';
+import { Fault } from '../../src/base/errors.ts';
+import type { BlobName, Digest, WantedBlob } from '../../src/content/cas/digest.ts';
+import { gathered } from '../platform/threads/thread-streams.ts';
 import {
   type Acknowledge,
   type BatchPutOptions,
@@ -14,19 +14,19 @@ import {
   type PutResult,
   type Stored,
   type UnnamedPut,
-} from '../api/blob-store.ts';
-import { type BlobRange, concat, limitedTo, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
-import { digester } from '../bytes/blob-hash.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
-import type { SmallReads } from '../cluster/small-reads.ts';
-import { exportBlobs, type ExportedStore } from '../export-blobs.ts';
-import type { LocalUploads } from '../local-uploads.ts';
-import { logsAccount } from '../local/stored-keeping.ts';
-import { putAll } from '../put-all.ts';
-import type { Replication } from '../replication.ts';
-import type { ResultBlobs } from '../results/result-blobs.ts';
-import { ArchiveTrees } from '../trees/archive-trees.ts';
-import type { FolderCache } from '../trees/folder-cache.ts';
+} from './api/blob-store.ts';
+import { type BlobRange, concat, limitedTo, WHOLE_BLOB } from './bytes/blob-bytes.ts';
+import { digester } from './bytes/blob-hash.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { SmallReads } from './cluster/small-reads.ts';
+import { exportBlobs, type ExportedStore } from './export-blobs.ts';
+import type { LocalUploads } from './local-uploads.ts';
+import { logsAccount } from './local/stored-keeping.ts';
+import { putAll } from './put-all.ts';
+import type { Replication } from './replication.ts';
+import type { ResultBlobs } from './results/result-blobs.ts';
+import { ArchiveTrees } from './trees/archive-trees.ts';
+import type { FolderCache } from './trees/folder-cache.ts';
 
 export interface ClientBlobsDependencies {
   readonly replication: Pick<Replication, 'cluster' | 'holders' | 'uploads' | 'partUploads'>;

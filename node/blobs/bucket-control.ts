@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { assert } from '../../../src/base/errors.ts';
-import type { SpaceUsage } from '../../../src/space/kinds.ts';
-import type { StorageTarget } from '../../platform/object-storage/target.ts';
-import type { BucketLog, BucketSettings, BucketStatus } from '../api/bucket.ts';
-import { LevelCatalogTable } from '../bucket/catalog-table.ts';
-import type { LocalStore } from '../local/local-store.ts';
-import type { Replication } from '../replication.ts';
+import { assert } from '../../src/base/errors.ts';
+import type { SpaceUsage } from '../../src/space/kinds.ts';
+import type { StorageTarget } from '../platform/object-storage/target.ts';
+import type { BucketLog, BucketSettings, BucketStatus } from './api/bucket.ts';
+import { LevelCatalogTable } from './bucket/catalog-table.ts';
+import type { LocalStore } from './local/local-store.ts';
+import type { Replication } from './replication.ts';
 import type { BlobSpace } from './blob-space.ts';
 
 export interface BucketControlDependencies {
@@ -63,5 +63,5 @@ export class BucketControl {
 
 /** Imports the S3 client on demand, so that a cluster without a bucket does not load it. */
 async function connectToS3(access: Pick<BucketSettings, 'address' | 'env'>): Promise<StorageTarget> {
-  return await (await import('../bucket/connect-bucket.ts')).connectBucket(access);
+  return await (await import('./bucket/connect-bucket.ts')).connectBucket(access);
 }

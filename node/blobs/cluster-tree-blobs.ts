@@ -1,14 +1,14 @@
-import type { BlobName, Digest } from '../../../src/content/cas/digest.ts';
-import type { OpenBlob } from '../api/blob-store.ts';
-import type { TreeBlobs } from '../api/job-trees.ts';
-import { type BlobRange, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
-import type { ClusterStore } from '../cluster/cluster-store.ts';
-import type { SmallReads } from '../cluster/small-reads.ts';
-import type { LocalStore } from '../local/local-store.ts';
-import { checkDisk } from '../local/open-local-store.ts';
-import type { ArrivingTrees } from '../needed/arriving-trees.ts';
-import type { FolderCache } from '../trees/folder-cache.ts';
+import type { BlobName, Digest } from '../../src/content/cas/digest.ts';
+import type { OpenBlob } from './api/blob-store.ts';
+import type { TreeBlobs } from './api/job-trees.ts';
+import { type BlobRange, WHOLE_BLOB } from './bytes/blob-bytes.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import type { ClusterStore } from './cluster/cluster-store.ts';
+import type { SmallReads } from './cluster/small-reads.ts';
+import type { LocalStore } from './local/local-store.ts';
+import { checkDisk } from './local/open-local-store.ts';
+import type { ArrivingTrees } from './needed/arriving-trees.ts';
+import type { FolderCache } from './trees/folder-cache.ts';
 
 export interface ClusterTreeBlobsDependencies {
   readonly local: LocalStore;

@@ -1,16 +1,16 @@
 import type { Logger } from 'pino';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
-import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { SpaceUsage } from '../../../src/space/kinds.ts';
-import type { KeptContent } from '../../../src/state/index.ts';
-import type { BlobLimits } from '../bytes/limits.ts';
-import { boundedRelease } from '../local/bounded-release.ts';
-import type { ReleaseNames } from '../local/eviction.ts';
-import type { LocalStore } from '../local/local-store.ts';
-import { NeededBlobs } from '../needed/needed-blobs.ts';
-import type { MeasurementMode, NeededSize } from '../needed/needs.ts';
-import type { Replication } from '../replication.ts';
-import type { FolderCache } from '../trees/folder-cache.ts';
+import { Fault, Rejection } from '../../src/base/errors.ts';
+import { type BlobName, formatName } from '../../src/content/cas/digest.ts';
+import type { SpaceUsage } from '../../src/space/kinds.ts';
+import type { KeptContent } from '../../src/state/index.ts';
+import type { BlobLimits } from './bytes/limits.ts';
+import { boundedRelease } from './local/bounded-release.ts';
+import type { ReleaseNames } from './local/eviction.ts';
+import type { LocalStore } from './local/local-store.ts';
+import { NeededBlobs } from './needed/needed-blobs.ts';
+import type { MeasurementMode, NeededSize } from './needed/needs.ts';
+import type { Replication } from './replication.ts';
+import type { FolderCache } from './trees/folder-cache.ts';
 
 export interface BlobSpaceDependencies {
   readonly local: LocalStore;
