@@ -95,7 +95,7 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     await push(IMAGE, root);
     for (const [name, text] of Object.entries(TOOLS)) writeFileSync(join(root, name), text, { mode: 0o755 });
     await push(TOOLS_IMAGE, root, { Entrypoint: ['/bin/check-start'], Env: ['PATH=/bin', 'REALM=shop'] });
-    for (const name of ['etc', 'root', 'app']) mkdirSync(join(root, name), { recursive: true });
+    for (const name of ['etc', 'root/.ssh', 'app']) mkdirSync(join(root, name), { recursive: true });
     writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n');
     await push(ACCOUNTS_IMAGE, root, { Env: ['PATH=/bin', 'HOME=/app'] });
     copyPrograms(['/bin/true'], join(temp.path, 'bare'));
@@ -180,15 +180,28 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
   });
 
   it.each(['member', 'worker'])('on the %s, where ssh looks for the settings of a hook', async (machine) => {
-    const job = (user: string) => ({
+    const job = (user: string, hook: string[] = [], script: string[] = []) => ({
       image: { name: ACCOUNTS_IMAGE, docker: { user } },
       // Like ssh, bash takes the home folder from /etc/passwd if `HOME` is not set.
-      hooks: { pre_get_sources_script: ['mkdir ~/.ssh; : >~/.ssh/config', '(unset HOME; test -f ~/.ssh/config)'] },
-      script: ['test ! -h /root/.ssh', 'test ! -h /tmp/.ssh', `echo "found by ${user}" >/dev/stderr`],
+      hooks: {
+        pre_get_sources_script: [
+          'mkdir ~/.ssh; : >~/.ssh/config; env -u HOME bash -c "test -f ~/.ssh/config"',
+          ...hook,
+        ],
+      },
+      script: ['read -r account </etc/passwd', `echo "${user} has $account"`, ...script],
     });
-    const { log } = await run(machine, { root: job('root'), nobody: job('nobody') });
-    expect(log).toMatch(/^.*[^"]found by root/m);
-    expect(log).toMatch(/^.*[^"]found by nobody/m);
+    const addUser = 'cp /etc/passwd /etc/new; echo added:x:1:1::/: >>/etc/new; mv /etc/new /etc/passwd';
+    const { log } = await run(machine, {
+      root: job(
+        'root',
+        [addUser],
+        ['test -f ~/.ssh/config', 'while read -r line; do last=$line; done </etc/passwd; test $last = added:x:1:1::/:'],
+      ),
+      nobody: job('nobody'),
+      unknown: job('1234'),
+    });
+    for (const user of ['root', 'nobody', '1234']) expect(log).toContain(`${user} has root:x:0:0::/root:/bin/sh`);
   });
 
   describe('of a server', () => {

@@ -27,7 +27,11 @@ No helper runs on a [machine with gitlab-runner](../guides/gitlab-server.md#mach
 
 ### Hooks
 
-Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`, but precede the applets of BusyBox. They are not at absolute paths such as \`/bin/bash\`. If the user of the image cannot write its home folder, hooks get a temporary one. In that case, and if the image sets \`HOME\`, ssh finds \`~/.ssh\` from the hook's next command on.
+Hooks such as \`pre_get_sources_script\` run in the job's image, without its entrypoint, so the script finds the files that they write there. The helper's programs, including bash and git, follow those of the image in the \`PATH\`, but precede the applets of BusyBox. They are not at absolute paths such as \`/bin/bash\`.
+
+Hooks and the checkout have the image's \`HOME\`, or \`/tmp\` if the user cannot write it. While a hook runs, the user's entry in \`/etc/passwd\` names that folder, so ssh reads \`~/.ssh\`. The checkout does too if \`~/.ssh\` exists, and otherwise uses the folder that the image's entry names. The script gets the image's entry.
+
+To trust another server, a hook can run \`git config --global http.sslCAInfo FILE\`. A hook of root can also append to \`/etc/ssl/certs/ca-certificates.crt\`, but the helper's git reads that file only if the machine runs Debian or Ubuntu, and the helper's curl never does.
 
 The order is: hooks, checkout, caches and artifacts, services, entrypoint. So a hook cannot use a service or the variables that the entrypoint sets, and its background processes end with the checkout. Put such commands into \`before_script\`.
 

@@ -4,7 +4,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { DEFAULT_PATH, withCommandLine } from '../../launch/job-environment.ts';
 import type { DelegatedGroup } from '../../launch/job-processes.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
-import { type ContainerUser, findUser } from '../users/container-user.ts';
+import { type ContainerUser, findUser, readAccounts } from '../users/container-user.ts';
 import { isMissing, resolveToHostPath, type RootFileSystem } from '../users/path-inside.ts';
 import {
   commandIn,
@@ -59,7 +59,7 @@ const VOLUMES_MAX = 256;
 /** Matches the paths that a container gets from its runtime and from its job. */
 const PROVIDED = /^\/(dev|proc|sys|quorate)(\/|$)/;
 
-/** The home folder of a helper whose image has none for the borrowed user. */
+/** The home folder of a helper whose image has no account for the borrowed user. */
 const BORROWED_HOME = '/tmp';
 
 /** What a runtime needs to start one container. */
@@ -99,14 +99,12 @@ export function bundleFolder({ name }: Pick<WantedContainer, 'name'>): string {
 export function makeBundle(wanted: WantedContainer, options: ContainerBundleOptions): Bundle {
   const { folder, system, seccomp, deviceFiles, borrowedUser } = options;
   const { name, hostname, gpus = [], privileged } = wanted;
-  const user = borrowedUser
-    ? userOfHelper(wanted, system, borrowedUser)
-    : findUser(system, wanted.user ?? wanted.image.user);
+  const user = borrowedUser ? userOfHelper(wanted, borrowedUser) : findUser(system, wanted.user ?? wanted.image.user);
   const process = processWithGpus(processOf(wanted, user), gpus);
   const volumes = makeVolumes(wanted, system, folder);
   writeFileSync(`${folder}/hostname`, `${hostname}\n`);
   const shared = [...volumes, { source: `${folder}/hostname`, destination: '/etc/hostname' }, ...wanted.shared];
-  if (borrowedUser && needsAccount(system, user)) shared.push(makeAccountFile(user, folder));
+  if (borrowedUser && needsAccountFile(system, process)) shared.push(makeAccountFile(wanted, user, options));
   const plain = containerConfig(process, { rootfs: mountPoint(folder), hostname, shared, seccomp });
   const config = withVariablesLast(
     privileged
@@ -119,13 +117,10 @@ export function makeBundle(wanted: WantedContainer, options: ContainerBundleOpti
   return { process, config, volumes: volumes.filter(({ hasOwner }) => !hasOwner).map(({ source }) => source) };
 }
 
-/**
- * Returns the job's user as a helper has it, without a name if it needs an account. In the job's image the user keeps
- * its home folder if it has one, so that the job finds the files there.
- */
-function userOfHelper({ filesOf }: WantedContainer, system: RootFileSystem, user: ContainerUser): ContainerUser {
-  const hasHome = user.uid === 0 || (user.name !== null && !isMissing(system, user.home));
-  return filesOf !== undefined && hasHome ? user : { ...user, name: null, home: BORROWED_HOME };
+/** Returns the job's user as a helper has it. In the job's image, root and users with an account stay as they are. */
+function userOfHelper({ filesOf }: WantedContainer, user: ContainerUser): ContainerUser {
+  const hasHome = filesOf !== undefined && (user.uid === 0 || user.name !== null);
+  return hasHome ? user : { ...user, name: null, home: BORROWED_HOME };
 }
 
 /** Serializes the configuration with the variables last, so that a shell script can add some without parsing it. */
@@ -133,9 +128,14 @@ function withVariablesLast({ process: { env, ...process }, ...config }: Containe
   return JSON.stringify({ ...config, process: { ...process, env } });
 }
 
-/** Returns whether a user lacks what ssh needs: an entry in /etc/passwd that names a folder for its settings. */
-function needsAccount(system: RootFileSystem, user: ContainerUser): boolean {
-  return user.name === null || (user.uid !== 0 && isOnlyForRoot(system, user));
+/**
+ * Returns whether a helper needs its own /etc/passwd. ssh refuses a user without an entry, and looks for its settings
+ * in the folder that the entry names, so the helper may have to change it. Root can do that in the file of the image.
+ * A mount is avoided where possible, because programs such as `adduser` cannot replace a mounted file.
+ */
+function needsAccountFile(system: RootFileSystem, { user, env }: ContainerProcess): boolean {
+  if (user.name === null) return true;
+  return user.uid !== 0 && (env['HOME'] !== user.home || isMissing(system, user.home) || isOnlyForRoot(system, user));
 }
 
 /** Returns whether only root can write the user's home folder, as for `nobody` in most images. */
@@ -152,10 +152,19 @@ function isOnlyForRoot(system: RootFileSystem, { home, gid, additionalGids }: Co
   }
 }
 
-/** Creates an /etc/passwd in which the user has a home folder that it can write. */
-function makeAccountFile({ name, uid, gid }: ContainerUser, folder: string): SharedPath {
+/**
+ * Creates a copy of /etc/passwd with an entry for the user. In the job's image, the user may write it. That grants
+ * nothing, because a job can choose any user of its image.
+ */
+function makeAccountFile(
+  { filesOf }: WantedContainer,
+  { name, uid, gid, home }: ContainerUser,
+  { system, folder }: ContainerBundleOptions,
+): SharedPath {
   const source = `${folder}/passwd`;
-  writeFileSync(source, `${name ?? (uid === 0 ? 'root' : 'job')}:x:${uid}:${gid}::${BORROWED_HOME}:/bin/sh\n`);
+  const added = name === null ? [`${uid === 0 ? 'root' : 'job'}:x:${uid}:${gid}::${home}:/bin/sh`] : [];
+  writeFileSync(source, `${[...added, ...readAccounts(system)].join('\n')}\n`);
+  chmodSync(source, filesOf === undefined ? 0o644 : 0o666);
   return { source, destination: '/etc/passwd' };
 }
 

@@ -49,6 +49,16 @@ export function findUser(system: RootFileSystem, user: string): ContainerUser {
   return { name: known, uid, gid: numberOf(account?.[3] ?? '') ?? 0, additionalGids, home };
 }
 
+/**
+ * Returns the lines of /etc/passwd, or none if the image lacks the file.
+ * @throws Rejection `invalidRequest`
+ */
+export function readAccounts(system: RootFileSystem): readonly string[] {
+  return readTable(system, 'etc/passwd')
+    .map((fields) => fields.join(':'))
+    .filter((line) => line !== '');
+}
+
 function unknown(what: string, name: string): Rejection {
   return new Rejection('invalidRequest', `the image has no ${what} "${name}"`, { field: 'image.user' });
 }

@@ -10,7 +10,13 @@ import {
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
-import { orWithHelperGit, PREFER_IMAGE_PROGRAMS, REMOVE_SSH_LINK, SHOW_SETTINGS_TO_SSH } from './hooks-in-image.ts';
+import {
+  CHOOSE_HOME_OF_CHECKOUT,
+  CLEAN_UP_AFTER_HOOKS,
+  PREPARE_FOR_HOOKS,
+  USE_HOME_OF_HOOKS,
+} from './hook-surroundings.ts';
+import { KEEP_BORROWED_PROGRAMS, orWithHelperGit, PREFER_IMAGE_PROGRAMS } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
@@ -57,18 +63,19 @@ export function getSources(job: CiJob, { settings, names, project }: ScriptConte
   if (project.getsCheckout && settings.checksOut) return [...joining, '_link_earlier_paths'];
   const commands = [
     ...runHook(job.preGetSourcesScript, settings),
-    ...(hasHooks(job) ? [SHOW_SETTINGS_TO_SSH] : []),
+    ...(hasHooks(job) ? [KEEP_BORROWED_PROGRAMS, CHOOSE_HOME_OF_CHECKOUT] : []),
     ...(sources.kind === 'repository' ? fetchRepository(sources, settings, names) : placeUploaded(project, settings)),
     ...runHook(job.postGetSourcesScript, settings),
-    ...(hasHooks(job) ? [REMOVE_SSH_LINK] : []),
   ];
   // A checkout that is already in place gets one attempt only, because a retry would begin by removing it.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
-  return [...joining, '_link_earlier_paths', ...runAttempts(commands, settings, count), '_link_earlier_paths'];
+  const attempts = runAttempts(commands, settings, count);
+  const stage = hasHooks(job) ? [PREPARE_FOR_HOOKS, ...attempts, CLEAN_UP_AFTER_HOOKS] : attempts;
+  return [...joining, '_link_earlier_paths', ...stage, '_link_earlier_paths'];
 }
 
 function runHook(commands: readonly string[], settings: CiJobSettings): readonly string[] {
-  return commands.flatMap((command) => [SHOW_SETTINGS_TO_SSH, ...shownCommands([command], settings)]);
+  return commands.length === 0 ? [] : [USE_HOME_OF_HOOKS, ...shownCommands(commands, settings)];
 }
 
 /** Returns the loop that runs commands until they succeed, each time with an empty folder for the project. */

@@ -2,20 +2,20 @@
 // script finds what it has set up. `_borrowed` is then the folder of the helper's programs, and is empty otherwise.
 import { HELPER_PROGRAMS } from '../../../../../src/jobs/isolation.ts';
 
-/**
- * The commands that begin the helper's first stage. The script's own commands use the helper's programs in every image.
- * A hook can rely on a home folder that it may write.
- */
+/** The commands that begin the helper's first stage. The script's own commands use the helper's programs in every image. */
 export const BORROW_PROGRAMS = `if [ "\${${HELPER_PROGRAMS}-}" ]; then
   _borrowed=$${HELPER_PROGRAMS}
   PATH=$_borrowed:$PATH
   _tools=$PATH
-  mkdir -p "$HOME" 2>/dev/null && [ -w "$HOME" ] || export HOME="$_temp"
 fi`;
+
+/** The commands that give the helper's programs back to the checkout, after a hook that may have replaced the PATH. */
+export const KEEP_BORROWED_PROGRAMS = '[ -z "$_borrowed" ] || PATH=$PATH:$_borrowed';
 
 /**
  * The commands that move the helper's programs to the end of the PATH, also if the job's variables have replaced it.
- * They stay ahead of BusyBox's applets, which lack options that hooks have used in the helper.
+ * They stay ahead of BusyBox's applets, which lack options that hooks have used in the helper. Bash also finds
+ * them after a hook has replaced the PATH.
  */
 export const PREFER_IMAGE_PROGRAMS = `if [ "$_borrowed" ]; then
   PATH=\${PATH#"$_borrowed":}:$_borrowed _applets=
@@ -27,19 +27,8 @@ export const PREFER_IMAGE_PROGRAMS = `if [ "$_borrowed" ]; then
     "$_borrowed/mkdir" -p "$_files/.programs" && "$_borrowed/ln" -sf $_applets "$_files/.programs"
     PATH=$_files/.programs:$PATH
   fi
+  command_not_found_handle() { unset -f command_not_found_handle; PATH=$PATH:$_borrowed; "$@"; }
 fi`;
-
-/**
- * The commands that precede each command of a hook, and the checkout. ssh looks for `.ssh` in the home folder of the account, so a link
- * leads from there to the one in `$HOME`.
- */
-export const SHOW_SETTINGS_TO_SSH = `if [ "$_borrowed" ] && [ -z "\${_ssh_link-}" ] && [ -d "$HOME/.ssh" ]; then
-  _ssh_link=$(unset HOME; echo ~)/.ssh
-  [ ! -e "$_ssh_link" ] && "$_borrowed/ln" -s "$HOME/.ssh" "$_ssh_link" 2>/dev/null || _ssh_link=
-fi`;
-
-/** The commands that end the stage with its last exit code, and remove that link so that the script does not find it. */
-export const REMOVE_SSH_LINK = '_code=$?; [ ! -h "${_ssh_link-}" ] || "$_borrowed/rm" "$_ssh_link"; exit "$_code"';
 
 /** A command that succeeds if the helper itself has git, whether or not the job's image does. */
 export const HELPER_HAS_GIT = '"${_borrowed:+$_borrowed/}git" --version >/dev/null 2>&1';

@@ -11,6 +11,10 @@ import { JOB } from '../../ci-job.ts';
 
 const IMAGE = { name: 'image', entrypoint: null, user: null };
 
+const accountsWith = (home: string) =>
+  `other:x:54321:1::/home/own:/bin/sh\nown:x:${process.getuid?.()}:1::${home}:/bin/sh`;
+const ACCOUNTS = `${accountsWith('/home/own')}\n`;
+
 /** Like git-lfs, it reports success without replacing any pointer if git has no filter for it. */
 const GIT_LFS = `#!/bin/sh
 [ "$1" = pull ] && git config filter.lfs.clean >/dev/null || exit 0
@@ -36,14 +40,21 @@ async function smallImage(scripts: Readonly<Record<string, string>> = {}): Promi
 
 /** Runs the containers of a job as plain processes, in the order and with the variables that a machine gives them. */
 async function run(some: Partial<CiJob>, ofImage: Readonly<Record<string, string>> = {}, entrypoint: string[] = []) {
-  const { path } = await projectFolder({ 'programs/git-lfs': GIT_LFS, 'variables/job': '' });
+  const { path } = await projectFolder({
+    'programs/git-lfs': GIT_LFS,
+    'variables/job': '',
+    'image/etc/passwd': ACCOUNTS,
+    'image/tmp/.keep': '',
+  });
   chmodSync(join(path, 'programs/git-lfs'), 0o755);
   const cwd = join(path, 'work');
   mkdirSync(cwd);
   const { spec } = translateJob({ ...JOB, image: IMAGE, ...some }, {}, FEATURES['spec.helper']);
-  // These tests may themselves run in a job that has this folder.
-  const input = spec.stdin!.replaceAll(ISOLATED_PATHS.work, cwd);
-  linkPrograms(join(path, 'helper'), ['bash', 'git', 'mkdir']);
+  // The script must not change this machine, and these tests may themselves run in a job that has a work folder.
+  const input = spec
+    .stdin!.replaceAll(/(?<=[\s>])\/(etc\/|tmp(?=\s))/g, `${path}/image/$1`)
+    .replaceAll(ISOLATED_PATHS.work, cwd);
+  linkPrograms(join(path, 'helper'), ['awk', 'bash', 'git', 'id', 'mkdir', 'rmdir']);
   if (some.sources?.kind === 'uploaded') {
     mkdirSync(join(cwd, 'build'));
     writeFileSync(join(cwd, 'build/file'), '');
@@ -151,9 +162,46 @@ describe.each(['uploaded', 'repository'] as const)('a hook of a job with %s sour
     expect(exitCode, log).toBe(0);
   });
 
-  it('has a home folder if the user of the image has none', async () => {
-    const job = { sources: await sources(), preGetSourcesScript: ['git config --global a.b c'] };
-    const { exitCode, log } = await run(job, { ...(await smallImage()), HOME: '/missing' });
+  it('has a home folder if the user of the image has none, and the checkout keeps its settings', async () => {
+    const job = {
+      sources: await sources(),
+      preGetSourcesScript: ['test ~ = /tmp', 'git config --global a.b c'],
+      postGetSourcesScript: ['test "$(git config a.b)" = c'],
+    };
+    const { exitCode, log } = await run(job, { ...(await smallImage()), HOME: '/dev/null/home' });
+    expect(exitCode, log).toBe(0);
+  });
+
+  it('keeps the programs of the helper after it has set the PATH', async () => {
+    const image = await smallImage();
+    const preGetSourcesScript = [`export PATH=${image['PATH']}\ngit --version`];
+    const { exitCode, log } = await run({ sources: await sources(), preGetSourcesScript }, image);
+    expect(exitCode, log).toBe(0);
+    expect(await run({ sources: await sources(), preGetSourcesScript: ['missing'] }, image)).toMatchObject({
+      exitCode: 127,
+    });
+  });
+
+  it('has an account that names its home folder, and the script has the accounts that it leaves', async () => {
+    const image = await smallImage();
+    const printAccounts = 'echo "<$(cat /etc/passwd)>"';
+    const { log } = await run(
+      {
+        sources: await sources(),
+        preGetSourcesScript: [printAccounts, 'echo added >>/etc/passwd'],
+        postGetSourcesScript: [printAccounts, 'exit 0'],
+        steps: [[printAccounts]],
+      },
+      image,
+    );
+    const ofHook = accountsWith(image['HOME']!);
+    expect(log.match(/^<[^>]*>/gm)).toEqual([`<${ofHook}>`, `<${ofHook}\nadded>`, `<${ACCOUNTS}added>`]);
+  });
+
+  it('can add a certificate authority to an image that has none', async () => {
+    const preGetSourcesScript = ['echo added >>/etc/ssl/certs/ca-certificates.crt'];
+    const steps = [['cat /etc/ssl/certs/ca-certificates.crt']];
+    const { exitCode, log } = await run({ sources: await sources(), preGetSourcesScript, steps }, await smallImage());
     expect(exitCode, log).toBe(0);
   });
 
@@ -184,6 +232,22 @@ describe('a job with a hook', () => {
     expect(envOf({ preGetSourcesScript })).toEqual({ [BEFORE_IN_IMAGE]: 'true' });
     expect(envOf({ preGetSourcesScript }, FEATURES['spec.helper'] - 1)).toBeUndefined();
     expect(envOf({})).toBeUndefined();
+  });
+
+  it('leaves no folder for certificates in its image', async () => {
+    const job = { sources: await repository(), preGetSourcesScript, steps: [['test ! -e /etc/ssl']] };
+    const { exitCode, log } = await run(job, await smallImage());
+    expect(exitCode, log).toBe(0);
+  });
+
+  it.each([
+    { hook: 'mkdir ~/.ssh', home: '$HOME' },
+    { hook: 'true', home: '/home/own' },
+  ])('is fetched with the settings of ssh in $home after `$hook`', async ({ hook, home }) => {
+    const git = `[ "$1" != fetch ] || cat "$ACCOUNTS"; PATH='${process.env['PATH']}' exec git "$@"`;
+    const image = await smallImage({ git });
+    const job = { sources: await repository(), preGetSourcesScript: ['export ACCOUNTS=$(echo /etc/passwd)', hook] };
+    expect((await run(job, image)).log).toContain(accountsWith(home.replace('$HOME', image['HOME']!)));
   });
 
   it('is fetched by the git of the helper if that of its image fails', async () => {
