@@ -39,7 +39,7 @@ export interface PeerAnswersDependencies {
   readonly results: () => Promise<ResultTable>;
   readonly partUploads: Pick<PartUploads, 'append'>;
   readonly mirror: Pick<Mirror, 'fetchForMember' | 'openHere'>;
-  readonly bucket: () => Pick<Bucket, 'recentSegment'> | null;
+  readonly bucket: () => Pick<Bucket, 'recentSegment' | 'rewriteJournal'> | null;
 }
 
 /**
@@ -138,6 +138,10 @@ export class PeerAnswers {
       case 'readSegment':
         return SHORT_PROTOCOL.encodeAnswer('readSegment', {
           bytes: this.#dependencies.bucket()?.recentSegment(request.id) ?? null,
+        });
+      case 'rewriteJournal':
+        return SHORT_PROTOCOL.encodeAnswer('rewriteJournal', {
+          isAble: (await this.#dependencies.bucket()?.rewriteJournal(request.lost)) ?? false,
         });
       case 'giveResult':
         await (await this.#dependencies.results()).put(request.key, request.bytes);

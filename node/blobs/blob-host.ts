@@ -135,7 +135,7 @@ export class BlobHost {
     this.logs = blobsForLogs(cluster);
     this.workers = blobsForWorkers({ replication, treeBlobs: this.treeBlobs }, { self, copies });
     this.mirror = replication.mirror;
-    this.bucket = new BucketControl({ local, replication, space: this.space });
+    this.bucket = new BucketControl({ local, replication, space: this.space, folders });
     this.#setHooks(logger);
 
     // The background work, and the part that waits for it before this node leaves.

@@ -51,7 +51,7 @@ export class BlobSpace {
   }
 
   /** Deletes named content for an eviction, through the function that `releaseNamesWith` has set. */
-  readonly releaseNames: ReleaseNames = (project, kind, part) => this.#releaseNames(project, kind, part);
+  readonly releaseNames: ReleaseNames = (...request) => this.#releaseNames(...request);
 
   /**
    * Sets the function through which an eviction deletes named content, such as caches. If the function fails or is

@@ -87,7 +87,7 @@ export function runBlobThread(startGrpc: StartGrpc): void {
   const logger = pino({ level: data.logLevel, base: null }, { write: (line: string) => main.notify('log', line) });
   main.serveLazily(async (): Promise<BlobThreadCalls> => {
     const host = await BlobHost.open(data, logger);
-    host.space.releaseNamesWith((project, kind, part) => main.remote.releaseNames(project, kind, part));
+    host.space.releaseNamesWith((...request) => main.remote.releaseNames(...request));
     host.bucket.useBucketLog(main.remote.bucketLog);
     host.results.readDiscardsWith((after) => main.remote.readDiscards(after));
     const staged = new StagedNeeds();

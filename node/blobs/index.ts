@@ -9,7 +9,16 @@ export {
   type PartResult,
   type PutRequest,
 } from './api/blob-store.ts';
-export type { BucketLog, BucketSettings, BucketStatus } from './api/bucket.ts';
+export type {
+  BucketAccess,
+  BucketHold,
+  BucketLog,
+  BucketSettings,
+  BucketStatus,
+  OwnedContent,
+  OwnerPage,
+  VerifyOptions,
+} from './api/bucket.ts';
 export type {
   FileOwner,
   InputSharing,

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import { sleep } from '../../src/async/sleep.ts';
 import type { NodeId } from '../../src/base/ids.ts';
+import type { BlobName } from '../../src/content/cas/digest.ts';
 import { PeerAnswers } from './answer-peer.ts';
 import type { MirroredRegistry } from './api/registry-mirror.ts';
 import type { BucketSettings } from './api/bucket.ts';
@@ -37,7 +38,10 @@ export interface ReplicationOptions {
 }
 
 /** What a bucket needs besides the parts of `Replication`. */
-export type BucketServices = Omit<BucketDependencies, keyof ReplicationDependencies | 'peers' | 'holders' | 'active'>;
+export type BucketServices = Omit<
+  BucketDependencies,
+  keyof ReplicationDependencies | 'peers' | 'holders' | 'active' | 'exists'
+>;
 
 /** The note in the index with the time until which this node counts as leaving, in milliseconds since the epoch. */
 const LEAVES_UNTIL = 'leavesUntil';
@@ -101,8 +105,9 @@ export class Replication {
     if (this.#bucket === null) {
       const { peers, holders, cluster } = this;
       const active = (): number => cluster.active;
+      const exists = async (name: BlobName): Promise<boolean> => (await cluster.stat(name)) !== null;
       this.#bucket = new Bucket(
-        { ...this.#dependencies, peers, holders, active, ...services() },
+        { ...this.#dependencies, peers, holders, active, exists, ...services() },
         settings,
         this.#limits,
       );

@@ -17,6 +17,7 @@ export const NODE_WARNING_CODES = [
   'bulkUnreachable',
   'bucketFailing',
   'bucketDamaged',
+  'bucketHeld',
   'protectionDropped',
   'certificateProblem',
   'settingDiffers',

@@ -199,6 +199,7 @@ async function createParts(
     storageUse: new StorageService(member, { limits, bucket: blobParts.bucketWatch }),
     bucket: new BucketService(member, {
       credentials: bucketCredentials,
+      blobs: blobParts.blobs.bucket,
       // A cluster without a bucket does not load the client for S3.
       connect: async (access) => await (await import('../blobs/bucket/connect-bucket.ts')).connectBucket(access),
     }),

@@ -274,6 +274,10 @@ export const FEATURES = {
   cacheDiscards: 6,
   /** The cluster keeps its content in a bucket, and the disks of the members are a cache of it. */
   bucket: 5,
+  /** The cluster can move its content to another bucket or endpoint. */
+  bucketMoves: 6,
+  /** The deletion of a job ends the retention of its outputs in the bucket. */
+  bucketReleases: 6,
 
   // The cluster
 

@@ -46,6 +46,10 @@ export const LIMITS = {
   bucketSegments: 65_536,
   /** Objects in one checkpoint of the bucket's journal. Each lists about 50,000 blobs. */
   bucketCheckpointParts: 4096,
+  /** Deleted jobs whose outputs the bucket has yet to free. The outputs of further ones stay for their retention. */
+  bucketReleases: 100_000,
+  /** The number of affected jobs, images and caches that `quorate storage verify` names. It counts all. */
+  bucketAffectedOwners: 1000,
   /** How long `quorate storage set` waits for the bucket. */
   bucketClaimMs: 20_000,
   /** The certificates from `AWS_CA_BUNDLE` that the cluster stores with a key for S3, in bytes. */

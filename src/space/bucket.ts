@@ -13,8 +13,11 @@ export const DEFAULT_BUCKET_SPACE_BYTES = 10 * 1024 ** 4;
 export const LEAST_BUCKET_SPACE_BYTES = 1024 ** 3;
 export const TOO_LITTLE_BUCKET_SPACE = 'must be at least 1GiB; write it with its unit, such as 5TiB';
 
-export interface BucketRecord {
-  /** `s3://BUCKET/PREFIX?OPTIONS`. The bucket and the prefix never change. */
+/** During a move, the table of buckets has the earlier record under this key. Only its way of access is used. */
+export const PREVIOUS_BUCKET_KEY = 'previous';
+
+export interface BucketRecord extends Pick<JournalView, 'movedIn' | 'releasedIn'> {
+  /** `s3://BUCKET/PREFIX?OPTIONS`. Only a move changes the bucket and the prefix. */
   readonly address: string;
   /** The encrypted JSON of `StoredCredentials`, or null if each member uses the credentials of its machine. */
   readonly sealed: string | null;
@@ -29,6 +32,14 @@ export interface BucketRecord {
   /** The position of the latest segment, or 0. */
   readonly position: number;
   readonly checkpoint: Checkpoint | null;
+}
+
+/** The outputs of a deleted job, which the bucket still keeps for their retention. */
+export interface DeletedOutputs {
+  readonly job: string;
+  /** The root of each attempt's outputs, such as `sha256:…`. */
+  readonly trees: readonly string[];
+  readonly deletedAt: Timestamp;
 }
 
 /** An object in the bucket that lists changes of the catalog. */
@@ -62,6 +73,13 @@ export interface JournalView {
    * round. An unreferenced object of that age can therefore be deleted safely.
    */
   readonly round: Timestamp;
+  /** The round with which the latest move began. The state refuses references to objects of earlier rounds. */
+  readonly movedIn?: Timestamp;
+  /**
+   * The round in which the leader has ended the retention of deleted jobs' outputs. Other jobs may have the same blobs,
+   * so none is dropped until the leader has recorded the retention of all jobs again, which removes this field.
+   */
+  readonly releasedIn?: Timestamp;
   readonly checkpoint: Checkpoint | null;
   /** The segments after the checkpoint, in order, without those before the position that was asked for. */
   readonly segments: readonly Segment[];

@@ -129,7 +129,7 @@ export type ReasonToGo = 'givesWay' | 'heldByOthers' | 'inBucket' | 'expired' | 
  * The answer, with its reason. `unconfirmed` is given only if nothing else keeps the blob, so a remover can find out
  * first which blobs are worth a request to other members or to the bucket.
  */
-export type Verdict =
+export type BlobVerdict =
   | { readonly stays: true; readonly reason: ReasonToStay }
   | { readonly stays: false; readonly reason: ReasonToGo };
 
@@ -143,7 +143,7 @@ export interface VerdictLimits {
   readonly bucketUploadMs: number;
 }
 
-export function verdictOn(facts: Facts, now: Timestamp, limits: VerdictLimits): Verdict {
+export function verdictOn(facts: Facts, now: Timestamp, limits: VerdictLimits): BlobVerdict {
   switch (facts.remover) {
     case 'eviction':
       return onEviction(facts);
@@ -182,14 +182,14 @@ export function idleFrom({ keepUntil, lastUse }: Keeping): Timestamp {
   return keepUntil ?? lastUse;
 }
 
-function onEviction({ need, areOtherCopiesPlaced, wasJustUsed }: Eviction): Verdict {
+function onEviction({ need, areOtherCopiesPlaced, wasJustUsed }: Eviction): BlobVerdict {
   if (need === 'needed') return stays('needed');
   if (need === 'unknown') return stays('needsUnknown');
   if (wasJustUsed) return stays('justUsed');
   return areOtherCopiesPlaced ? goes('givesWay') : stays('unconfirmed');
 }
 
-function onSurplus(facts: Surplus, now: Timestamp, { surplusAfterMs, spareCopyBytes }: VerdictLimits): Verdict {
+function onSurplus(facts: Surplus, now: Timestamp, { surplusAfterMs, spareCopyBytes }: VerdictLimits): BlobVerdict {
   const { keeping, size, need, hasBucket, areHoldersConfirmed, isPinned } = facts;
   if (keeping.keepUntil === null) {
     if (now - keeping.lastUse < surplusAfterMs) return stays('inUse');
@@ -203,7 +203,7 @@ function onSurplus(facts: Surplus, now: Timestamp, { surplusAfterMs, spareCopyBy
   return areHoldersConfirmed ? goes('heldByOthers') : stays('unconfirmed');
 }
 
-function onDiskCache(facts: DiskCache, limits: VerdictLimits): Verdict {
+function onDiskCache(facts: DiskCache, limits: VerdictLimits): BlobVerdict {
   const { keeping, listing, isSettled, evidence, wasJustUsed } = facts;
   const uncovered = whyUncovered(keeping, listing, limits);
   if (uncovered !== null) return stays(uncovered);
@@ -212,7 +212,7 @@ function onDiskCache(facts: DiskCache, limits: VerdictLimits): Verdict {
   return evidence === 'none' ? stays('unconfirmed') : goes('inBucket');
 }
 
-function onExpiry({ keeping, need }: Expiry, now: Timestamp, { bucketIdleMs }: VerdictLimits): Verdict {
+function onExpiry({ keeping, need }: Expiry, now: Timestamp, { bucketIdleMs }: VerdictLimits): BlobVerdict {
   if (keeping.keepUntil !== null) return stays('retained');
   if (now < keeping.lastUse + bucketIdleMs) return stays('inUse');
   // Shares and quotas only decide what gives way in a full bucket.
@@ -224,19 +224,23 @@ function onCondemned(
   { condemnedAt, need, isRetentionKnown }: Condemned,
   now: Timestamp,
   limits: VerdictLimits,
-): Verdict {
+): BlobVerdict {
   if (need === 'needed') return stays('needed');
   if (condemnedAt > now + limits.bucketUseEveryMs) return stays('wrongClock');
   if (now < condemnedAt + limits.bucketGraceMs) return stays('inGrace');
   return need === 'unknown' || !isRetentionKnown ? stays('needsUnknown') : goes('graceOver');
 }
 
-function onDropped({ keeping, condemnedAt, wasJustUsed }: Dropped, limits: VerdictLimits): Verdict {
+function onDropped({ keeping, condemnedAt, wasJustUsed }: Dropped, limits: VerdictLimits): BlobVerdict {
   if (wasUsedSince(keeping, condemnedAt, limits)) return stays('unrecordedUse');
   return wasJustUsed ? stays('justUsed') : goes('dropped');
 }
 
-function onObject({ isReferenced, round }: StoredObject, now: Timestamp, { bucketUploadMs }: VerdictLimits): Verdict {
+function onObject(
+  { isReferenced, round }: StoredObject,
+  now: Timestamp,
+  { bucketUploadMs }: VerdictLimits,
+): BlobVerdict {
   if (isReferenced) return stays('referenced');
   // The state refuses new references to objects of closed rounds, so such an object is never referred to again.
   return round < now - bucketUploadMs ? goes('garbage') : stays('uploadOpen');
@@ -251,10 +255,10 @@ function wasUsedSince(
   return idleFrom(copy) >= time - bucketUseEveryMs;
 }
 
-function stays(reason: ReasonToStay): Verdict {
+function stays(reason: ReasonToStay): BlobVerdict {
   return { stays: true, reason };
 }
 
-function goes(reason: ReasonToGo): Verdict {
+function goes(reason: ReasonToGo): BlobVerdict {
   return { stays: false, reason };
 }

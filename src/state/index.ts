@@ -10,7 +10,7 @@ export { demandOverLimit, someRunnerCouldHold } from './admission/planning.ts';
 export { sizesOfName, storageOf } from './admission/quotas.ts';
 export type { ChangeEvent } from './apply.ts';
 export { activeBackupSchedule, lastBackupsOf } from './cluster/backups.ts';
-export { bucketOf, journalOf, refuseOtherBucket, writableBucket } from './cluster/bucket.ts';
+export { bucketOf, previousBucketOf, journalOf, refuseOtherBucket, writableBucket } from './cluster/bucket.ts';
 export { machinesOf } from './cluster/machines.ts';
 export type { KeptByCommand } from './commands/definition.ts';
 export type { NewName } from './commands/names.ts';

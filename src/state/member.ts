@@ -31,11 +31,12 @@ export { type ArchiveLogsCommand, type KeepLogCommand, LOGS_PER_ARCHIVE } from '
 export type { MachineChange } from './commands/machines.ts';
 export { findJoinToken, refuseMember } from './commands/members.ts';
 export { refusePool, type SetPoolManagerCommand } from './commands/pools.ts';
-export { JOBS_PER_PURGE, purgedJob } from './commands/purge.ts';
+export { RELEASES_PER_COMMAND, STILL_MOVING } from './commands/bucket.ts';
+export { DELETED_TREES_MAX, JOBS_PER_PURGE, purgedJob } from './commands/purge.ts';
 export type { LoseRunnerCommand } from './commands/runners.ts';
 export { startBuffered } from './commands/schedule-firings.ts';
 export { countUnfinished } from './commands/schedules.ts';
-export { contentOf } from './content/content-of.ts';
+export { contentOf, inputsOf } from './content/content-of.ts';
 export { type Detached, detachOriginal, type RestoreTerms } from './content/detach-original.ts';
 export { dropLost, type Dropped } from './content/drop-lost.ts';
 export { manifestOf, restoredWith } from './images/replaced-images.ts';

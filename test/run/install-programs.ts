@@ -20,6 +20,7 @@ const LINKED = [
   'python/bin/tox',
   'python/bin/nox',
   'conda/bin/weed',
+  'conda/bin/minio',
   'conda/bin/cargo-nextest',
   'conda/bin/helm',
   'conda/bin/ccache',

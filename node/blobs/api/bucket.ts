@@ -1,12 +1,19 @@
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { CatalogObject, Checkpoint, JournalView } from '../../../src/space/bucket.ts';
+import type { ContentRoot } from '../../../src/content/cas/walk-content.ts';
+import type { CatalogObject, Checkpoint, DeletedOutputs, JournalView } from '../../../src/space/bucket.ts';
 
-/** The cluster's bucket, as the main thread reports it whenever its record in the state changes. */
-export interface BucketSettings {
-  /** `s3://BUCKET/PREFIX?OPTIONS`. The bucket and the prefix never change. */
+/** How a bucket is reached. */
+export interface BucketAccess {
+  /** `s3://BUCKET/PREFIX?OPTIONS`. */
   readonly address: string;
   /** The environment variables `AWS_*`, and those that configure proxies. */
   readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** The cluster's bucket, as the main thread reports it whenever its record in the state changes. */
+export interface BucketSettings extends BucketAccess, Pick<JournalView, 'movedIn'> {
+  /** During a move, the bucket that still has the older objects. */
+  readonly previous?: BucketAccess;
   /** The id of the cluster that was first given the bucket. A recovery changes `clusterId`, but not this. */
   readonly origin: string;
   readonly clusterId: string;
@@ -35,6 +42,25 @@ export interface BucketLog {
    */
   checkpoint(checkpoint: Checkpoint, round: Timestamp): Promise<void>;
   /**
+   * Commits a segment and a checkpoint at its position in one step, so that every member loads the checkpoint.
+   * @throws Rejection as `append`, and if another segment has taken that position
+   */
+  replaceJournal(segment: CatalogObject, checkpoint: Checkpoint, round: Timestamp): Promise<void>;
+  /** Ends the move that began in this round. */
+  endMove(movedIn: Timestamp): Promise<void>;
+  /**
+   * Removes and returns some records of deleted outputs, and sets `JournalView.releasedIn` if there are any.
+   * @throws Rejection unless `round` is the current round
+   */
+  beginRelease(round: Timestamp): Promise<readonly DeletedOutputs[]>;
+  /** Clears `JournalView.releasedIn`, if it is still this round. */
+  endRelease(round: Timestamp): Promise<void>;
+  /**
+   * Returns a page of the jobs or of the names, with their content.
+   * @param after the `next` of the previous page, or null for the first one
+   */
+  owners(kind: 'jobs' | 'names', after: string | null): Promise<OwnerPage>;
+  /**
    * Begins a round of garbage collection, by advancing `JournalView.round` to the time of the cluster. The round never
    * moves backwards.
    */
@@ -44,6 +70,57 @@ export interface BucketLog {
    * needs.
    */
   leads(): Promise<boolean>;
+}
+
+/** A part of what a job or a name refers to. */
+export interface OwnedContent {
+  /** `job`, or the space of a name, such as `image` or `cache`. */
+  readonly kind: string;
+  readonly project: string;
+  /** The id of the job, or the name. */
+  readonly name: string;
+  readonly part: 'inputs' | 'outputs' | 'log' | 'content';
+  readonly roots: readonly ContentRoot[];
+  /** The end of the retention, or null for content that is needed for as long as it is listed here. */
+  readonly keepUntil: Timestamp | null;
+}
+
+export interface OwnerPage {
+  readonly owned: readonly OwnedContent[];
+  /** Null on the last page. */
+  readonly next: string | null;
+}
+
+/**
+ * Why nothing is deleted from the bucket until an operator has verified it.
+ * - `secondWriter`: the bucket has a journal that this cluster did not write.
+ * - `rebuilt`: the catalog was rebuilt from the objects, so it may lack blobs and retentions.
+ */
+export const BUCKET_HOLDS = ['secondWriter', 'rebuilt'] as const;
+export type BucketHold = (typeof BUCKET_HOLDS)[number];
+
+export interface VerifyOptions {
+  /** Whether to read every byte, instead of comparing only the sizes of the objects. */
+  readonly readsAll: boolean;
+  /** Whether the operator has declared that a second writer, or a previous bucket that fails, is gone for good. */
+  readonly takesOver: boolean;
+}
+
+/** The result of comparing the catalog with the bucket. */
+export interface VerifyReport {
+  readonly objects: number;
+  readonly blobs: number;
+  /** The blobs that were missing from the catalog or counted as damaged, and were found intact in the bucket. */
+  readonly recoveredBlobs: number;
+  /** The damaged blobs that a member still has, and uploads again. */
+  readonly blobsOnDisks: number;
+  /** The damaged blobs of which there is no other copy. */
+  readonly lostBlobs: number;
+  /** The first of the `affectedCount` parts of jobs and names that lack a blob. */
+  readonly affected: readonly Pick<OwnedContent, 'kind' | 'project' | 'name' | 'part'>[];
+  readonly affectedCount: number;
+  /** Whether the bucket still has the journal of a second writer, so that nothing is deleted. */
+  readonly hasSecondWriter: boolean;
 }
 
 export interface BucketFailure {
@@ -74,6 +151,8 @@ export interface BucketStatus {
   readonly uploadedUntil: number | null;
   /** The current failure, or null while the bucket works. */
   readonly failure: BucketFailure | null;
+  /** Why nothing is deleted, as far as this member has looked. The leader looks regularly. */
+  readonly holds: readonly BucketHold[];
   /** The number of requests of each kind. A multipart upload and a listing of several pages each count once. */
   readonly requests: BucketRequests;
   readonly bytesWritten: number;

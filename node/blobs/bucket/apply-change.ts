@@ -20,6 +20,8 @@ export function applyChange(
   switch (change.kind) {
     case 'use':
       return withUse(entry, change);
+    case 'release':
+      return entry.lastUse === change.lastUse ? { ...entry, lastUse: change.at } : entry;
     case 'condemn':
       return entry.lastUse === change.lastUse && entry.condemnedAt === null ? { ...entry, condemnedAt: at } : entry;
     case 'drop':

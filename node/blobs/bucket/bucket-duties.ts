@@ -2,26 +2,24 @@ import type { Logger } from 'pino';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { type BackoffLimits, backoffMs } from '../../../src/base/backoff.ts';
 import { Fault } from '../../../src/base/errors.ts';
-import type { Timestamp } from '../../../src/base/time.ts';
-import type { BucketFailure, BucketLog } from '../api/bucket.ts';
+import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { type BucketObjects, continuedFailure } from './bucket-objects.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
-import type { Housekeeping } from './housekeeping.ts';
+import type { Collector } from './collector.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
-import type { BucketRetention } from './bucket-retention.ts';
 import type { Uploader } from './uploader.ts';
 
 export interface BucketDutiesDependencies {
-  readonly log: Pick<BucketLog, 'leads' | 'beginRound'>;
-  readonly objects: BucketObjects;
-  readonly catalog: Pick<BucketCatalog, 'head' | 'verify'>;
-  readonly journal: Journal;
+  readonly objects: Pick<BucketObjects, 'readFailure' | 'expectOwner'>;
+  readonly catalog: Pick<BucketCatalog, 'verify'>;
+  readonly journal: Pick<Journal, 'catchUp'>;
+  /** Brings the catalog up to date, even if the journal has a gap: see `JournalRescue.catchUp`. */
+  readonly rescue: { catchUp(): Promise<void> };
   readonly observations: Pick<Observations, 'isUrgent'>;
-  readonly uploader: Uploader;
-  readonly retention: BucketRetention;
-  readonly housekeeping: Housekeeping;
+  readonly uploader: Pick<Uploader, 'sweep'>;
+  readonly collector: Pick<Collector, 'step'>;
   /** Returns the number of bytes that were added to the disk since the start. */
   readonly addedBytes: () => number;
   /** Returns the maximum number of bytes that the disk can hold. */
@@ -62,13 +60,12 @@ export class BucketDuties {
     fullSweep: -Infinity,
     ownerCheck: -Infinity,
     verification: -Infinity,
-    round: -Infinity,
   };
   #addedAtSweep = 0;
   #isHurried = false;
   #uploadedUntil: number | null = null;
-  /** Whether this member has begun a round and not finished it. */
-  #isCollecting = false;
+  /** Aborts to end the pause of the collection. */
+  #collectionAlarm = new AbortController();
   readonly #failures: Record<Duty, BucketFailure | null> = { uploads: null, collection: null };
 
   constructor(dependencies: BucketDutiesDependencies, limits: BlobLimits) {
@@ -92,6 +89,11 @@ export class BucketDuties {
   /** Starts a sweep at the next tick, because a put is waiting for room. */
   hurry(): void {
     this.#isHurried = true;
+  }
+
+  /** Lets the collector take its next step without a pause. */
+  wakeCollector(): void {
+    this.#collectionAlarm.abort();
   }
 
   /** Makes the next sweep examine all blobs on the disk, instead of only the changed ones. */
@@ -119,7 +121,7 @@ export class BucketDuties {
       this.#repeat('uploads', { everyMs: bucketTickMs, retries: uploadRetries }, () => this.#uploadIfDue()),
       this.#repeat('collection', { everyMs: bucketCollectEveryMs, retries: roundRetries }, async () => {
         await this.#verifyIfDue();
-        await this.#collectIfDue();
+        await this.#dependencies.collector.step();
       }),
     ]);
   }
@@ -131,7 +133,7 @@ export class BucketDuties {
   ): Promise<void> {
     const { signal, logger, now } = this.#dependencies;
     for (let failures = 0; ;) {
-      await sleepOrAbort(failures === 0 ? everyMs : backoffMs(failures - 1, retries), { signal, ref: false });
+      await this.#pause(duty, failures === 0 ? everyMs : backoffMs(failures - 1, retries));
       try {
         signal.throwIfAborted();
         await step();
@@ -147,13 +149,20 @@ export class BucketDuties {
     }
   }
 
+  async #pause(duty: Duty, ms: number): Promise<void> {
+    const { signal } = this.#dependencies;
+    if (duty === 'uploads') return await sleepOrAbort(ms, { signal, ref: false });
+    await sleepOrAbort(ms, { signal: AbortSignal.any([signal, this.#collectionAlarm.signal]), ref: false });
+    this.#collectionAlarm = new AbortController();
+  }
+
   #succeeded(duty: Duty): void {
     if (this.#failures[duty] !== null) this.#dependencies.logger.info({ duty }, 'the bucket works again');
     this.#failures[duty] = null;
   }
 
   async #uploadIfDue(): Promise<void> {
-    const { objects, journal, observations, uploader, addedBytes, capacityBytes, clock, now } = this.#dependencies;
+    const { objects, rescue, observations, uploader, addedBytes, capacityBytes, clock, now } = this.#dependencies;
     const limits = this.#limits;
     const batchBytes = Math.min(limits.bucketBatchBytes, capacityBytes() * BATCH_PART);
     const began = clock();
@@ -174,7 +183,7 @@ export class BucketDuties {
       this.#began.ownerCheck = began;
       await objects.expectOwner();
     }
-    await journal.catchUp();
+    await rescue.catchUp();
     const until = now();
     const takeOverMs = isHurried ? limits.bucketHurriedTakeOverMs : limits.bucketTakeOverMs;
     if (isFull) this.#began.fullSweep = began;
@@ -207,36 +216,5 @@ export class BucketDuties {
       if (!(error instanceof Fault) || error.code !== 'corrupt') throw error;
       await journal.catchUp();
     });
-  }
-
-  async #collectIfDue(): Promise<void> {
-    const { log, objects, catalog, journal, retention, housekeeping, clock } = this.#dependencies;
-    if (!(await log.leads())) {
-      this.#isCollecting = false;
-      return;
-    }
-    const { round, checkpoint } = await journal.catchUp();
-    // A busy cluster can reach the maximum length of the journal between two rounds, so a long journal is shortened
-    // without waiting for a round.
-    const isJournalLong = catalog.head.position - (checkpoint?.position ?? 0) >= this.#limits.bucketJournalSegments;
-    const isRoundDue = this.#isCollecting || this.#isRoundOver(round);
-    if (!isJournalLong && !isRoundDue) return;
-    await objects.expectOwner();
-    if (!isRoundDue) return await housekeeping.shortenJournal();
-    await log.beginRound();
-    this.#began.round = clock();
-    this.#isCollecting = true;
-    await housekeeping.shortenJournal();
-    await retention.collect((await journal.catchUp()).round);
-    await housekeeping.deleteUnused();
-    this.#isCollecting = false;
-  }
-
-  #isRoundOver(round: Timestamp): boolean {
-    const { clock, now } = this.#dependencies;
-    const { bucketRoundMs } = this.#limits;
-    // A start time far in the future comes from a wrong clock, so the age of that round is measured locally.
-    const ageMs = round > now() + bucketRoundMs ? clock() - this.#began.round : now() - round;
-    return ageMs >= bucketRoundMs;
   }
 }

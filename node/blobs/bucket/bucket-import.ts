@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
@@ -7,10 +6,10 @@ import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BlobBatch } from '../bytes/blob-batch.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../bytes/limits.ts';
-import { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
+import { type BucketObjects, objectsWithoutMember } from './bucket-objects.ts';
+import { additionOf, BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
 import { claimPrefix, type PrefixOwner, readOwner } from './prefix-owner.ts';
-import { writeChanges, writeLarge, writePack } from './write-objects.ts';
+import { writeChanges, writeIndex, writeLarge, writePack } from './write-objects.ts';
 
 export interface ImportOptions {
   /** The id of the new cluster. */
@@ -38,8 +37,6 @@ interface SmallBlob {
 
 /** While a restore writes to a prefix, the id of its owner is this text followed by the id of the new cluster. */
 const UNFINISHED = 'unfinished-restore-';
-/** The number of random bytes that follow the round in the id of an object. */
-const RANDOM_BYTES = 10;
 
 /**
  * Fills a prefix for a cluster that does not run yet. Memory holds only the pack and the part of the checkpoint that
@@ -74,18 +71,7 @@ export class BucketImport {
     this.#options = options;
     this.#limits = limits;
     this.#pack = new BlobBatch({ batchBytes: limits.bucketPackBytes, batchBlobs: limits.bucketSegmentChanges });
-    this.#objects = new BucketObjects(
-      {
-        target: async () => target,
-        owner: () => unfinished,
-        randomDigits: () => randomBytes(RANDOM_BYTES).toString('hex'),
-        // This signal never aborts, because the target already has the caller's signal.
-        signal: new AbortController().signal,
-        clock: () => performance.now(),
-        now: Date.now,
-      },
-      limits,
-    );
+    this.#objects = objectsWithoutMember(target, unfinished, limits);
   }
 
   /**
@@ -95,8 +81,10 @@ export class BucketImport {
    */
   async put(digest: Digest, content: AsyncIterable<Uint8Array>): Promise<void> {
     const { size } = digest;
-    if (size > BLOCK_BYTES)
-      return await this.#addEntry(digest, await writeLarge(this.#objects, this.#options.round, { size, content }));
+    if (size > BLOCK_BYTES) {
+      const location = await writeLarge(this.#objects, this.#options.round, { size, content });
+      return await this.#addObject([{ digest, location }]);
+    }
     const full = this.#pack.add({ digest, bytes: await concat(content) }, size);
     if (full !== null) await this.#writePack(full);
   }
@@ -125,13 +113,17 @@ export class BucketImport {
   }
 
   async #writePack(blobs: readonly SmallBlob[]): Promise<void> {
-    for (const { blob, location } of await writePack(this.#objects, this.#options.round, blobs))
-      await this.#addEntry(blob.digest, location);
+    const packed = await writePack(this.#objects, this.#options.round, blobs);
+    await this.#addObject(packed.map(({ blob, location }) => ({ digest: blob.digest, location })));
   }
 
-  async #addEntry({ size, ...name }: Digest, location: ObjectLocation): Promise<void> {
+  async #addObject(blobs: readonly { readonly digest: Digest; readonly location: ObjectLocation }[]): Promise<void> {
     const retention = { lastUse: this.#options.keepUntil, account: null };
-    this.#entries.push({ kind: 'add', name, size, ...retention, ...location, condemnedAt: null, isDamaged: false });
+    const added = blobs.map(({ digest: { size, ...name }, location }) =>
+      additionOf({ name, size, ...retention, ...location }),
+    );
+    await writeIndex(this.#objects, added);
+    this.#entries.push(...added);
     if (this.#entries.length >= this.#limits.bucketCheckpointPartBlobs) await this.#writePart();
   }
 

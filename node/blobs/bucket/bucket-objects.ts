@@ -1,16 +1,26 @@
+import { randomBytes } from 'node:crypto';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
-import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
+import { assert, errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
+import type { BlobVerdict } from '../../../src/space/verdict.ts';
+import { isBucketFault, withServiceError } from '../../platform/object-storage/await-bucket.ts';
 import type { ObjectRange, StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
-/** `content` has packs and large blobs, and `catalog` has the segments of the journal and the parts of checkpoints. */
-export type ObjectFolder = 'content' | 'catalog';
+/**
+ * - `content` has packs and large blobs.
+ * - `index` has a list of the blobs of each such object, under the same id.
+ * - `catalog` has the segments of the journal and the parts of checkpoints.
+ */
+export type ObjectFolder = 'content' | 'index' | 'catalog';
+
+/** Where an object is read during a move. `either` tries the current bucket first. */
+export type ObjectSource = 'current' | 'previous' | 'either';
 
 export interface ListedObject {
+  readonly folder: ObjectFolder;
   readonly id: string;
   readonly size: number;
   /** The round in which its upload began. */
@@ -20,11 +30,15 @@ export interface ListedObject {
 export interface BucketObjectsDependencies {
   /** Returns a client for the prefix, with the current credentials. */
   readonly target: () => Promise<StorageTarget>;
+  /** Returns a client for the bucket from which the cluster is moving, or null if it is not moving. */
+  readonly previous?: () => Promise<StorageTarget> | null;
   readonly owner: () => PrefixOwner;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
   /** The signal that aborts all requests. */
   readonly signal: AbortSignal;
+  /** Called when the prefix has its owner again after it was lost, as when an emptied bucket is claimed again. */
+  readonly onPrefixFound?: () => void;
   /** Called when a read fails, unless the one before it has failed too. */
   readonly onReadFailure?: (failure: BucketFailure) => void;
   /** A monotonic clock in milliseconds. */
@@ -39,6 +53,9 @@ type Limits = Pick<
 >;
 
 const ROUND_DIGITS = 12;
+const RANDOM_BYTES = 10;
+/** The folder of `JournalMarks`. Its objects say everything with their names. */
+const MARKS = 'marks';
 const ID = /^[0-9a-f]{32}$/;
 
 /**
@@ -69,6 +86,10 @@ export class BucketObjects {
     return this.#isPrefixLost;
   }
 
+  get isMoving(): boolean {
+    return (this.#dependencies.previous?.() ?? null) !== null;
+  }
+
   get bytesRead(): number {
     return this.#bytesRead;
   }
@@ -91,19 +112,35 @@ export class BucketObjects {
     return id;
   }
 
+  async putIndex(id: string, bytes: Uint8Array): Promise<void> {
+    await this.#putAt(this.#folderOf('index') + id, bytes);
+  }
+
   /**
    * Opens an object, or returns null if it does not exist. The bytes are not verified, and the caller must iterate over
    * them.
    */
-  async get(folder: ObjectFolder, id: string, range?: ObjectRange): Promise<AsyncIterable<Uint8Array> | null> {
+  async get(
+    folder: ObjectFolder,
+    id: string,
+    range?: ObjectRange,
+    source: ObjectSource = 'either',
+  ): Promise<AsyncIterable<Uint8Array> | null> {
+    if (source === 'either')
+      return (await this.get(folder, id, range, 'current')) ?? (await this.get(folder, id, range, 'previous'));
+    if (source === 'previous' && !this.isMoving) return null;
     const request = new AbortController();
-    const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), request);
+    const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), source, request);
     return stream === null ? null : this.#withMinimumPace(stream, request);
   }
 
-  /** Returns a URL at which the object can be read for a short time, or null if none can be signed promptly. */
+  /**
+   * Returns a URL at which the object can be read for a short time. Returns null if none can be signed promptly, and
+   * during a move, when only a request would show which bucket has the object.
+   */
   async addressOf(folder: ObjectFolder, id: string, range?: ObjectRange): Promise<string | null> {
     const { bucketAddressMs, bucketSignMs } = this.#limits;
+    if (this.isMoving) return null;
     const signing = this.#call(async (target) =>
       target.signedAddress?.(this.#folderOf(folder) + id, bucketAddressMs, range),
     );
@@ -138,26 +175,31 @@ export class BucketObjects {
    * Lists the objects of a folder. An object whose name is not an id was written by another program, and is left out.
    */
   async *list(folder: ObjectFolder): AsyncGenerator<ListedObject, void> {
-    const prefix = this.#folderOf(folder);
-    this.requests.list += 1;
-    try {
-      for await (const { key, size } of await this.#call(async (target) => target.list(prefix))) {
-        const id = key.slice(prefix.length);
-        if (ID.test(id)) yield { id, size, round: Number.parseInt(id.slice(0, ROUND_DIGITS), 16) };
-      }
-    } catch (error) {
-      throw asBucketFault(error);
-    }
+    for await (const { name: id, size } of this.#listNames(folder))
+      if (ID.test(id)) yield { folder, id, size, round: roundOf(id) };
   }
 
-  async delete(folder: ObjectFolder, id: string): Promise<void> {
-    this.requests.delete += 1;
-    await this.#call((target) => target.delete(this.#folderOf(folder) + id));
+  /** Deletes an object. The verdict must be that on this object. */
+  async delete({ folder, id }: ListedObject, verdict: BlobVerdict): Promise<void> {
+    assert(verdict.reason === 'garbage', 'only garbage is deleted from the bucket');
+    await this.#deleteAt(this.#folderOf(folder) + id);
+  }
+
+  async listMarks(): Promise<readonly string[]> {
+    return await Array.fromAsync(this.#listNames(MARKS), ({ name }) => name);
+  }
+
+  async putMark(name: string): Promise<void> {
+    await this.#putAt(this.#folderOf(MARKS) + name, new Uint8Array());
+  }
+
+  async deleteMark(name: string): Promise<void> {
+    await this.#deleteAt(this.#folderOf(MARKS) + name);
   }
 
   /** Removes the parts of the uploads that began before this round and were never completed. */
   async removeUnfinished(beforeRound: Timestamp): Promise<void> {
-    const isOld = (id: string): boolean => ID.test(id) && Number.parseInt(id.slice(0, ROUND_DIGITS), 16) < beforeRound;
+    const isOld = (id: string): boolean => ID.test(id) && roundOf(id) < beforeRound;
     this.requests.list += 1;
     await this.#call((target) => target.removeUnfinished(this.#folderOf('content'), { test: isOld }));
   }
@@ -167,11 +209,13 @@ export class BucketObjects {
     const own = this.#dependencies.owner();
     const owner = await this.#read(async (target) => {
       const found = await readOwner(target);
+      const wasLost = this.#isPrefixLost;
       this.#isPrefixLost = found?.origin !== own.origin;
+      if (wasLost && !this.#isPrefixLost) this.#dependencies.onPrefixFound?.();
       if (found?.origin === own.origin) return found;
       // An absent object proves nothing here: the service may have lost its disks, or the endpoint may be wrong.
       throw new Rejection('notFound', `${target.name} does not have the content of this cluster`);
-    });
+    }, 'current');
     if (owner.clusterId === own.clusterId) return;
     const next = 'if that cluster is gone, as after a recovery, run quorate storage set again';
     throw new Fault(
@@ -180,12 +224,38 @@ export class BucketObjects {
     );
   }
 
-  /**
-   * Returns the key prefix of a folder. It includes the origin, so that no cluster can delete the objects of another
-   * one.
-   */
-  #folderOf(folder: ObjectFolder): string {
-    return `${this.#dependencies.owner().origin}/${folder}/`;
+  /** @throws Fault `bucketUnavailable` unless the previous bucket still has content of this cluster's origin */
+  async expectPrevious(): Promise<void> {
+    await this.#read(async (target) => {
+      if ((await readOwner(target))?.origin === this.#dependencies.owner().origin) return;
+      throw new Rejection('notFound', `${target.name} no longer has the content of this cluster`);
+    }, 'previous');
+  }
+
+  async #putAt(key: string, bytes: Uint8Array): Promise<void> {
+    this.requests.put += 1;
+    await this.#call((target) => target.put(key, bytes));
+    this.#bytesWritten += bytes.length;
+  }
+
+  async #deleteAt(key: string): Promise<void> {
+    this.requests.delete += 1;
+    await this.#call((target) => target.delete(key));
+  }
+
+  async *#listNames(folder: ObjectFolder | typeof MARKS): AsyncGenerator<{ name: string; size: number }, void> {
+    const prefix = this.#folderOf(folder);
+    this.requests.list += 1;
+    try {
+      for await (const { key, size } of await this.#call(async (target) => target.list(prefix)))
+        yield { name: key.slice(prefix.length), size };
+    } catch (error) {
+      throw asBucketFault(error);
+    }
+  }
+
+  #folderOf(folder: ObjectFolder | typeof MARKS): string {
+    return objectKey(this.#dependencies.owner().origin, folder, '');
   }
 
   /**
@@ -194,12 +264,13 @@ export class BucketObjects {
    */
   async #read<Result>(
     read: (target: StorageTarget) => Promise<Result>,
+    source: 'current' | 'previous',
     request = new AbortController(),
   ): Promise<Result> {
     const { bucketAnswerMs } = this.#limits;
     this.requests.get += 1;
     try {
-      const reading = this.#call((target) => read(target.until(request.signal)));
+      const reading = this.#call((target) => read(target.until(request.signal)), source);
       const result = await withTimeout(reading, bucketAnswerMs);
       if (result === TIMED_OUT)
         throw new Fault('bucketUnavailable', `the bucket did not answer in ${bucketAnswerMs} ms`);
@@ -219,10 +290,15 @@ export class BucketObjects {
     return asBucketFault(error);
   }
 
-  async #call<Result>(call: (target: StorageTarget) => Promise<Result>): Promise<Result> {
-    const { target, signal } = this.#dependencies;
+  async #call<Result>(
+    call: (target: StorageTarget) => Promise<Result>,
+    source: 'current' | 'previous' = 'current',
+  ): Promise<Result> {
+    const { target, previous, signal } = this.#dependencies;
     try {
-      return await call((await target()).until(signal));
+      // Once a move has ended, the current bucket has everything that the previous one had.
+      const connecting = (source === 'previous' ? previous?.() : null) ?? target();
+      return await call((await connecting).until(signal));
     } catch (error) {
       throw asBucketFault(error);
     }
@@ -267,6 +343,35 @@ export class BucketObjects {
       yield chunk;
     }
   }
+}
+
+/** Returns 20 random hexadecimal digits, which follow the round in the id of an object. */
+export function randomDigits(): string {
+  return randomBytes(RANDOM_BYTES).toString('hex');
+}
+
+/** Returns the objects of a prefix for a restore. The target must already have the caller's signal. */
+export function objectsWithoutMember(target: StorageTarget, owner: PrefixOwner, limits: Limits): BucketObjects {
+  const { signal } = new AbortController();
+  const clock = (): number => performance.now();
+  return new BucketObjects(
+    { target: async () => target, owner: () => owner, randomDigits, signal, clock, now: Date.now },
+    limits,
+  );
+}
+
+/** Returns the key of an object. It includes the origin, so that no cluster can delete the objects of another one. */
+export function objectKey(origin: string, folder: ObjectFolder | typeof MARKS, name: string): string {
+  return `${origin}/${folder}/${name}`;
+}
+
+function roundOf(id: string): Timestamp {
+  return Number.parseInt(id.slice(0, ROUND_DIGITS), 16);
+}
+
+/** Returns whether the service has answered and refused a request, as opposed to being unreachable or overloaded. */
+export function isRefusal(error: unknown): boolean {
+  return isBucketFault(error) && error.cause instanceof Rejection;
 }
 
 /** Returns the failure after another error. Its `since` remains the time of the first error after the last success. */

@@ -5,7 +5,6 @@ import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
-import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
 import { type BlobRange, concat } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
@@ -14,7 +13,7 @@ import type { BucketObjects } from './bucket-objects.ts';
 import { BLOCK_BYTES, type CatalogEntry } from './catalog-format.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
-import { CHECKSUM_BYTES, checksumOf } from './write-objects.ts';
+import { intactBlocks } from './read-objects.ts';
 
 export interface BucketReaderDependencies {
   readonly objects: BucketObjects;
@@ -117,7 +116,7 @@ export class BucketReader {
     let entry = first;
     let offset = start - (start % BLOCK_BYTES);
     for (let isRetry = false; ; isRetry = true) {
-      for await (const block of this.#intactBlocks(entry, offset, end)) {
+      for await (const block of intactBlocks(this.#dependencies.objects, entry, { start: offset, end })) {
         const wanted = new Uint8Array(block.subarray(Math.max(0, start - offset), end - offset));
         offset += block.length;
         isRetry = false;
@@ -127,30 +126,6 @@ export class BucketReader {
       entry = await this.#entryForRetry(entry, isRetry);
     }
     if (start === 0 && end === entry.size) this.#dependencies.observations.recordCheck(entry, false);
-  }
-
-  /**
-   * Yields the verified blocks from `start` up to the one that includes `end`, but stops at a missing or wrong block.
-   */
-  async *#intactBlocks(entry: CatalogEntry, start: number, end: number): AsyncGenerator<Uint8Array, void> {
-    const { object, size, checksums } = entry;
-    const until = Math.min(size, Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES);
-    const stream = await this.#dependencies.objects.get('content', object, { offset: start, length: until - start });
-    if (stream === null) return;
-    const reader = new ByteReader(stream);
-    try {
-      for (let offset = start; offset < until; offset += BLOCK_BYTES) {
-        const block = await reader.readExactly(Math.min(BLOCK_BYTES, until - offset));
-        const at = (offset / BLOCK_BYTES) * CHECKSUM_BYTES;
-        const expected = checksums?.subarray(at, at + CHECKSUM_BYTES);
-        if (block === null || expected === undefined || !checksumOf(block).equals(expected)) return;
-        yield block;
-      }
-      // Reading the end of the answer lets the next request use the same connection.
-      await reader.read();
-    } finally {
-      await reader.close();
-    }
   }
 
   async #readUnverified(object: string, wanted: readonly CatalogEntry[]): Promise<(CatalogEntry & { bytes: Bytes })[]> {

@@ -2,8 +2,9 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { topLevelOf } from '../../../src/projects/project-settings.ts';
+import type { JournalView } from '../../../src/space/bucket.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
-import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
+import { type Need, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BlobUse, UsedBlob } from '../local/blob-index.ts';
@@ -12,12 +13,14 @@ import { Surveyor } from '../local/survey.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
 import type { CatalogChange } from './catalog-format.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
+import type { JobRetention } from './job-retention.ts';
 import type { Journal } from './journal.ts';
 
 export interface RetentionDependencies extends Pick<EvictionDependencies, 'quotas' | 'releaseNames' | 'now'> {
   readonly needed: EvictionDependencies['needed'] & Pick<NeededBlobs, 'isReferenced' | 'unknownContent'>;
   readonly catalog: BucketCatalog;
   readonly journal: Pick<Journal, 'append' | 'round'>;
+  readonly jobs: Pick<JobRetention, 'beginRelease' | 'endRelease'>;
   /** Returns the maximum total size of the blobs in the bucket. */
   readonly spaceBytes: () => number;
 }
@@ -64,8 +67,9 @@ export class BucketRetention {
   /**
    * Runs one round of collection. Calls must not overlap, and the needed blobs must be those of the committed state.
    */
-  async collect(round: Timestamp): Promise<void> {
-    const { needed, now } = this.#dependencies;
+  async collect(view: JournalView): Promise<void> {
+    const { needed, jobs, now } = this.#dependencies;
+    const { round } = view;
     // Rounds never move backwards, so a round that was begun with a wrong clock may lie in the future.
     const time = Math.min(round, now());
     needed.forgetStale();
@@ -73,7 +77,9 @@ export class BucketRetention {
     // that, but the eviction of a bucket runs only when the bucket is full.
     await this.#eviction.releaseCrowding();
     try {
-      await this.#settleCondemned(time);
+      const isRetentionKnown = await jobs.endRelease(view);
+      await this.#settleCondemned(time, isRetentionKnown);
+      if (isRetentionKnown) await jobs.beginRelease(round);
       await this.#condemnExpired(time);
       await this.#condemnExcess();
     } finally {
@@ -89,7 +95,7 @@ export class BucketRetention {
    * Lifts the condemnation of blobs that are needed again or were condemned at a future time, by a wrong clock. Drops
    * the other condemned blobs once their grace period is over.
    */
-  async #settleCondemned(time: Timestamp): Promise<void> {
+  async #settleCondemned(time: Timestamp, isRetentionKnown: boolean): Promise<void> {
     const { catalog, needed } = this.#dependencies;
     if (catalog.head.entries === catalog.head.blobs) return;
     for await (const { entries } of catalog.scan()) {
@@ -97,7 +103,7 @@ export class BucketRetention {
       for (const { name, size, lastUse, account, condemnedAt } of entries) {
         if (condemnedAt === null) continue;
         const need = needed.has(name, size) ? 'needed' : 'none';
-        const facts = { remover: 'condemned', condemnedAt, need, isRetentionKnown: true } as const;
+        const facts = { remover: 'condemned', condemnedAt, need, isRetentionKnown } as const;
         const { stays, reason } = verdictOn(facts, time, this.#limits);
         if (!stays) this.#decide({ kind: 'drop', name, condemnedAt });
         else if (reason === 'needed' || reason === 'wrongClock') this.#decide({ kind: 'use', name, lastUse, account });
@@ -109,7 +115,7 @@ export class BucketRetention {
 
   async #condemnExpired(time: Timestamp): Promise<void> {
     const { catalog } = this.#dependencies;
-    const judge = (blob: BlobUse, need: Need): Verdict =>
+    const judge = (blob: BlobUse, need: Need): BlobVerdict =>
       verdictOn({ remover: 'expiry', keeping: keepingOf(blob, time), need }, time, this.#limits);
     const isIdle = (blob: BlobUse): boolean => !judge(blob, 'none').stays;
     let after: BlobUse | null = null;

@@ -1,14 +1,19 @@
 import type { Logger } from 'pino';
-import { abortable } from '../../../src/async/wait.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
-import { rankHolders } from '../../../src/content/cas/placement.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
-import type { BucketLog, BucketSettings, BucketStatus } from '../api/bucket.ts';
+import type {
+  BucketAccess,
+  BucketLog,
+  BucketSettings,
+  BucketStatus,
+  VerifyOptions,
+  VerifyReport,
+} from '../api/bucket.ts';
 import type { AddressedBlob, LocatedFiles } from '../api/worker-blobs.ts';
 import { type BlobRange, clampRange } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -16,7 +21,7 @@ import type { IndexedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import type { Holders } from '../peers/holders.ts';
 import type { Peers } from '../peers/peers.ts';
-import { BucketDuties } from './bucket-duties.ts';
+import { BucketConnection } from './bucket-connection.ts';
 import { BucketObjects } from './bucket-objects.ts';
 import { BucketReader } from './bucket-reader.ts';
 import type { CatalogEntry } from './catalog-format.ts';
@@ -24,24 +29,28 @@ import type { CatalogTable } from './catalog-table.ts';
 import { BucketCatalog, type EntryChange } from './bucket-catalog.ts';
 import { isCovered } from './coverage.ts';
 import { DiskCache } from './disk-cache.ts';
-import { Housekeeping } from './housekeeping.ts';
-import { Journal } from './journal.ts';
+import { Journal, JournalGap } from './journal.ts';
 import { locateFiles } from './locate-files.ts';
+import { ObjectEvidence } from './object-evidence.ts';
 import { Observations } from './observations.ts';
-import { BucketRetention, type RetentionDependencies } from './bucket-retention.ts';
-import { Uploader } from './uploader.ts';
+import type { RetentionDependencies } from './bucket-retention.ts';
+import { type BucketUpkeep, createUpkeep } from './upkeep.ts';
+import type { VerificationDependencies } from './verification.ts';
 
-export interface BucketDependencies extends Pick<RetentionDependencies, 'needed' | 'quotas' | 'releaseNames'> {
+export interface BucketDependencies
+  extends
+    Pick<RetentionDependencies, 'needed' | 'quotas' | 'releaseNames'>,
+    Pick<VerificationDependencies, 'readFolder' | 'exists'> {
   readonly self: NodeId;
   readonly local: LocalStore;
-  readonly peers: Pick<Peers, 'readSegment'>;
-  readonly holders: Pick<Holders, 'reachable' | 'accepting'>;
+  readonly peers: Pick<Peers, 'readSegment' | 'rewriteJournal'>;
+  readonly holders: Pick<Holders, 'members' | 'reachable' | 'accepting'>;
   /** The number of client puts and reads in progress. */
   readonly active: () => number;
   readonly log: BucketLog;
   readonly table: CatalogTable;
   /** Creates a client for the bucket, without sending a request. */
-  readonly connect: (settings: Pick<BucketSettings, 'address' | 'env'>) => Promise<StorageTarget>;
+  readonly connect: (access: BucketAccess) => Promise<StorageTarget>;
   /** Returns 20 random hexadecimal digits. */
   readonly randomDigits: () => string;
   readonly logger: Logger;
@@ -69,34 +78,33 @@ export class Bucket {
   readonly #dependencies: BucketDependencies;
   readonly #limits: BlobLimits;
   readonly #stopping = new AbortController();
+  readonly #connection: BucketConnection;
   readonly #objects: BucketObjects;
   readonly #catalog: BucketCatalog;
   readonly #journal: Journal;
   readonly #observations: Observations;
+  readonly #evidence: ObjectEvidence;
   readonly #reader: BucketReader;
-  readonly #retention: BucketRetention;
-  readonly #duties: BucketDuties;
-  #settings: BucketSettings;
-  #target: Promise<StorageTarget> | null = null;
+  readonly #upkeep: BucketUpkeep;
   #running: Promise<void> = Promise.resolve();
 
   constructor(dependencies: BucketDependencies, settings: BucketSettings, limits: BlobLimits) {
-    const { self, local, peers, holders, table, logger } = dependencies;
+    const { peers, holders, table, logger } = dependencies;
     const { signal } = this.#stopping;
-    this.#dependencies = dependencies;
-    this.#settings = settings;
-    this.#limits = limits;
+    const connection = new BucketConnection(dependencies.connect, settings);
     const objects = new BucketObjects(
       {
         ...dependencies,
         signal,
-        target: () => this.#connect(),
-        owner: () => this.#settings,
+        target: () => connection.current(),
+        previous: () => connection.previous(),
+        owner: () => connection.settings,
+        onPrefixFound: () => this.#startOver(),
         onReadFailure: ({ message }) => logger.warn({ reason: message }, 'a read from the bucket has failed'),
       },
       limits,
     );
-    const log = logUntil(dependencies.log, signal);
+    const log = connection.guard(dependencies.log, signal);
     const catalog = new BucketCatalog(table);
     const observations = new Observations(limits);
     const journal = new Journal(
@@ -107,47 +115,38 @@ export class Bucket {
         catalog,
         askMembers: (id) => holders.reachable().map((member) => peers.readSegment(member, id)),
         onApplied: async (changes) => {
-          if (changes.some(isNewDamage)) this.#duties.sweepAll();
+          if (changes.some(isNewDamage)) this.#distrust();
           await this.cache.removeDropped(changes);
         },
       },
       limits,
     );
-    const parts = { ...dependencies, log, signal, objects, catalog, journal, observations };
-    const reader = new BucketReader(parts, limits);
-    const retention = new BucketRetention({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
-    // A leaving member is not among the accepting members. If there are none, it uploads its blobs itself.
-    const ranksFirst = (name: BlobName): boolean => (rankHolders(name, holders.accepting())[0] ?? self) === self;
-    this.#duties = new BucketDuties(
-      {
-        ...parts,
-        retention,
-        uploader: new Uploader({ ...parts, ranksFirst }, limits),
-        housekeeping: new Housekeeping({ ...parts, reader }, limits),
-        addedBytes: () => local.index.addedBytes,
-        capacityBytes: () => local.space.bytes,
-      },
-      limits,
-    );
+    const common = { ...dependencies, log, signal, objects, catalog, journal, observations };
+    const parts = { ...common, evidence: new ObjectEvidence(common, limits), reader: new BucketReader(common, limits) };
+    this.#upkeep = createUpkeep({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
+    const { duties } = this.#upkeep;
     this.cache = new DiskCache(
       {
         ...parts,
-        hurryUploads: () => this.#duties.hurry(),
-        sweepAll: () => this.#duties.sweepAll(),
-        uploadFailure: () => this.#duties.uploadFailure,
+        hurryUploads: () => duties.hurry(),
+        sweepAll: () => duties.sweepAll(),
+        uploadFailure: () => duties.uploadFailure,
       },
       limits,
     );
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+    this.#connection = connection;
     this.#objects = objects;
     this.#catalog = catalog;
     this.#journal = journal;
     this.#observations = observations;
-    this.#reader = reader;
-    this.#retention = retention;
+    this.#evidence = parts.evidence;
+    this.#reader = parts.reader;
   }
 
   get spaceBytes(): number {
-    return this.#settings.spaceBytes;
+    return this.#connection.settings.spaceBytes;
   }
 
   /** Whether the latest read has failed, so that the next one probably will. */
@@ -157,16 +156,11 @@ export class Bucket {
 
   /** Starts the background work: uploads and, while this member is the leader, garbage collection. */
   start(): void {
-    this.#running = this.#duties.run();
+    this.#running = this.#upkeep.duties.run();
   }
 
   update(settings: BucketSettings): void {
-    const access = ({ address, env, clusterId }: BucketSettings): string => JSON.stringify([address, env, clusterId]);
-    if (access(settings) !== access(this.#settings)) {
-      this.#target = null;
-      this.#duties.checkOwner();
-    }
-    this.#settings = settings;
+    if (this.#connection.update(settings)) this.#startOver();
     if (settings.position === this.#catalog.head.position) return;
     // A failure is ignored here, because the next sweep meets it again and reports it.
     this.#journal.catchUp().catch(() => {});
@@ -175,16 +169,47 @@ export class Bucket {
   status(): BucketStatus {
     const { blobs, bytes, damagedBlobs } = this.#catalog.head;
     const { readFailure, requests, bytesWritten, bytesRead } = this.#objects;
-    const { uploadFailure, collectionFailure, uploadedUntil } = this.#duties;
-    const failures = [uploadFailure, readFailure, collectionFailure].filter((each) => each !== null);
+    const { duties, refused, marks } = this.#upkeep;
+    const { uploadFailure, collectionFailure, uploadedUntil } = duties;
+    const failures = [uploadFailure, readFailure, collectionFailure, refused.failure].filter((each) => each !== null);
     const [failure = null] = failures.toSorted((a, b) => a.since - b.since);
     const traffic = { requests: { ...requests }, bytesWritten, bytesRead };
-    return { blobs, bytes, spaceBytes: this.spaceBytes, damagedBlobs, uploadedUntil, failure, ...traffic };
+    return {
+      blobs,
+      bytes,
+      spaceBytes: this.spaceBytes,
+      damagedBlobs,
+      uploadedUntil,
+      failure,
+      holds: marks.holds,
+      ...traffic,
+    };
   }
 
   /** Returns what the blobs in the bucket are used for: see `BucketRetention.usage`. */
   async usage(): Promise<SpaceUsage | null> {
-    return await this.#retention.usage();
+    return await this.#upkeep.retention.usage();
+  }
+
+  /** Compares the catalog with the bucket: see `Verification.run`. */
+  async verify(options: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
+    return await this.#upkeep.verification.run(options, signal);
+  }
+
+  /**
+   * Starts to write the journal again for a member that has found one of its objects lost. Returns false if this member
+   * lacks that object's changes too.
+   */
+  async rewriteJournal(lostObject: string): Promise<boolean> {
+    try {
+      await this.#journal.catchUp();
+    } catch (error) {
+      if (error instanceof JournalGap) return false;
+      throw error;
+    }
+    this.#upkeep.collector.replaceObject(lostObject);
+    this.#upkeep.duties.wakeCollector();
+    return true;
   }
 
   /**
@@ -226,14 +251,27 @@ export class Bucket {
   /**
    * Returns for each copy on a disk whether the bucket makes it unnecessary. While that is unknown, the answer is
    * false.
+   * @param by the catalog's word suffices to make no further copies. Before a copy is given up, as by a member that
+   *   leaves, there must be evidence
    */
-  async covers(copies: readonly Pick<IndexedBlob, 'name' | 'lastUse'>[]): Promise<readonly boolean[]> {
+  async covers(
+    copies: readonly Pick<IndexedBlob, 'name' | 'lastUse'>[],
+    by: 'catalog' | 'evidence',
+  ): Promise<readonly boolean[]> {
     const entries = await this.#journal.findCurrent(copies.map(({ name }) => name)).catch((error: unknown) => {
       if (error instanceof Fault) return [];
       throw error;
     });
     const now = this.#dependencies.now();
-    return copies.map((copy, at) => isCovered(copy, entries[at] ?? null, now, this.#limits));
+    const covered = copies.map(
+      (copy, at) => (isCovered(copy, entries[at] ?? null, now, this.#limits) && entries[at]) || null,
+    );
+    if (by === 'catalog') return covered.map((entry) => entry !== null);
+    const listed = covered.filter((entry) => entry !== null);
+    // A hand-over starts from the first blob again after each pause, so its evidence must last for all of them.
+    const evidence = await this.#evidence.confirm(listed, this.#limits.leavingMs);
+    const seen = new Set(listed.filter((_, at) => evidence[at] !== 'none'));
+    return covered.map((entry) => entry !== null && seen.has(entry));
   }
 
   /**
@@ -314,7 +352,7 @@ export class Bucket {
   async close(): Promise<void> {
     this.#stopping.abort(new Fault('stopping', 'the member is stopping'));
     // Closing the catalog ends its scans, which can take minutes.
-    await Promise.all([this.#catalog.close(), this.#retention.stop(), this.#running, this.cache.close()]);
+    await Promise.all([this.#catalog.close(), this.#upkeep.retention.stop(), this.#running, this.cache.close()]);
     await this.#journal.idle();
   }
 
@@ -336,34 +374,23 @@ export class Bucket {
     await local.useRows(entries.map(({ name }) => name));
   }
 
-  #connect(): Promise<StorageTarget> {
-    const connecting = (this.#target ??= this.#dependencies.connect(this.#settings));
-    connecting.catch(() => {
-      // The caller gets the error, and the next caller tries again.
-      if (this.#target === connecting) this.#target = null;
-    });
-    return connecting;
+  /** Checks everything again at once, because the bucket may be another one than before. */
+  #startOver(): void {
+    const { duties, refused } = this.#upkeep;
+    this.#distrust();
+    refused.clear();
+    duties.checkOwner();
+    duties.wakeCollector();
+  }
+
+  /** Reacts to a sign that the bucket may lack more than the catalog knows. */
+  #distrust(): void {
+    this.#evidence.forget();
+    this.#upkeep.duties.sweepAll();
+    this.#upkeep.collector.suspectLoss();
   }
 }
 
 function isNewDamage({ before, after }: EntryChange): boolean {
   return after?.isDamaged === true && before?.isDamaged !== true;
-}
-
-/**
- * Wraps the log so that its calls end with the signal. A call may wait for a leader, which must not keep the member
- * from stopping.
- */
-function logUntil(log: BucketLog, signal: AbortSignal): BucketLog {
-  const call = async <Result>(start: () => Promise<Result>): Promise<Result> => {
-    signal.throwIfAborted();
-    return await abortable(start(), signal);
-  };
-  return {
-    read: (from) => call(() => log.read(from)),
-    append: (segment, round) => call(() => log.append(segment, round)),
-    checkpoint: (checkpoint, round) => call(() => log.checkpoint(checkpoint, round)),
-    beginRound: () => call(() => log.beginRound()),
-    leads: () => call(() => log.leads()),
-  };
 }

@@ -1,8 +1,10 @@
 // The entries of the catalog and their changes, in LevelDB and in the bucket (docs/internals/formats.md#the-bucket).
+import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { Packr } from 'msgpackr';
+import { z } from 'zod';
 import { Fault } from '../../../src/base/errors.ts';
-import type { BlobName } from '../../../src/content/cas/digest.ts';
+import { type BlobName, DIGEST_FUNCTIONS, type DigestFunction, isHash } from '../../../src/content/cas/digest.ts';
 
 /**
  * Blobs up to this size share a pack. A larger one is an object of its own, with a checksum for each block of this
@@ -45,13 +47,28 @@ export interface CatalogEntry extends CatalogedBlob {
 export type CatalogChange =
   | ({ readonly kind: 'add' } & CatalogedBlob)
   | ({ readonly kind: 'use'; readonly name: BlobName } & BlobKeeping)
+  /** Ends the retention of a deleted job's output at the time `at`. It needs the feature `bucketReleases`. */
+  | { readonly kind: 'release'; readonly name: BlobName; readonly lastUse: number; readonly at: number }
   | { readonly kind: 'condemn'; readonly name: BlobName; readonly lastUse: number }
   | { readonly kind: 'drop'; readonly name: BlobName; readonly condemnedAt: number }
   | { readonly kind: 'move'; readonly name: BlobName; readonly from: string; readonly to: ObjectLocation }
   | { readonly kind: 'check'; readonly name: BlobName; readonly object: string; readonly isDamaged: boolean };
 
+const amount = z.int().nonnegative();
+const nameSchema = z
+  .object({ function: z.enum(Object.keys(DIGEST_FUNCTIONS) as DigestFunction[]), hash: z.string() })
+  .refine((name) => isHash(name.function, name.hash));
+const keepingShape = { name: nameSchema, lastUse: amount, account: z.string().nullable() };
+const locationShape = { object: z.string(), offset: amount, checksums: z.instanceof(Uint8Array).nullable() };
+const unverifiedChange = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('add'), size: amount, ...keepingShape, ...locationShape }),
+  z.object({ kind: z.literal('use'), ...keepingShape }),
+  z.object({ kind: z.literal('move'), name: nameSchema, to: z.object(locationShape) }),
+]);
+
 const FORMAT = 1;
 const CRC_BYTES = 4;
+const SHA256_BYTES = 32;
 
 /** The codec of objects in the bucket. Records name their fields once for each object, which halves its size. */
 const objects = new Packr({ useRecords: true, copyBuffers: true });
@@ -74,6 +91,46 @@ export function decodeChanges(bytes: Uint8Array): readonly CatalogChange[] {
   const { format, changes } = objects.unpack(bytes) as { format: number; changes: CatalogChange[] };
   if (format !== FORMAT) throw new Fault('corrupt', `the catalog in the bucket has the unknown format ${format}`);
   return changes;
+}
+
+/**
+ * Decodes a segment or a part of a checkpoint whose hash is unknown. Returns only the well-formed changes that say
+ * where a blob is or how long it is kept. A wrong location does no further harm, because each read verifies its bytes.
+ */
+export function decodeUnverified(bytes: Uint8Array): readonly CatalogChange[] {
+  try {
+    return decodeChanges(bytes).filter((change) => unverifiedChange.safeParse(change).success);
+  } catch {
+    // The object is damaged, and the indexes have most of what it said.
+    return [];
+  }
+}
+
+/**
+ * Encodes the index of an object: the changes that add its blobs, after their checksum. The state has no hash for it,
+ * because it is read when the state's journal is lost.
+ */
+export function encodeIndex(blobs: readonly CatalogedBlob[]): Uint8Array {
+  const changes = encodeChanges(blobs.map(additionOf));
+  return Buffer.concat([hash('sha256', changes, 'buffer'), changes]);
+}
+
+/** Returns the blobs that an index lists, or null if it is damaged. */
+export function decodeIndex(bytes: Uint8Array): readonly CatalogedBlob[] | null {
+  const changes = bytes.subarray(SHA256_BYTES);
+  if (!hash('sha256', changes, 'buffer').equals(bytes.subarray(0, SHA256_BYTES))) return null;
+  return decodeChanges(changes).filter((change) => change.kind === 'add');
+}
+
+/** Returns the change that adds a blob as intact and not condemned. */
+export function additionOf(blob: Omit<CatalogedBlob, 'condemnedAt' | 'isDamaged'>): CatalogChange & CatalogedBlob {
+  const { name, size, lastUse, account, object, offset, checksums } = blob;
+  return { kind: 'add', name, size, lastUse, account, object, offset, checksums, condemnedAt: null, isDamaged: false };
+}
+
+/** Returns the size that an object must have at least to hold the blob. */
+export function endOf({ offset, size }: Pick<CatalogedBlob, 'offset' | 'size'>): number {
+  return offset + size;
 }
 
 /**
@@ -121,9 +178,9 @@ export function encodeEntry(key: Uint8Array, entry: CatalogEntry): Uint8Array {
 }
 
 /** @throws Fault `corrupt` */
-export function decodeEntry({ function: by, hash }: BlobName, key: Uint8Array, value: Uint8Array): CatalogEntry {
+export function decodeEntry(blob: BlobName, key: Uint8Array, value: Uint8Array): CatalogEntry {
   const row = decodeRow(key, value) as EntryRow;
   const [size, lastUse, account, object, offset, checksums, condemnedAt, isDamaged, position] = row;
-  const name = { function: by, hash };
+  const name = { function: blob.function, hash: blob.hash };
   return { name, size, lastUse, account, object, offset, checksums, condemnedAt, isDamaged, position };
 }

@@ -2,20 +2,21 @@ import { PassThrough } from 'node:stream';
 import type { Logger } from 'pino';
 import { sleep } from '../../../src/async/sleep.ts';
 import { assert, Fault } from '../../../src/base/errors.ts';
-import { type Verdict, verdictOn } from '../../../src/space/verdict.ts';
+import { type Evidence, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { type HeldBlob, NO_RETENTION } from '../api/blob-store.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import { keepingOf, readAccount } from '../local/stored-keeping.ts';
-import type { BlobIndex, BlobUse } from '../local/blob-index.ts';
+import type { BlobIndex, BlobUse, UsedBlob } from '../local/blob-index.ts';
+import type { JudgeCopy } from '../local/eviction.ts';
 import type { LocalStore } from '../local/local-store.ts';
-import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogEntry } from './catalog-format.ts';
 import type { EntryChange } from './bucket-catalog.ts';
 import { listingOf } from './coverage.ts';
 import type { Journal } from './journal.ts';
+import type { ObjectEvidence } from './object-evidence.ts';
 import type { Observations } from './observations.ts';
 
 export interface DiskCacheDependencies {
@@ -23,7 +24,7 @@ export interface DiskCacheDependencies {
     readonly index: Pick<BlobIndex, 'leastUsed' | 'rows' | 'bytes'>;
   };
   readonly journal: Pick<Journal, 'findCurrent' | 'settledPosition'>;
-  readonly objects: Pick<BucketObjects, 'isPrefixLost'>;
+  readonly evidence: Pick<ObjectEvidence, 'confirm'>;
   readonly observations: Observations;
   /** Requests an upload of the disk's blobs without the usual delay. */
   readonly hurryUploads: () => void;
@@ -40,13 +41,19 @@ export interface DiskCacheDependencies {
   readonly now: () => number;
 }
 
+/** A copy on the disk that the catalog lists. */
+interface ListedCopy {
+  readonly blob: UsedBlob;
+  readonly entry: CatalogEntry;
+}
+
 const POLL_MS = 50;
 /** A blob that exceeds this fraction of the disk is not copied to it, because it would displace too many others. */
 const CACHED_BLOB_PART = 1 / 8;
 
 /**
  * Manages a member's disk as a cache of the bucket. Blobs that are read from the bucket are copied to the disk, and
- * only blobs that the bucket keeps are evicted.
+ * only blobs that this member has seen in the bucket are evicted.
  */
 export class DiskCache {
   readonly #dependencies: DiskCacheDependencies;
@@ -108,7 +115,7 @@ export class DiskCache {
       if (row === null) continue;
       assert(condemnedAt !== null, 'only condemned blobs are dropped');
       const facts = { remover: 'dropped', keeping: keepingOf(row, now()), condemnedAt } as const;
-      const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
+      const judge = (wasJustUsed: boolean): BlobVerdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
       const isRemoved =
         !judge(false).stays && (await local.remove(name, (copy) => judge(copy.lastUse !== row.lastUse)));
       // A copy whose use has reached the journal too late must be uploaded again.
@@ -205,39 +212,63 @@ export class DiskCache {
   }
 
   async #removeCovered(bytes: number): Promise<number> {
-    const { local, journal, objects, observations, clock, now } = this.#dependencies;
-    // The catalog still lists the blobs of an emptied bucket, but the copies on the disks may be the last ones, so none
-    // is removed.
-    if (objects.isPrefixLost) return 0;
+    const { local, journal, clock } = this.#dependencies;
     const position = journal.settledPosition;
     if (clock() < this.#paused.until && position === this.#paused.position) return 0;
+    const until = clock() + this.#limits.bucketEvictionMs;
     let freed = 0;
+    let isLate = false;
     let after: BlobUse | null = null;
     do {
       const page = await local.index.leastUsed({ limit: this.#limits.evictionBatch, after });
       const entries = await journal.findCurrent(page.blobs.map(({ name }) => name));
-      for (const [at, blob] of page.blobs.entries()) {
+      const left = page.blobs.flatMap((blob, at) => {
         const entry = entries[at] ?? null;
-        if (freed >= bytes) break;
-        const facts = {
-          remover: 'diskCache',
-          keeping: keepingOf(blob, now()),
-          listing: listingOf(entry, now()),
-          isSettled: entry !== null && entry.position <= journal.settledPosition,
-          evidence: 'seen',
-        } as const;
-        const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
-        if (entry === null || judge(false).stays) continue;
-        if (!(await local.remove(blob.name, (copy) => judge(copy.lastUse !== blob.lastUse)))) continue;
-        observations.recordUse(entry, blob.lastUse);
-        freed += blob.size;
-        this.#evicted += 1;
+        return entry !== null && this.#judge({ blob, entry }, 'none').reason === 'unconfirmed' ? [{ blob, entry }] : [];
+      });
+      while (left.length > 0 && freed < bytes && !isLate) {
+        freed += await this.#removeConfirmed(takeEnough(left, bytes - freed));
+        isLate = clock() >= until;
       }
       after = page.last;
-    } while (after !== null && freed < bytes);
+    } while (after !== null && freed < bytes && !isLate);
     if (freed === 0) this.#paused = { until: clock() + this.#limits.evictionPauseMs, position };
     return freed;
   }
+
+  /** Asks for evidence, and removes the copies that have it. Returns the number of bytes freed. */
+  async #removeConfirmed(copies: readonly ListedCopy[]): Promise<number> {
+    const { local, evidence, observations } = this.#dependencies;
+    const found = await evidence.confirm(
+      copies.map(({ entry }) => entry),
+      this.#limits.bucketEvidenceMs,
+    );
+    let freed = 0;
+    for (const [at, copy] of copies.entries()) {
+      const { blob, entry } = copy;
+      const judge: JudgeCopy = ({ lastUse }) => this.#judge(copy, found[at] ?? 'none', lastUse !== blob.lastUse);
+      assert(entry.name.hash === blob.name.hash, 'the evidence is about the blob whose copy is removed');
+      if (!(await local.remove(blob.name, judge))) continue;
+      observations.recordUse(entry, blob.lastUse);
+      freed += blob.size;
+      this.#evicted += 1;
+    }
+    return freed;
+  }
+
+  #judge({ blob, entry }: ListedCopy, evidence: Evidence, wasJustUsed = false): BlobVerdict {
+    const now = this.#dependencies.now();
+    const isSettled = entry.position <= this.#dependencies.journal.settledPosition;
+    const facts = { keeping: keepingOf(blob, now), listing: listingOf(entry, now), isSettled, evidence, wasJustUsed };
+    return verdictOn({ remover: 'diskCache', ...facts }, now, this.#limits);
+  }
+}
+
+/** Removes and returns the first copies of the list that together have this many bytes, or all. */
+function takeEnough(copies: ListedCopy[], bytes: number): readonly ListedCopy[] {
+  let sum = 0;
+  const last = copies.findIndex(({ blob }) => (sum += blob.size) >= bytes);
+  return copies.splice(0, last === -1 ? copies.length : last + 1);
 }
 
 function projectOf({ account }: CatalogEntry): string | undefined {

@@ -12,7 +12,8 @@ import { concat } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, type CatalogEntry, decodeChanges } from './catalog-format.ts';
-import type { BucketCatalog, CatalogHead, EntryChange } from './bucket-catalog.ts';
+import type { BucketCatalog, CatalogHead, CatalogPage, EntryChange } from './bucket-catalog.ts';
+import { lastMarkOf, markName } from './journal-marks.ts';
 import { writeChanges } from './write-objects.ts';
 
 export interface JournalDependencies {
@@ -26,6 +27,16 @@ export interface JournalDependencies {
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
+}
+
+/** An object of the journal is missing or damaged, so this member cannot complete its catalog. */
+export class JournalGap extends Fault {
+  readonly object: string;
+
+  constructor(object: string) {
+    super('bucketUnavailable', `the object catalog/${object} in the bucket is missing or damaged`);
+    this.object = object;
+  }
 }
 
 type Entries = readonly (CatalogEntry | null)[];
@@ -152,6 +163,21 @@ export class Journal {
       await log.append(object, round);
     }
     await this.catchUp();
+    const { position, segment } = this.#dependencies.catalog.head;
+    if (segment !== null) await objects.putMark(markName({ position, segment }));
+  }
+
+  /**
+   * Scans a catalog that has all segments of the view. The scan fails if the catalog is being loaded again, because
+   * objects would then look unused.
+   */
+  async *scanAfter(view: JournalView): AsyncGenerator<CatalogPage, void> {
+    const position = lastMarkOf(view)?.position ?? 0;
+    await this.catchUp();
+    for await (const page of this.#dependencies.catalog.scan()) {
+      if (page.head.position < position) throw new Fault('bucketUnavailable', 'the catalog is being loaded again');
+      yield page;
+    }
   }
 
   /** Looks up blobs, or returns null if the catalog is damaged or was emptied during the look-up. */
@@ -264,7 +290,7 @@ export class Journal {
     const stream = await this.#dependencies.objects.get('catalog', object.id, { offset: 0, length: object.bytes });
     const bytes = stream === null ? null : await concat(stream);
     if (bytes !== null && matches(bytes, object)) return bytes;
-    throw new Fault('bucketUnavailable', `the object catalog/${object.id} in the bucket is missing or damaged`);
+    throw new JournalGap(object.id);
   }
 }
 

@@ -1,7 +1,7 @@
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { buildCacheAccount } from '../local/stored-keeping.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
+import type { CatalogChange, CatalogedBlob, CatalogEntry } from './catalog-format.ts';
 import { isNewUse } from './coverage.ts';
 
 /**
@@ -33,7 +33,7 @@ export class Observations {
   }
 
   /** Records whether a read has found a blob damaged, if that differs from the catalog. */
-  recordCheck({ name, object, isDamaged: wasDamaged }: CatalogEntry, isDamaged: boolean): void {
+  recordCheck({ name, object, isDamaged: wasDamaged }: CatalogedBlob, isDamaged: boolean): void {
     if (isDamaged === wasDamaged) return;
     this.#add({ kind: 'check', name, object, isDamaged });
     this.#hasChecks = true;

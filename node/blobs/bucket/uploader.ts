@@ -3,6 +3,7 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
+import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import { concat, verified } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -10,11 +11,19 @@ import type { BlobIndex, BlobUse, UsedBlob } from '../local/blob-index.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, type ObjectLocation } from './catalog-format.ts';
+import {
+  additionOf,
+  BLOCK_BYTES,
+  type CatalogChange,
+  type CatalogedBlob,
+  type ObjectLocation,
+} from './catalog-format.ts';
 import { isCovered, isNewUse } from './coverage.ts';
 import type { Journal } from './journal.ts';
+import type { ObjectEvidence } from './object-evidence.ts';
 import type { Observations } from './observations.ts';
-import { writeLarge, writePack } from './write-objects.ts';
+import type { RefusedUploads } from './refused-uploads.ts';
+import { writeChanges, writeIndex, writeLarge, writePack } from './write-objects.ts';
 
 export interface UploaderDependencies {
   readonly local: Pick<LocalStore, 'readManyUnused' | 'readUnchecked' | 'setAside' | 'endRetention'> & {
@@ -23,6 +32,8 @@ export interface UploaderDependencies {
   readonly objects: BucketObjects;
   readonly journal: Journal;
   readonly observations: Observations;
+  readonly evidence: Pick<ObjectEvidence, 'look'>;
+  readonly refused: RefusedUploads;
   /** Whether this member ranks first for a blob among the members that accept copies. */
   readonly ranksFirst: (name: BlobName) => boolean;
   readonly logger: Logger;
@@ -82,10 +93,10 @@ export class Uploader {
 
   /**
    * Uploads the blobs that are due. Calls must not overlap.
-   * @returns true if no blob was left to another member
+   * @returns true if no blob was left to another member, or refused
    */
   async sweep({ blobs, takeOverMs, batchBytes, onProgress, giveWay }: SweepOptions): Promise<boolean> {
-    const { local, ranksFirst, clock, now } = this.#dependencies;
+    const { local, refused, ranksFirst, clock, now } = this.#dependencies;
     const takeOverBefore = clock() - takeOverMs;
     const left = new Set<string>();
     let nextFrom = now() - LATE_ROW_MS;
@@ -93,9 +104,17 @@ export class Uploader {
     // starts from the beginning.
     if (blobs === 'all' || nextFrom < this.#from) this.#from = 0;
     let batch = emptyBatch();
-    const commitFull = async (): Promise<void> => {
-      await this.#commit(batch, giveWay);
+    let refusals = 0;
+    const retryLater = ({ lastUse }: UsedBlob): void => {
+      nextFrom = Math.min(nextFrom, lastUse);
+      refusals += 1;
+    };
+    const commit = async (): Promise<void> => {
+      for (const blob of await this.#commit(batch, giveWay)) retryLater(blob);
       batch = emptyBatch();
+    };
+    const commitFull = async (): Promise<void> => {
+      await commit();
       onProgress();
     };
     let after: BlobUse | null = null;
@@ -103,7 +122,13 @@ export class Uploader {
       const page = await local.index.leastUsed({ limit: this.#limits.surveyBatch, after, from: this.#from });
       for (const blob of await this.#findDue(page.blobs, batch)) {
         const key = formatName(blob.name);
-        if (ranksFirst(blob.name) || (this.#leftSince.get(key) ?? Infinity) <= takeOverBefore) {
+        if (refused.mustWait(blob.name)) {
+          retryLater(blob);
+        } else if (
+          ranksFirst(blob.name) ||
+          refused.countOf(blob.name) > 0 ||
+          (this.#leftSince.get(key) ?? Infinity) <= takeOverBefore
+        ) {
           batch.uploads.push(blob);
           batch.bytes += blob.size;
         } else {
@@ -115,15 +140,16 @@ export class Uploader {
       if (batch.uploads.length + batch.uses.length >= this.#limits.bucketSegmentChanges) await commitFull();
       after = page.last;
     } while (after !== null);
-    await this.#commit(batch, giveWay);
+    await commit();
+    if (refusals === 0) refused.clear();
     this.#from = Math.max(0, nextFrom);
     this.#leftSince = new Map(left.values().map((key) => [key, this.#leftSince.get(key) ?? clock()]));
-    return left.size === 0;
+    return left.size + refusals === 0;
   }
 
   /** Returns the blobs that the bucket lacks, and adds the new uses of the other blobs to the batch. */
   async #findDue(blobs: readonly UsedBlob[], batch: Batch): Promise<readonly UsedBlob[]> {
-    const { local, journal, now } = this.#dependencies;
+    const { local, journal, evidence, now } = this.#dependencies;
     if (blobs.length === 0) return [];
     const entries = await journal.findCurrent(blobs.map(({ name }) => name));
     const due: UsedBlob[] = [];
@@ -139,34 +165,68 @@ export class Uploader {
     // The bucket keeps these outputs and logs now, so their retention on the disk ends. Otherwise blobs that are in use
     // would be evicted before them.
     await local.endRetention(retained);
+    await evidence.look(entries.filter((entry) => entry !== null).filter(({ isDamaged }) => !isDamaged));
     return due;
   }
 
-  async #commit({ uploads, uses }: Batch, giveWay: SweepOptions['giveWay']): Promise<void> {
-    const { journal, observations } = this.#dependencies;
-    const { bucketPackBytes, bucketSegmentChanges, bucketUploadsAtOnce } = this.#limits;
+  /** Uploads and commits a batch, and returns the blobs that the bucket has refused. */
+  async #commit({ uploads, uses }: Batch, giveWay: SweepOptions['giveWay']): Promise<readonly UsedBlob[]> {
+    const { objects, journal, observations, evidence, refused, logger } = this.#dependencies;
     const changes = [...uses, ...observations.drain()];
-    if (changes.length + uploads.length === 0) return;
+    if (changes.length + uploads.length === 0) return [];
     const { round } = await journal.catchUp();
-    const add = ({ name, size, lastUse, account }: UsedBlob, location: ObjectLocation): void => {
-      changes.push({ kind: 'add', name, size, lastUse, account, ...location, condemnedAt: null, isDamaged: false });
-    };
-    const { small = [], large = [] } = Object.groupBy(uploads, ({ size }) => (size > BLOCK_BYTES ? 'large' : 'small'));
-    const packs = inBatches(small, ({ size }) => size, {
-      batchBytes: bucketPackBytes,
-      batchBlobs: bucketSegmentChanges,
-    });
-    await forEachAtOnce([...packs, ...large], bucketUploadsAtOnce, async (next) => {
-      if (Array.isArray(next)) {
-        await giveWay();
-        const packed = await writePack(this.#dependencies.objects, round, await this.#readSmall(next));
-        for (const { blob, location } of packed) add(blob, location);
-      } else {
-        const location = await this.#uploadLarge(next, round, giveWay);
-        if (location !== null) add(next, location);
+    const added: CatalogedBlob[] = [];
+    const failed: UsedBlob[] = [];
+    await forEachAtOnce(this.#groupByObject(uploads), this.#limits.bucketUploadsAtOnce, async (blobs) => {
+      try {
+        added.push(...(await this.#writeObject(blobs, round, giveWay)));
+      } catch (err) {
+        if (!isBucketFault(err)) throw err;
+        // If the bucket does not accept a tiny object either, the error ends the sweep.
+        await writeChanges(objects, round, []);
+        if (refused.failure === null) logger.warn({ err }, 'an object could not be uploaded, and will be retried');
+        refused.add(
+          blobs.map(({ name }) => name),
+          err,
+        );
+        failed.push(...blobs);
       }
     });
-    await journal.append(changes, round);
+    await journal.append([...changes, ...added.map(additionOf)], round);
+    await evidence.look(added);
+    return failed;
+  }
+
+  /** Divides blobs into objects. Each refusal halves the size of a blob's pack, in case that was too large. */
+  #groupByObject(blobs: readonly UsedBlob[]): readonly (readonly UsedBlob[])[] {
+    const { bucketPackBytes, bucketSegmentChanges: batchBlobs } = this.#limits;
+    const { small = [], large = [] } = Object.groupBy(blobs, ({ size }) => (size > BLOCK_BYTES ? 'large' : 'small'));
+    const byRefusals = Map.groupBy(small, ({ name }) => this.#dependencies.refused.countOf(name));
+    const packs = [...byRefusals].flatMap(([count, alike]) => [
+      ...inBatches(alike, ({ size }) => size, { batchBytes: bucketPackBytes / 2 ** count, batchBlobs }),
+    ]);
+    return [...packs, ...large.map((blob) => [blob])];
+  }
+
+  /** Writes one large blob or a pack, and its index. The result leaves out the blobs that could not be read. */
+  async #writeObject(
+    blobs: readonly UsedBlob[],
+    round: Timestamp,
+    giveWay: SweepOptions['giveWay'],
+  ): Promise<readonly CatalogedBlob[]> {
+    const { objects } = this.#dependencies;
+    const large = blobs.find(({ size }) => size > BLOCK_BYTES);
+    let written: readonly CatalogedBlob[];
+    if (large === undefined) {
+      await giveWay();
+      const packed = await writePack(objects, round, await this.#readSmall(blobs));
+      written = packed.map(({ blob, location }) => additionOf({ ...blob, ...location }));
+    } else {
+      const location = await this.#uploadLarge(large, round, giveWay);
+      written = location === null ? [] : [additionOf({ ...large, ...location })];
+    }
+    await writeIndex(objects, written);
+    return written;
   }
 
   /** Reads small blobs from the disk, and leaves out those that are gone or damaged. */

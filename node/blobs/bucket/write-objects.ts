@@ -3,8 +3,16 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { CatalogObject } from '../../../src/space/bucket.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogChange, encodeChanges, type ObjectLocation } from './catalog-format.ts';
+import {
+  BLOCK_BYTES,
+  type CatalogChange,
+  type CatalogedBlob,
+  encodeChanges,
+  encodeIndex,
+  type ObjectLocation,
+} from './catalog-format.ts';
 
 export const CHECKSUM_BYTES = 16;
 
@@ -63,6 +71,34 @@ export async function writeLarge(
 
 function wrongSize(size: number): Fault {
   return new Fault('corrupt', `a blob does not have the ${size} bytes that were recorded for it`);
+}
+
+/** Stores the index of an object, from which the entries of its blobs can be rebuilt. */
+export async function writeIndex(
+  objects: Pick<BucketObjects, 'putIndex'>,
+  blobs: readonly CatalogedBlob[],
+): Promise<void> {
+  const [first] = blobs;
+  if (first !== undefined) await objects.putIndex(first.object, encodeIndex(blobs));
+}
+
+/** Stores changes as the parts of a checkpoint. */
+export async function writeParts(
+  objects: Pick<BucketObjects, 'put'>,
+  round: Timestamp,
+  pages: AsyncIterable<readonly CatalogChange[]>,
+  { bucketCheckpointPartBlobs }: Pick<BlobLimits, 'bucketCheckpointPartBlobs'>,
+): Promise<readonly CatalogObject[]> {
+  const parts: CatalogObject[] = [];
+  let changes: CatalogChange[] = [];
+  for await (const page of pages) {
+    for (const change of page) changes.push(change);
+    if (changes.length < bucketCheckpointPartBlobs) continue;
+    parts.push((await writeChanges(objects, round, changes)).object);
+    changes = [];
+  }
+  if (changes.length > 0) parts.push((await writeChanges(objects, round, changes)).object);
+  return parts;
 }
 
 /** Stores a segment of the journal or a part of a checkpoint. */

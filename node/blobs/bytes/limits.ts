@@ -240,6 +240,23 @@ export const BLOB_LIMITS = {
   bucketUploadsAtOnce: 3,
   /** A blob may be removed from a disk only this long after its entry has reached the catalog: see `Journal`. */
   bucketSettleMs: 2000,
+  /** A read of an object's end counts as evidence for this long. Several evictions from one pack can then share it. */
+  bucketEvidenceMs: 10_000,
+  /** The number of objects for which a member remembers its evidence, and how many it reads concurrently. */
+  bucketEvidenceObjects: 200_000,
+  bucketProbesAtOnce: 32,
+  /** An eviction waits this long for evidence. If the bucket does not answer, it is not asked again for `retryMs`. */
+  bucketProbeMs: 2000,
+  /** An eviction that has to ask the bucket ends after about this time, because puts are waiting for it. */
+  bucketEvictionMs: 500,
+  /** A blob whose upload has failed although others succeed is retried after growing pauses, of at most this time. */
+  bucketRefusedMs: 10 * 60_000,
+  /**
+   * If an object of the journal is lost, the leader rebuilds the catalog after the first time if no member has it, and
+   * after the second if some members do not answer.
+   */
+  bucketGapMs: 10_000,
+  bucketUnansweredGapMs: 10 * 60_000,
   /** A put waits this long for uploads that make room. Other members wait `stallMs` for its answer. */
   bucketRoomMs: 8000,
   /** A read waits this long for the bucket to begin its answer, or for the catalog to be loaded. */
@@ -279,7 +296,10 @@ export const BLOB_LIMITS = {
   /** A journal with this many segments is replaced by a checkpoint, whose parts each have about this many blobs. */
   bucketJournalSegments: 4096,
   bucketCheckpointPartBlobs: 50_000,
-  /** One round rewrites at most this many sparse packs, with at most this many blobs. */
+  /**
+   * One scan of the catalog gathers the entries of at most this many objects and blobs. A round rewrites as many sparse
+   * packs.
+   */
   bucketRepackedPacks: 4096,
   bucketRepackedBlobs: 200_000,
 } as const;

@@ -7,7 +7,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import { wantedHolders } from '../../../src/content/cas/placement.ts';
-import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
+import { type Need, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BatchPutOptions } from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
@@ -275,7 +275,7 @@ export class BlobRepair {
   async #review(reviewed: readonly IndexedBlob[]): Promise<readonly BlobName[]> {
     const { self, holders, bucket } = this.#dependencies;
     // A blob that the bucket keeps needs no copies on disks.
-    const covered = await bucket()?.covers(reviewed);
+    const covered = await bucket()?.covers(reviewed, holders.selfLeaves ? 'evidence' : 'catalog');
     const blobs = covered === undefined ? reviewed : reviewed.filter((_, at) => covered[at] !== true);
     const all = holders.all();
     if (all.length < holders.requiredCopies()) return blobs.map(({ name }) => name);
@@ -410,7 +410,7 @@ export class BlobRepair {
     if (holders.selfLeaves) return;
     const { limits } = this.#options;
     const hasBucket = bucket() !== null;
-    const judge = ({ blob }: PlacedBlob, known: Partial<SurplusFindings>): Verdict => {
+    const judge = ({ blob }: PlacedBlob, known: Partial<SurplusFindings>): BlobVerdict => {
       const facts = { keeping: keepingOf(blob, now()), size: blob.size, hasBucket, ...NO_FINDINGS, ...known };
       return verdictOn({ remover: 'surplus', ...facts }, now(), limits);
     };

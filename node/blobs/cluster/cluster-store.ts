@@ -135,7 +135,7 @@ export class ClusterStore {
         // A blob that the bucket already keeps may leave this disk before another member has fetched it, so a failed
         // copy is no error in that case.
         const lastUse = Math.max(now(), options.keepUntil ?? 0);
-        const [isCovered] = (await bucket()?.covers([{ name, lastUse }])) ?? [];
+        const [isCovered] = (await bucket()?.covers([{ name, lastUse }], 'evidence')) ?? [];
         if (isCovered !== true) throw error;
         return 1;
       });

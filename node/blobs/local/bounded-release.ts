@@ -20,10 +20,10 @@ export function boundedRelease(
   { releaseMs, evictionPauseMs }: Pick<BlobLimits, 'releaseMs' | 'evictionPauseMs'>,
 ): ReleaseNames {
   let pausedUntil = Number.NEGATIVE_INFINITY;
-  return async (project, kind, part) => {
+  return async (project, kind, part, unusedMs) => {
     if (clock() < pausedUntil) return false;
     try {
-      const isReleased = await withTimeout(release(project, kind, part), releaseMs);
+      const isReleased = await withTimeout(release(project, kind, part, unusedMs), releaseMs);
       if (isReleased !== TIMED_OUT) return isReleased;
       logger.info({ project, kind }, 'names were not deleted in time to make room');
     } catch (err) {

@@ -1,7 +1,7 @@
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import { isNameKind, type NameKind, type SpaceUsage } from '../../../src/space/kinds.ts';
 import { chooseLosses, type SpaceLoss } from '../../../src/space/rule.ts';
-import { type Need, type Verdict, verdictOn } from '../../../src/space/verdict.ts';
+import { type Need, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
 import type { NeededBlobs } from '../needed/needed-blobs.ts';
@@ -12,9 +12,10 @@ import { holdingKey, type Survey, type SurveyDependencies, type SurveyedHolding,
 /**
  * Deletes a project's least recently used named content of one kind, such as its caches.
  * @param part the fraction of their bytes to release, above 0 and up to 1
+ * @param unusedMs names that were used within this time are spared; default: none are
  * @returns whether any name was deleted. The needed blobs are updated before the call resolves
  */
-export type ReleaseNames = (project: string, kind: NameKind, part: number) => Promise<boolean>;
+export type ReleaseNames = (project: string, kind: NameKind, part: number, unusedMs?: number) => Promise<boolean>;
 
 /** What only the store knows about a copy, at the moment of its removal. */
 export interface CopyState extends Pick<BlobRow, 'size' | 'lastUse'> {
@@ -23,7 +24,7 @@ export interface CopyState extends Pick<BlobRow, 'size' | 'lastUse'> {
 }
 
 /** Completes a remover's facts with the state of the copy, and returns the result of `verdictOn`. */
-export type JudgeCopy = (copy: CopyState) => Verdict;
+export type JudgeCopy = (copy: CopyState) => BlobVerdict;
 
 export interface EvictionDependencies extends SurveyDependencies {
   readonly needed: SurveyDependencies['needed'] & Pick<NeededBlobs, 'crowding'>;
@@ -147,11 +148,19 @@ export class Eviction {
 
   async #release(survey: Survey, { holding, bytes }: SpaceLoss<SurveyedHolding>, kind: NameKind): Promise<boolean> {
     const ofKind = survey.holdings.filter((other) => other.project === holding.project && other.kind === kind);
-    const part = Math.max(bytes / sumOfBytes(ofKind), this.#limits.releasedPart);
+    const total = sumOfBytes(ofKind);
+    const part = Math.max(bytes / total, this.#limits.releasedPart);
     // Deleting names frees nothing before the next survey. The holdings therefore count as empty, or they would be
     // chosen again until all their names are gone.
     for (const emptied of ofKind) emptied.bytes = 0;
-    return await this.#dependencies.releaseNames(holding.project, kind, part);
+    const { releaseNames } = this.#dependencies;
+    const hasImages = survey.holdings.some((other) => other.age === 'last' && other.bytes > 0);
+    if (!hasImages || holding.age !== 'usual' || kind === 'replacedImages')
+      return await releaseNames(holding.project, kind, part);
+    // Replaced images outlast only old content, but a survey does not know the age of names.
+    if (await releaseNames(holding.project, kind, part, this.#limits.recentMs)) return true;
+    survey.holdings.push({ ...holding, age: 'recent', bytes: total });
+    return false;
   }
 
   /**
@@ -187,7 +196,7 @@ export class Eviction {
       let need: Need = 'unknown';
       if (await needed.mark()) need = needed.has(name, size) ? 'needed' : 'none';
       const facts = { remover: 'eviction', need, areOtherCopiesPlaced: placed[at] === true } as const;
-      const judge = (wasJustUsed: boolean): Verdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
+      const judge = (wasJustUsed: boolean): BlobVerdict => verdictOn({ ...facts, wasJustUsed }, now(), this.#limits);
       if (judge(false).stays || !(await remove(name, (copy) => judge(copy.wasUsedDuringEviction)))) continue;
       holding.from = lastUse;
       freed += size;

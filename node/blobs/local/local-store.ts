@@ -124,7 +124,7 @@ export class LocalStore {
           crowding: () => this.#hooks.needed.crowding(),
         },
         quotas: () => this.#hooks.quotas(),
-        releaseNames: (project, kind, part) => this.#hooks.releaseNames(project, kind, part),
+        releaseNames: (...request) => this.#hooks.releaseNames(...request),
         mayEvict: (names) => this.#hooks.mayEvict(names),
         remove: (name, judge) => this.remove(name, judge),
       },

@@ -29,7 +29,8 @@ export interface SurveyedHolding extends SpaceHolding {
 
 /** The result of counting this node's blobs: what could give way at the time of the count. */
 export interface Survey {
-  readonly holdings: readonly SurveyedHolding[];
+  /** An eviction adds a holding when it finds that a project's names of some kind are all recent. */
+  readonly holdings: SurveyedHolding[];
   readonly usage: SpaceUsage;
   /** The number of bytes that were evicted since the survey. */
   evictedBytes: number;

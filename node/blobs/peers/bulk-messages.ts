@@ -229,6 +229,11 @@ export const SHORT_PROTOCOL = new MemberProtocol([
    * needs the feature `bucket`.
    */
   defineCall('readSegment', z.object({ id: text }), z.object({ bytes: bytes.nullable() })),
+  /**
+   * Asks a member to write the bucket's journal again, because this object of it is lost. The answer says whether the
+   * member has the whole catalog. Versions before 0.6 answer with `invalidRequest`.
+   */
+  defineCall('rewriteJournal', z.object({ lost: text }), z.object({ isAble: z.boolean() })),
   // Versions 0.2 and 0.3 also send `assignPieces`, and accept `invalidRequest`.
 ]);
 export type ShortRequest = ReturnType<typeof SHORT_PROTOCOL.decode>;

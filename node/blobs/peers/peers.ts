@@ -275,6 +275,13 @@ export class Peers {
     return SHORT_PROTOCOL.decodeAnswer('readSegment', await this.#network.request(from, request, this.#stallMs)).bytes;
   }
 
+  /** Asks a member to replace a journal that has lost an object, and returns whether it can. */
+  async rewriteJournal(at: NodeId, lost: string): Promise<boolean> {
+    const request = SHORT_PROTOCOL.encode({ kind: 'rewriteJournal', lost });
+    return SHORT_PROTOCOL.decodeAnswer('rewriteJournal', await this.#network.request(at, request, this.#stallMs))
+      .isAble;
+  }
+
   async readResult(from: NodeId, key: string): Promise<LocalResult> {
     const request = SHORT_PROTOCOL.encode({ kind: 'readResult', key });
     const answer = await this.#network.request(from, request, this.#stallMs);

@@ -19,7 +19,7 @@ export function bucketFindings({ bucket, nodeWarnings = [] }: ClusterView): read
     const remedy = repair('give the backups another bucket', 'quorate backup schedule set TARGET --cron @daily');
     return [warningFinding('bucket', `${address} also has the backups, so one mistake can destroy both`, remedy)];
   }
-  const isFailing = nodeWarnings.some(({ code }) => code === 'bucketFailing' || code === 'bucketDamaged');
+  const isFailing = nodeWarnings.some(({ code }) => ['bucketFailing', 'bucketDamaged', 'bucketHeld'].includes(code));
   return isFailing ? [] : [okFinding('bucket', `the content is kept in ${address}`)];
 }
 

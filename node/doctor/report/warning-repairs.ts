@@ -91,8 +91,9 @@ const TREATMENTS: Readonly<Record<Code, Treatment>> = {
   ],
   bucketDamaged: [
     'problem',
-    repair('see how many blobs are affected, and remove any lifecycle rule of the bucket', 'quorate storage show'),
+    repair('see what is affected, and remove any lifecycle rule of the bucket', 'quorate storage verify'),
   ],
+  bucketHeld: ['problem', repair('compare the catalog with the bucket', 'quorate storage verify')],
   protectionDropped: ['warning', repair(`${RESTART} with all settings that you want`, 'quorate up …')],
   certificateProblem: ['warning', ASK_ITS_DOCTOR],
   settingDiffers: ['warning', repair(`${RESTART} with the value of the others`, 'quorate up …')],

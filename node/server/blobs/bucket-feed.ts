@@ -1,5 +1,5 @@
 import type { BucketRecord } from '../../../src/space/bucket.ts';
-import { bucketOf } from '../../../src/state/index.ts';
+import { bucketOf, previousBucketOf } from '../../../src/state/index.ts';
 import type { Duty } from '../member/duty.ts';
 import type { Member } from '../member/member.ts';
 import type { BucketControl } from '../../blobs/index.ts';
@@ -24,6 +24,7 @@ export class BucketFeed implements Duty {
   readonly #dependencies: BucketFeedDependencies;
   readonly #clusterId: string;
   #reported: BucketRecord | null = null;
+  #reportedPrevious: BucketRecord | null = null;
   #env: NodeJS.ProcessEnv | null = null;
 
   /** @param clusterId the id of this cluster; after a recovery, the record still names the earlier cluster */
@@ -38,8 +39,10 @@ export class BucketFeed implements Duty {
   }
 
   changed(): void {
+    const { state } = this.#member.replica;
     // The call fails only when the blob thread has ended, which is reported elsewhere.
-    if (bucketOf(this.#member.replica.state) !== this.#reported) this.#report().catch(() => {});
+    if (bucketOf(state) !== this.#reported || previousBucketOf(state) !== this.#reportedPrevious)
+      this.#report().catch(() => {});
   }
 
   restored(): void {
@@ -51,11 +54,24 @@ export class BucketFeed implements Duty {
     const { blobs, credentials } = this.#dependencies;
     const bucket = bucketOf(replica.state);
     if (bucket === null) return;
-    const { address, sealed, origin, spaceBytes, position } = bucket;
+    const { address, sealed, origin, spaceBytes, position, movedIn } = bucket;
+    const previous = previousBucketOf(replica.state);
     if (this.#env === null || sealed !== this.#reported?.sealed) this.#env = credentials.open(sealed);
     this.#reported = bucket;
+    this.#reportedPrevious = previous;
     warnings.set('bucketFailing', this.#env === null ? UNREADABLE : null, 'credentials');
     const env = this.#env ?? NO_ACCESS;
-    await blobs.setBucket({ address, env, origin, clusterId: this.#clusterId, spaceBytes, position });
+    await blobs.setBucket({
+      address,
+      env,
+      origin,
+      clusterId: this.#clusterId,
+      spaceBytes,
+      position,
+      ...(movedIn !== undefined && { movedIn }),
+      ...(previous !== null && {
+        previous: { address: previous.address, env: credentials.open(previous.sealed) ?? NO_ACCESS },
+      }),
+    });
   }
 }

@@ -1,6 +1,6 @@
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import { bucketOf } from '../../../src/state/index.ts';
-import type { BucketControl, BucketStatus } from '../../blobs/index.ts';
+import type { BucketControl, BucketHold, BucketStatus } from '../../blobs/index.ts';
 import { CostlyResult } from '../../platform/costly-result.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { Duty } from '../member/duty.ts';
@@ -9,7 +9,12 @@ import type { Member } from '../member/member.ts';
 const REVIEW_MS = 5000;
 
 const DAMAGED =
-  'objects in the bucket are missing or damaged, and their blobs count as absent: see quorate storage show';
+  'objects in the bucket are missing or damaged, and their blobs count as absent: run quorate storage verify';
+
+const HOLDS: Readonly<Record<BucketHold, string>> = {
+  secondWriter: 'the bucket has a journal that this cluster did not write, as from a copy of its disks',
+  rebuilt: 'the catalog of the bucket was rebuilt from its objects, and content may be lost',
+};
 
 /** Polls the blob thread for the status of the bucket, and warns while the bucket fails or has damaged objects. */
 export class BucketWatch implements Duty {
@@ -50,14 +55,19 @@ export class BucketWatch implements Duty {
    * Updates the warnings. Each change of a warning's text is logged, so the texts contain neither the error, which
    * names an object, nor a count.
    */
-  #warn({ failure, damagedBlobs }: BucketStatus): void {
+  #warn({ failure, damagedBlobs, holds }: BucketStatus): void {
     const { replica, warnings } = this.#member;
     warnings.set('bucketFailing', failure === null ? null : failingText(failure.since));
     // All members have the same catalog, so only the leader warns, and the status shows the damage once.
     warnings.set('bucketDamaged', damagedBlobs > 0 && replica.isLeader ? DAMAGED : null);
+    warnings.set('bucketHeld', holds.length > 0 && replica.isLeader ? heldText(holds) : null);
   }
 }
 
 function failingText(since: number): string {
   return `work on the bucket has failed since ${new Date(since).toISOString()}: see quorate storage show`;
+}
+
+function heldText(holds: readonly BucketHold[]): string {
+  return `${holds.map((hold) => HOLDS[hold]).join('; ')}. Nothing is deleted there until quorate storage verify succeeds`;
 }

@@ -9,6 +9,7 @@ import { isInProject, topLevelOf } from '../../../src/projects/project-settings.
 import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import { type Command, limitOf, type NewName, storageOf } from '../../../src/state/index.ts';
 import { findUnusedImage, hooksOf } from '../../../src/state/member.ts';
+import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
 import type { NeededSize } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
 import type { HeldNames } from './image-release.ts';
@@ -44,7 +45,7 @@ const NAMES_PER_TURN = 1000;
 /**
  * Deletes evictable names, the least recently used first, so that their blobs can be evicted. A name is a
  * `ContentName`. It is evictable if it may give way, as a cache or a replaced image does. A replaced image may
- * still be deployed by its digest, so it is deleted only if the other names are not enough.
+ * still be deployed by its digest, so it is deleted only if the other old names are not enough.
  */
 export class NameRelease {
   readonly #member: Member;
@@ -70,12 +71,13 @@ export class NameRelease {
    * Deletes a fraction of a project's names of one kind, because the store is full. See `ReleaseNames`.
    * @throws as `Replica.propose`
    */
-  async releasePart(project: string, kind: NameKind, part: number): Promise<boolean> {
+  async releasePart(project: string, kind: NameKind, part: number, unusedMs?: number): Promise<boolean> {
     const { names } = this.#member.replica.state;
+    const usedUntil = unusedMs === undefined ? Infinity : this.#member.now() - unusedMs;
     const ofKind = names
       .in(SPACE_OF_KIND[kind], project)
       .values()
-      .filter((name) => kindOfName(name) === kind);
+      .filter((name) => kindOfName(name) === kind && name.usedAt <= usedUntil);
     const candidates = await this.#candidatesAmong(ofKind);
     if (candidates.length === 0 && HOLDABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
     // The names may share most of their content, so their sizes serve only as relative weights.
@@ -193,7 +195,10 @@ export class NameRelease {
     );
   }
 
-  /** Returns those of the names that may give way now: the least recently used first, but all replaced images last. */
+  /**
+   * Returns those of the names that may give way now: the least recently used first, but replaced images after all
+   * others that are not recent.
+   */
   async #candidatesAmong(
     names: IteratorObject<ContentName>,
     held: HeldNames = 'spared',
@@ -205,7 +210,9 @@ export class NameRelease {
       if (candidate !== null) candidates.push(candidate);
     }
     const { images, others } = divide(candidates.sort((a, b) => a.usedAt - b.usedAt));
-    return [...others, ...images];
+    const recentFrom = this.#member.now() - BLOB_LIMITS.recentMs;
+    const { old = [], recent = [] } = Object.groupBy(others, ({ usedAt }) => (usedAt > recentFrom ? 'recent' : 'old'));
+    return [...old, ...images, ...recent];
   }
 
   /** Returns null if the name must stay. */

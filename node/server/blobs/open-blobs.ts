@@ -84,7 +84,7 @@ export async function openBlobs(
         entry: program.blobThread,
         logger,
         onFatal: fatal,
-        releaseNames: (project, kind, part) => names.releasePart(project, kind, part),
+        releaseNames: (...request) => names.releasePart(...request),
         bucketLog: createBucketLog(replica, async () => await feed?.ready()),
         async readDiscards(after) {
           await replica.barrier();

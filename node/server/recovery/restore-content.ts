@@ -6,6 +6,7 @@ import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
 import { isFinal, keptUntil } from '../../../src/jobs/job.ts';
 import { BUCKET_SECRETS_NAME, type BucketRecord } from '../../../src/space/bucket.ts';
+import { adoptBucket } from '../../blobs/bucket/adopt-bucket.ts';
 import { BucketImport } from '../../blobs/bucket/bucket-import.ts';
 import { BLOB_LIMITS, BlobBatch, concat } from '../../blobs/bytes/index.ts';
 import type { HeldBlob } from '../../blobs/index.ts';
@@ -75,24 +76,50 @@ export async function restoreToDisk(
  */
 export async function restoreToBucket(
   writeContent: WriteContent,
-  { target, credentials, address, spaceBytes }: NewStorage,
+  storage: NewStorage,
   cluster: { readonly clusterId: string; readonly clusterKey: Uint8Array; readonly keepUntil: Timestamp },
 ): Promise<RestoredContent> {
   const { clusterId, clusterKey, keepUntil } = cluster;
-  const bucketImport = await BucketImport.begin(target, { clusterId, keepUntil, round: Date.now() });
-  const explain = (error: unknown): never => {
-    throw withServiceError(error);
-  };
+  const bucketImport = await BucketImport.begin(storage.target, { clusterId, keepUntil, round: Date.now() });
   const content = await writeContent((digest, bytes) => bucketImport.put(digest, bytes).catch(explain));
   const imported = await bucketImport.finish().catch(explain);
-  const sealer = new SecretSealer({ clusterKey });
-  const sealed = credentials === undefined ? null : sealer.seal(BUCKET_SECRETS_NAME, JSON.stringify(credentials));
   const position = imported.checkpoint?.position ?? 0;
   return {
     content,
-    bucket: { address, sealed, spaceBytes, clusterId, position, ...imported },
+    bucket: { ...settingsOf(storage, clusterKey), clusterId, position, ...imported },
     handOver: () => bucketImport.handOver(),
   };
+}
+
+/**
+ * Gives the original's bucket to the new cluster, and copies nothing. The state stays as it is, because only a walk of
+ * all content shows what is missing: `quorate storage verify` does that.
+ * @throws as `adoptBucket`
+ */
+export async function restoreByAdoption(
+  original: BucketRecord,
+  storage: NewStorage,
+  { clusterId, clusterKey }: { readonly clusterId: string; readonly clusterKey: Uint8Array },
+): Promise<RestoredContent> {
+  const adopted = await adoptBucket(storage.target, original, clusterId).catch(explain);
+  return {
+    content: { missing: [], readBlob: async () => null },
+    bucket: { ...settingsOf(storage, clusterKey), clusterId, ...adopted },
+    handOver: async () => {},
+  };
+}
+
+function settingsOf(
+  { address, credentials, spaceBytes }: NewStorage,
+  clusterKey: Uint8Array,
+): Pick<BucketRecord, 'address' | 'sealed' | 'spaceBytes'> {
+  const sealer = new SecretSealer({ clusterKey });
+  const sealed = credentials === undefined ? null : sealer.seal(BUCKET_SECRETS_NAME, JSON.stringify(credentials));
+  return { address, sealed, spaceBytes };
+}
+
+function explain(error: unknown): never {
+  throw withServiceError(error);
 }
 
 /**

@@ -6,6 +6,7 @@ import { needsS3Settings } from '../../../src/backups/s3-address.ts';
 import { errorCode, Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES, FIRST_LEVEL, levelHas } from '../../../src/base/features.ts';
 import type { ContentSource } from '../../../src/content/cas/lost-content.ts';
+import type { BucketRecord } from '../../../src/space/bucket.ts';
 import type { RestoreTerms } from '../../../src/state/member.ts';
 import type { StateLayer } from '../../../src/state/layer.ts';
 import { syncFolder } from '../../platform/fs/files.ts';
@@ -24,6 +25,7 @@ import {
   lastRetentionEnd,
   type NewStorage,
   type RestoredContent,
+  restoreByAdoption,
   restoreToBucket,
   restoreToDisk,
   type WriteContent,
@@ -47,6 +49,8 @@ export interface RestoreOptions extends Pick<RestoreTerms, 'original'> {
   readonly layers: readonly StateLayer[];
   /** The bucket for the content. If it is absent, the content goes into the data folder. */
   readonly storage?: NewStorage | undefined;
+  /** Opens the original's bucket, which the new cluster then adopts. The content of the backup is not used. */
+  readonly adopt?: ((original: BucketRecord) => Promise<NewStorage>) | undefined;
   /** Called before the content of a cluster that had a bucket goes into the data folder. */
   readonly onBucketToDisk?: () => Promise<void>;
 }
@@ -229,13 +233,18 @@ interface BuiltCluster {
 async function writeContent(
   source: RestoreSource,
   { store, folder, clusterId, clusterKey, level }: BuiltCluster,
-  { storage, onBucketToDisk }: RestoreOptions,
+  { storage, adopt, onBucketToDisk }: RestoreOptions,
 ): Promise<RestoredContent> {
+  const original = await store.get('bucket', ONLY_RECORD_KEY);
+  if (adopt !== undefined) {
+    if (original === null) throw new Rejection('wrongState', 'the cluster in this backup had no bucket to adopt');
+    return await restoreByAdoption(original, await adopt(original), { clusterId, clusterKey });
+  }
   // Content on the disk needs its retention too, because the cluster may get a bucket later.
   const keepUntil = await lastRetentionEnd(store, Date.now());
   if (storage !== undefined)
     return await restoreToBucket(source.writeContent, storage, { clusterId, clusterKey, keepUntil });
-  if ((await store.get('bucket', ONLY_RECORD_KEY)) !== null) await onBucketToDisk?.();
+  if (original !== null) await onBucketToDisk?.();
   return await restoreToDisk(source.writeContent, { folder: folder.parts.blobs, level, keepUntil });
 }
 

@@ -5,6 +5,7 @@ import { readQuery } from '../fields/fields.ts';
 import { s3Credentials } from '../fields/s3-credentials.ts';
 import { bucketView } from '../views/bucket-view.ts';
 import { limitUsesView, storageView } from '../views/storage-view.ts';
+import { verificationLine } from '../views/verification-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
 const size = resourcesSchema.shape.memory.unwrap();
@@ -44,12 +45,18 @@ export const setBucket = endpoint({
       address: shortText
         .regex(/^s3:\/\//, 'must be s3://BUCKET/PREFIX')
         .describe(
-          'The address of the bucket, as `s3://BUCKET/PREFIX`, with the same options as a backup target. The bucket and the prefix cannot be changed.',
+          'The address of the bucket, as `s3://BUCKET/PREFIX`, with the same options as a backup target. Another bucket or prefix needs `move`.',
         ),
       space: size
         .optional()
         .describe(
           'The maximum size of the content in the bucket. Default: the current value, which is initially 10 TiB.',
+        ),
+      move: z
+        .boolean()
+        .optional()
+        .describe(
+          'Copy the content to this bucket or endpoint in the background, while the cluster works. Default: false.',
         ),
       credentials: s3Credentials
         .optional()
@@ -59,4 +66,30 @@ export const setBucket = endpoint({
     }),
   ),
   responses: { 200: { description: 'The bucket.', schema: bucketView } },
+});
+
+export const verifyBucket = endpoint({
+  method: 'POST',
+  path: '/v1/storage/bucket/verify',
+  scope: 'admin',
+  summary: 'Compare the catalog with the bucket, repair what can be repaired, and name what lacks content',
+  body: jsonBody(
+    z.strictObject({
+      read: z.boolean().optional().describe('Read every byte, instead of comparing sizes. Default: false.'),
+      takeOver: z
+        .boolean()
+        .optional()
+        .describe(
+          'Declare that a second cluster which has written to the bucket is gone, and so is the previous bucket of a move if it fails. Default: false.',
+        ),
+    }),
+  ),
+  responses: {
+    200: {
+      description:
+        'A line every few seconds, and then one with the result or an error. Closing the connection stops the work.',
+      mediaType: 'application/x-ndjson',
+      schema: verificationLine,
+    },
+  },
 });

@@ -1,6 +1,13 @@
 import { z } from 'zod';
 import { locationOf } from '../../backups/s3-address.ts';
-import { activeBackupSchedule, bucketOf, type ClusterState, lastBackupsOf, writableBucket } from '../../state/index.ts';
+import {
+  activeBackupSchedule,
+  bucketOf,
+  type ClusterState,
+  lastBackupsOf,
+  previousBucketOf,
+  writableBucket,
+} from '../../state/index.ts';
 import type { Wire } from '../fields/wire.ts';
 
 export const bucketView = z
@@ -16,6 +23,10 @@ export const bucketView = z
         'The state of the bucket. `readOnly` means that the cluster was recovered, and the bucket must be set again.',
       ),
     isBackupTarget: z.boolean().describe('Whether the scheduled or the latest backups use the same bucket and prefix.'),
+    movingFrom: z
+      .string()
+      .optional()
+      .describe('The address of the previous bucket, for as long as the cluster needs it.'),
     warnings: z
       .array(z.string())
       .optional()
@@ -29,8 +40,10 @@ export function toBucketView(state: ClusterState): BucketView | null {
   if (bucket === null) return null;
   const { address, spaceBytes, sealed } = bucket;
   const backups = [activeBackupSchedule(state), lastBackupsOf(state).success];
+  const previous = previousBucketOf(state);
   return {
     address,
+    ...(previous !== null && { movingFrom: previous.address }),
     spaceBytes,
     hasCredentials: sealed !== null,
     state: writableBucket(state) === null ? 'readOnly' : 'active',

@@ -1,11 +1,16 @@
 import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
 import { locationOf } from '../../backups/s3-address.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import type { BucketRecord, JournalView, Segment } from '../../space/bucket.ts';
+import { type BucketRecord, type JournalView, PREVIOUS_BUCKET_KEY, type Segment } from '../../space/bucket.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 export function bucketOf({ buckets }: Pick<ClusterState, 'buckets'>): BucketRecord | null {
   return buckets.get(ONLY_RECORD_KEY) ?? null;
+}
+
+/** Returns the bucket from which the cluster is moving its content, or null if it is not moving. */
+export function previousBucketOf({ buckets }: Pick<ClusterState, 'buckets'>): BucketRecord | null {
+  return buckets.get(PREVIOUS_BUCKET_KEY) ?? null;
 }
 
 /**
@@ -17,11 +22,12 @@ export function writableBucket(state: Pick<ClusterState, 'buckets' | 'cluster'>)
   return bucket !== null && bucket.clusterId === state.cluster?.clusterId ? bucket : null;
 }
 
-/** Refuses to replace the cluster's bucket, because the disks may have evicted content that only this bucket has. */
+/** Refuses to replace the bucket without a move, because the disks may have evicted content that only this bucket has. */
 export function refuseOtherBucket(state: Pick<ClusterState, 'buckets'>, address: string): Refusal | null {
   const bucket = bucketOf(state);
   if (bucket === null || locationOf(bucket.address) === locationOf(address)) return null;
-  return refuse('conflict', `the cluster keeps its content in ${locationOf(bucket.address)}, which cannot be replaced`);
+  const next = 'which cannot be replaced without a move: add --move';
+  return refuse('conflict', `the cluster keeps its content in ${locationOf(bucket.address)}, ${next}`);
 }
 
 /**
@@ -30,7 +36,7 @@ export function refuseOtherBucket(state: Pick<ClusterState, 'buckets'>, address:
  */
 export function journalOf(
   { bucketSegments }: Pick<ClusterState, 'bucketSegments'>,
-  { round, checkpoint, position: last }: BucketRecord,
+  { round, checkpoint, position: last, movedIn, releasedIn }: BucketRecord,
   from: number,
 ): JournalView {
   const segments: Segment[] = [];
@@ -38,5 +44,11 @@ export function journalOf(
     const segment = bucketSegments.get(String(position));
     if (segment !== undefined) segments.push(segment);
   }
-  return { round, checkpoint, segments };
+  return {
+    round,
+    checkpoint,
+    segments,
+    ...(movedIn !== undefined && { movedIn }),
+    ...(releasedIn !== undefined && { releasedIn }),
+  };
 }

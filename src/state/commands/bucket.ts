@@ -1,10 +1,26 @@
 import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
-import { isCount, isId, isName, isPositive, isTime, listOf, orNull, shape, textUpTo } from '../../base/checks.ts';
+import {
+  isBoolean,
+  isCount,
+  isId,
+  isName,
+  isPositive,
+  isTime,
+  listOf,
+  orNull,
+  shape,
+  textUpTo,
+} from '../../base/checks.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse, refuseOver } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
-import { type BucketRecord, type CatalogObject, DEFAULT_BUCKET_SPACE_BYTES } from '../../space/bucket.ts';
-import { bucketOf, refuseOtherBucket, writableBucket } from '../cluster/bucket.ts';
+import {
+  type BucketRecord,
+  type CatalogObject,
+  DEFAULT_BUCKET_SPACE_BYTES,
+  PREVIOUS_BUCKET_KEY,
+} from '../../space/bucket.ts';
+import { bucketOf, previousBucketOf, refuseOtherBucket, writableBucket } from '../cluster/bucket.ts';
 import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
@@ -20,7 +36,11 @@ const SEALED_LENGTH = SEALED_KEY_LENGTH + 3 * LIMITS.s3CaBundleLength;
  */
 const FUTURE_ROUND_STEP_MS = 60 * 60_000;
 
+/** The number of deleted jobs whose outputs one command takes. */
+export const RELEASES_PER_COMMAND = 1000;
+
 const NOT_WRITABLE = refuse('wrongState', 'the cluster may not write to a bucket: run quorate storage set');
+export const STILL_MOVING = refuse('conflict', 'the cluster is still moving its content: see quorate storage show');
 const ROUND_CLOSED = refuse('wrongState', 'the upload to the bucket began too long ago, so its objects may be deleted');
 
 const isCatalogObject = shape({ id: isId, sha256: isId, bytes: isCount });
@@ -54,6 +74,94 @@ export const setBucket = defineLogCommand({
     };
     const settings = { address, sealed, spaceBytes: spaceBytes ?? before.spaceBytes, clusterId };
     changes.put(state.buckets, ONLY_RECORD_KEY, { ...before, ...settings });
+    return DONE;
+  },
+});
+
+/**
+ * Makes another bucket or endpoint the cluster's bucket, and keeps the present one for reading until the leader has
+ * copied its content. The proposing member has claimed the new prefix.
+ */
+export const moveBucket = defineLogCommand({
+  kind: 'moveBucket',
+  fields: {
+    address: isName,
+    sealed: orNull(textUpTo(SEALED_LENGTH)),
+    spaceBytes: orNull(isPositive),
+    /** The `movedIn` of the bucket that the proposing member has seen, or 0. */
+    after: isTime,
+    /** Whether this leads back to the previous bucket. No other move may begin during a move. */
+    isReturn: isBoolean,
+  },
+  feature: 'bucketMoves',
+  scope: 'admin',
+  system: 'mayNot',
+  audit: () => ({ action: 'setBucket', kind: 'storage', objects: [] }),
+  apply(changes, { address, sealed, spaceBytes, after, isReturn }) {
+    const { state, now } = changes;
+    const bucket = bucketOf(state);
+    if (bucket === null || state.cluster === null) return refuse('wrongState', 'the cluster has no bucket');
+    if ((bucket.movedIn ?? 0) !== after || (previousBucketOf(state) !== null && !isReturn)) return STILL_MOVING;
+    // The new round closes all earlier ones, so an upload that still reaches the previous bucket is not committed.
+    const round = Math.max(bucket.round + 1, now.at);
+    const settings = {
+      address,
+      sealed,
+      spaceBytes: spaceBytes ?? bucket.spaceBytes,
+      clusterId: state.cluster.clusterId,
+    };
+    changes.put(state.buckets, PREVIOUS_BUCKET_KEY, { ...bucket, checkpoint: null });
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...bucket, ...settings, round, movedIn: round });
+    return DONE;
+  },
+});
+
+/** Forgets the previous bucket. A member proposes this once the catalog refers to nothing that only that bucket has. */
+export const endBucketMove = defineLogCommand({
+  kind: 'endBucketMove',
+  fields: { movedIn: isTime },
+  feature: 'bucketMoves',
+  scope: null,
+  system: 'may',
+  apply(changes, { movedIn }) {
+    const { state } = changes;
+    if (writableBucket(state)?.movedIn !== movedIn) return refuse('wrongState', 'another move has begun');
+    if (previousBucketOf(state) !== null) changes.put(state.buckets, PREVIOUS_BUCKET_KEY, null);
+    return DONE;
+  },
+});
+
+/** Removes records of deleted outputs. The leader proposes this before it ends their retention in this round. */
+export const beginBucketRelease = defineLogCommand({
+  kind: 'beginBucketRelease',
+  fields: { jobs: listOf(RELEASES_PER_COMMAND, isId), round: isTime },
+  feature: 'bucketReleases',
+  scope: null,
+  system: 'may',
+  apply(changes, { jobs, round }) {
+    const { state } = changes;
+    const bucket = writableBucket(state);
+    if (bucket === null) return NOT_WRITABLE;
+    if (round !== bucket.round) return refuse('wrongState', 'another round has begun');
+    for (const job of jobs) if (state.deletedOutputs.has(job)) changes.put(state.deletedOutputs, job, null);
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...bucket, releasedIn: round });
+    return DONE;
+  },
+});
+
+/** Records that the catalog has the retention of all jobs again, after the release in this round. */
+export const endBucketRelease = defineLogCommand({
+  kind: 'endBucketRelease',
+  fields: { round: isTime },
+  feature: 'bucketReleases',
+  scope: null,
+  system: 'may',
+  apply(changes, { round }) {
+    const bucket = writableBucket(changes.state);
+    if (bucket === null) return NOT_WRITABLE;
+    const { releasedIn, ...rest } = bucket;
+    if (releasedIn !== round) return refuse('wrongState', 'another release has begun');
+    changes.put(changes.state.buckets, ONLY_RECORD_KEY, rest);
     return DONE;
   },
 });
@@ -141,7 +249,7 @@ function nextRound({ round }: BucketRecord, now: Timestamp): Timestamp {
 }
 
 function isClosed(bucket: BucketRecord, round: Timestamp): boolean {
-  return round < bucket.round - LIMITS.bucketUploadMs;
+  return round < Math.max(bucket.round - LIMITS.bucketUploadMs, bucket.movedIn ?? 0);
 }
 
 /** Copies only the known fields. The check of a command ignores further fields, which must not reach the state. */

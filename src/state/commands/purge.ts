@@ -8,16 +8,21 @@ import {
   optional,
   shape,
 } from '../../base/checks.ts';
+import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { storedBy, type ProjectStoredBytes } from '../../projects/stored-bytes.ts';
+import { bucketOf } from '../cluster/bucket.ts';
 import { DONE } from '../tables/change-set.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** The number of jobs that one entry purges, so that no entry takes long. */
 export const JOBS_PER_PURGE = 1000;
+
+/** The deletion of a job frees the outputs of at most this many of its last attempts early. */
+export const DELETED_TREES_MAX = 16;
 
 /**
  * Describes a final job for the command `purge`.
@@ -88,17 +93,24 @@ export const deleteJob = defineLogCommand({
     purged: isPurgedJob,
     /** The log index that had at least been applied when the job was read. */
     readAt: isCount,
+    /** The roots of the job's outputs, so that the bucket can free them. */
+    outputs: optional(listOf(DELETED_TREES_MAX, isName)),
   },
   feature: 'jobDeletion',
+  featuresOfFields: ({ outputs }) => [outputs !== undefined && 'bucketReleases'],
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: (_, { purged }) => [purged.project ?? DEFAULT_NAME],
   audit: ({ purged }) => ({ action: 'deleteJob', kind: 'job', objects: [purged.job] }),
-  apply(changes, { purged, readAt }, caller) {
-    const { jobs, revived } = changes.state;
+  apply(changes, { purged, readAt, outputs }, caller) {
+    const { jobs, revived, deletedOutputs } = changes.state;
     if (jobs.has(purged.job) || (revived.get(purged.job)?.index ?? 0) > purged.index) {
       return refuse('wrongState', 'the job has been retried since it was read');
     }
-    return purge.apply(changes, { kind: 'purge', jobs: [purged], readAt }, caller);
+    const result = purge.apply(changes, { kind: 'purge', jobs: [purged], readAt }, caller);
+    const hasRoom = bucketOf(changes.state) !== null && deletedOutputs.size < LIMITS.bucketReleases;
+    if (result.ok && outputs !== undefined && hasRoom)
+      changes.put(deletedOutputs, purged.job, { job: purged.job, trees: outputs, deletedAt: changes.now.at });
+    return result;
   },
 });

@@ -25,6 +25,15 @@ export { compareState, createCluster, forkCluster, raiseLevel, setUpgradePolicy,
 export { createToken, recoverToken, revokeToken, rotateToken } from './tokens.ts';
 export { deleteIdentityProvider, exchangeToken, setIdentityProvider, setIssuerUrl } from './identities.ts';
 export { deleteBackupSchedule, endBackup, noteBackup, setBackupSchedule, startBackup } from './backups.ts';
-export { appendBucketSegment, beginBucketRound, setBucket, storeBucketCheckpoint } from './bucket.ts';
+export {
+  appendBucketSegment,
+  beginBucketRelease,
+  beginBucketRound,
+  endBucketMove,
+  endBucketRelease,
+  moveBucket,
+  setBucket,
+  storeBucketCheckpoint,
+} from './bucket.ts';
 export { noteAccess } from './audit.ts';
 export { advanceKeyRotation, reseal, rotateKey } from './key-rotation.ts';

@@ -22,6 +22,7 @@ const CORE_CONTENT: ContentRules<CoreRecords> = {
   bucketSegment: null,
   cacheDiscard: null,
   cluster: null,
+  deletedOutputs: null,
   exchange: null,
   followUp: null,
   leasedPermits: null,

@@ -1,7 +1,7 @@
 import { ONLY_RECORD_KEY } from '../../backups/backups.ts';
-import type { BucketRecord } from '../../space/bucket.ts';
+import { type BucketRecord, PREVIOUS_BUCKET_KEY } from '../../space/bucket.ts';
 import { activeBackupSchedule } from '../cluster/backups.ts';
-import { bucketOf } from '../cluster/bucket.ts';
+import { bucketOf, previousBucketOf } from '../cluster/bucket.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { hooksOf, type RestoreReport } from '../tables/layer-hooks.ts';
 
@@ -12,7 +12,8 @@ export interface Detached {
   /** The target of the backup schedule that waits, or null if none does. */
   readonly backupTarget: string | null;
   /**
-   * The address of the original's bucket, which the restored cluster never uses. It is null if the original had none.
+   * The address of the original's bucket, which the restored cluster never uses. It is null if the original had none,
+   * or the restored cluster has adopted it.
    */
   readonly bucket: string | null;
 }
@@ -55,11 +56,13 @@ export function detachOriginal(changes: ChangeSet, { clusterId, original, secret
  * data folders may still be recovered.
  */
 function replaceBucket(changes: ChangeSet, next: BucketRecord | null): string | null {
-  const { buckets, bucketSegments } = changes.state;
+  const { buckets, bucketSegments, deletedOutputs } = changes.state;
   const original = bucketOf(changes.state);
   for (const position of bucketSegments.keys()) changes.put(bucketSegments, position, null);
+  if (previousBucketOf(changes.state) !== null) changes.put(buckets, PREVIOUS_BUCKET_KEY, null);
+  if (next === null) for (const job of deletedOutputs.keys()) changes.put(deletedOutputs, job, null);
   if (original !== null || next !== null) changes.put(buckets, ONLY_RECORD_KEY, next);
-  return original?.address ?? null;
+  return original === null || original.origin === next?.origin ? null : original.address;
 }
 
 function holdPools(changes: ChangeSet): readonly string[] {

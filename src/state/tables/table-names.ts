@@ -39,6 +39,7 @@ const NAMED = {
   bucket: 'bucket',
   bucketSegment: 'bucket',
   cacheDiscard: 'cacheDiscards',
+  deletedOutputs: 'bucketReleases',
   lastBackups: 'backups',
   leasedPermits: 'leasesOfRemovedRunners',
   machine: 'pools',

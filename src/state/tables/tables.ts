@@ -16,7 +16,7 @@ import type { PoolMachine } from '../../pools/machine.ts';
 import type { Pool, PoolUse } from '../../pools/pool.ts';
 import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
-import type { BucketRecord, Segment } from '../../space/bucket.ts';
+import type { BucketRecord, DeletedOutputs, Segment } from '../../space/bucket.ts';
 import { AuditReserve } from './audit-reserve.ts';
 import { EXCHANGE_INDEXES, GROUP_INDEXES, NAME_INDEXES, SECRET_INDEXES } from './index-rules.ts';
 import type { LayerTables, ValuesOf } from './layer-types.ts';
@@ -167,6 +167,8 @@ export class Tables {
   readonly buckets = new Table<'bucket', string, BucketRecord>('bucket');
   /** The journal of the bucket after its checkpoint. Key: the position. */
   readonly bucketSegments = new Table<'bucketSegment', string, Segment>('bucketSegment');
+  /** Key: the id of the deleted job. */
+  readonly deletedOutputs = new Table<'deletedOutputs', string, DeletedOutputs>('deletedOutputs');
   readonly auditReserve = new AuditReserve();
   /** Key: see `nameKey`. */
   readonly names = new NameTable().withIndexes(NAME_INDEXES);

@@ -1,4 +1,7 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { connectBucket } from '../../../node/blobs/bucket/connect-bucket.ts';
 import type { StorageView } from '../../../src/api/views/storage-view.ts';
 import { STORAGE_ADDRESS, useBucketCluster } from '../../support/bucket/bucket-cluster.ts';
 import { needs } from '../../support/needs/needs.ts';
@@ -36,6 +39,31 @@ describe('the setting of a bucket', needs('s3'), () => {
     const operations = trial.map(({ method, query }) => [method, ...query.keys()].join(' '));
     expect(operations).toEqual(expect.arrayContaining(['PUT partNumber uploadId', 'POST uploadId', 'DELETE uploadId']));
     expect(operations.at(-1)).toBe('DELETE');
+  });
+
+  it('is verified, and names a job whose outputs are lost', async () => {
+    const { cluster, s3Env } = site();
+    const { api } = cluster.node(0);
+    const { id } = await api.submit({ command: ['sh', '-c', 'seq 300000 > out'], outputs: ['out'] });
+    await api.waitFinal(id);
+    const since = new Date().toISOString();
+    await waitUntil(
+      'the upload',
+      async () => ((await storage()).members[0]?.bucket?.uploadedUntil ?? '') > since || null,
+    );
+    expect(await site().quorate(['storage', 'verify', '--read'])).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^lost +0 blobs$/m),
+    });
+
+    const bucket = await connectBucket({ address: STORAGE_ADDRESS, env: s3Env });
+    for (const { key, size } of await Array.fromAsync(bucket.list(''))) if (size > 1024 ** 2) await bucket.delete(key);
+    await cluster.node(0).stop();
+    await rm(join(cluster.node(0).dataDir, 'blobs'), { recursive: true });
+    await cluster.restart(cluster.node(0));
+    const { code, stdout } = await site().quorate(['storage', 'verify']);
+    expect(stdout).toMatch(new RegExp(`^job +default +${id} +outputs$`, 'm'));
+    expect(code).toBe(1);
   });
 
   it('refuses a space that lacks its unit', async () => {

@@ -82,7 +82,8 @@ export class ContentClients {
     });
     // Reads still try an object that counts as damaged, so they succeed once the answers are intact again.
     const isExcused = bucket?.ledger.wasCalledDamaged(name) === true && (kind === 'stat' || isInStorm);
-    const isWrong = isFound === false && !isExcused && ledger.acknowledged.includes(reference);
+    const isHarmed = bucket?.lies?.wasHarmed(reference) === true;
+    const isWrong = isFound === false && !isExcused && !isHarmed && ledger.acknowledged.includes(reference);
     ensure(!isWrong, 'acknowledged content is never absent', what);
   }
 

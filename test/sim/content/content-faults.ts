@@ -2,7 +2,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { ContentClients } from './content-clients.ts';
 import type { ContentCluster } from './content-cluster.ts';
 import type { ContentMember } from './content-member.ts';
-import { MISHAPS, type SimBucketService, type Trouble } from './sim-bucket-service.ts';
+import { LIES, MISHAPS, type SimBucketService, type Trouble } from './sim-bucket-service.ts';
 import { delayOf, MEMBERS_MAX } from './world.ts';
 
 const RETRY_MS = 1000;
@@ -79,8 +79,14 @@ export class ContentFaults {
   #selectForBucket(): readonly NamedFault[] {
     const { bucket, world } = this.#cluster;
     if (bucket === null) return [];
-    const mishaps = world.chance.shuffled(MISHAPS).slice(0, world.chance.whole(2, MISHAPS.length));
+    const some = <Item>(all: readonly Item[], least: number): readonly Item[] =>
+      world.chance.shuffled(all).slice(0, world.chance.whole(least, all.length));
+    const { lies } = bucket;
+    // Most runs with lies have no outage, because an outage excuses old evidence.
+    const mishaps =
+      lies === null ? some(MISHAPS, 2) : [...some(LIES, 1), ...(world.chance.happens(0.3) ? some(MISHAPS, 1) : [])];
     return [
+      ...(lies === null ? [['move', () => bucket.move()] as const] : some(Object.entries(lies.faults), 2)),
       ['stalled log', (member) => this.#stall(member)],
       ...mishaps.map((mishap): NamedFault => [
         `bucket: ${mishap}`,

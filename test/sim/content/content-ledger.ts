@@ -37,8 +37,12 @@ export class ContentLedger {
     this.#cluster = cluster;
   }
 
+  get referenced(): readonly Reference[] {
+    return [...this.#references.values()];
+  }
+
   get acknowledged(): readonly Reference[] {
-    return [...this.#references.values()].filter(({ acknowledgedIn }) => acknowledgedIn !== null);
+    return this.referenced.filter(({ acknowledgedIn }) => acknowledgedIn !== null);
   }
 
   refer(content: Content): Reference {
@@ -89,12 +93,13 @@ export class ContentLedger {
   /** A missing copy is a violation even before the loss of the other disks shows it. */
   checkCopies(event: string): void {
     const { members, world, bucket } = this.#cluster;
-    for (const { name, acknowledgedIn } of this.acknowledged) {
+    for (const reference of this.acknowledged) {
+      const { name, acknowledgedIn } = reference;
       if (bucket?.ledger.entries.has(name.hash) === true) continue;
       const copies = members.filter(({ disk }) => disk.blobs.has(name.hash)).length;
       if (copies >= world.profile.copies) continue;
       const owed = Math.max(1, this.#requiredSince(Math.max(acknowledgedIn ?? 0, this.#repairedIn)) - this.#lostDisks);
-      if (copies >= owed) continue;
+      if (copies >= owed || bucket?.lies?.wasHarmed(reference) === true) continue;
       const detail = `${labelOf(name)} has ${copies} of ${owed} after ${event}`;
       world.loop.fail(new Violation('acknowledged content keeps its copies', detail));
     }

@@ -1,5 +1,5 @@
 import { pino } from 'pino';
-import type { BucketStatus } from '../../../node/blobs/api/bucket.ts';
+import type { BucketSettings, BucketStatus } from '../../../node/blobs/api/bucket.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
 import type { BlobMember } from '../../../node/blobs/peers/holders.ts';
 import { Replication } from '../../../node/blobs/replication.ts';
@@ -22,6 +22,12 @@ interface Running {
   /** What the control network has reported about the others. */
   readonly links: Map<NodeId, Pick<BlobMember, 'connected' | 'store'>>;
   readonly crash: PromiseWithResolvers<never>;
+  /** The buckets that the member has learned of. */
+  access?: string;
+}
+
+function accessOf({ address, previous }: BucketSettings): string {
+  return `${address} ${previous?.address}`;
 }
 
 function emptyDisk(id: string): BlobDisk {
@@ -69,6 +75,7 @@ export class ContentMember {
       cache: () => replication.bucket?.cache ?? null,
       onRemoved: (name) => {
         ledger.checkCopies(`${this.id} has removed its copy`);
+        this.#cluster.bucket?.lies?.checkRemoval(name);
         this.#cluster.onRemoved(name);
       },
     });
@@ -176,10 +183,18 @@ export class ContentMember {
     world.loop.in(delayOf(world, world.profile.lagMs), this.#running.process, notice);
   }
 
+  /** The member has applied all that the log has about the bucket. Its blob thread learns of that a little later. */
+  noticeApplied(): void {
+    const { world, bucket } = this.#cluster;
+    if (this.#running === null || bucket === null || this.#running.access === accessOf(bucket.settings)) return;
+    world.loop.in(delayOf(world, world.profile.lagMs), this.#running.process, () => this.#reportBucket());
+  }
+
   #reportBucket(): void {
     const { bucket } = this.#cluster;
     if (this.#running === null || bucket === null || !this.view.hasBucket) return;
     const { replication, process } = this.#running;
+    this.#running.access = accessOf(bucket.settings);
     replication.setBucket(bucket.settings, () => bucket.servicesOf(this, process));
   }
 

@@ -5,6 +5,7 @@ const REMOTE_BLOBS = 'node/blobs/cluster/remote-blobs.ts';
 const REPAIR = 'node/blobs/cluster/blob-repair.ts';
 const HOUSEKEEPING = 'node/blobs/bucket/housekeeping.ts';
 const VERDICT = 'src/space/verdict.ts';
+const INVENTORY = 'node/blobs/bucket/inventory.ts';
 const DELETION = 'round < now - bucketUploadMs';
 
 /** The two ways in which version 0.3 lost content. */
@@ -57,13 +58,43 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
   ),
   ...breaking(
     'the objects of the catalog exist',
+    mistake(
+      'bucket: a member writes for a move that it does not know of',
+      'node/blobs/bucket/bucket-connection.ts',
+      '(this.#settings.movedIn ?? 0) < (view.movedIn ?? 0)',
+      'false',
+    ),
     mistake('bucket: an object of an open round is deleted', VERDICT, DELETION, 'true'),
   ),
   ...breaking(
     'the bucket levels off',
     mistake('bucket: unused objects are not deleted', VERDICT, DELETION, 'false'),
-    mistake('bucket: sparse packs are not rewritten', HOUSEKEEPING, 'if (sparse.size > 0)', 'if (false)'),
+    mistake('bucket: sparse packs are not rewritten', HOUSEKEEPING, 'idsOf(inventory, isSparse)', '[]'),
     mistake('bucket: the journal is not shortened', HOUSEKEEPING, 'if (!isLong) return;', 'return;'),
+  ),
+  ...breaking(
+    'no last copy is removed without evidence',
+    mistake("bucket: a copy is removed on the catalog's word", VERDICT, "evidence === 'none' ? stays", 'false ? stays'),
+  ),
+  ...breaking(
+    'every loss is reported',
+    mistake('bucket: objects are compared only by name', INVENTORY, '(size === null || size < end)', 'size === null'),
+  ),
+  ...breaking("a second writer's objects stay", {
+    name: 'bucket: a hold stops no deletion',
+    mutations: [
+      { file: 'node/blobs/bucket/collector.ts', find: '(await marks.compare()).length > 0', replace: 'false' },
+      { file: HOUSEKEEPING, find: '(await marks.compare()).length > 0', replace: 'false' },
+    ],
+  }),
+  ...breaking(
+    'the cluster heals',
+    mistake(
+      'bucket: a lost journal is not rebuilt',
+      'node/blobs/bucket/journal-rescue.ts',
+      'await this.#rebuild();',
+      '',
+    ),
   ),
   ...breaking(
     'no wrong bytes are served',

@@ -68,8 +68,10 @@ export async function pressDisks(cluster: ContentCluster, { profile }: ContentBu
 }
 
 export function expectUploaded({ ledger }: ContentCluster, bucket: ContentBucket): void {
-  for (const { name } of ledger.acknowledged)
-    ensure(bucket.ledger.entries.has(name.hash), 'acknowledged content reaches the bucket', () => labelOf(name));
+  for (const reference of ledger.acknowledged) {
+    const isListed = bucket.ledger.entries.has(reference.name.hash) || bucket.lies?.wasHarmed(reference) === true;
+    ensure(isListed, 'acknowledged content reaches the bucket', () => labelOf(reference.name));
+  }
 }
 
 /** Releases about half of the blobs, and waits until the bucket holds only the others and all members know that. */
@@ -84,7 +86,8 @@ export async function expectCollected(cluster: ContentCluster, bucket: ContentBu
   }
 }
 
-function findUnsettled({ members }: ContentCluster, { ledger }: ContentBucket): string | null {
+function findUnsettled({ members }: ContentCluster, { ledger, service }: ContentBucket): string | null {
+  if (service.previous !== null) return 'the move has not ended';
   for (const { id, bucketStatus } of members) {
     if (bucketStatus === null) continue;
     const { failure, blobs } = bucketStatus;

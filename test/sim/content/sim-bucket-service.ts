@@ -10,7 +10,9 @@ import { delayOf, type World } from './world.ts';
 
 /** What can happen to a request. A late one takes effect long after its sender has given up. */
 export const MISHAPS = ['slow', 'throttled', 'gone', 'lost answers', 'late requests', 'damaged answers'] as const;
-type Mishap = (typeof MISHAPS)[number];
+/** What a bucket that lies does to a write that it acknowledges. */
+export const LIES = ['dropped writes', 'truncated writes', 'delayed writes'] as const;
+type Mishap = (typeof MISHAPS)[number] | (typeof LIES)[number];
 
 export interface Trouble {
   readonly mishap: Mishap;
@@ -26,6 +28,12 @@ export interface Caller {
   readonly process: Owner;
 }
 
+export interface ServiceHooks {
+  readonly onDeleted: (key: string) => void;
+  /** Called for a write that was acknowledged, but not stored whole at once. */
+  readonly onLie: (key: string) => void;
+}
+
 const REQUEST_MS = 30;
 const SLOW_MS = 15_000;
 const TIMEOUT_MS = 4000;
@@ -33,28 +41,34 @@ const LATE_MS = 60_000;
 
 /** An object storage whose requests take virtual time and meet its present trouble. */
 export class SimBucketService {
-  readonly memory = new MemoryBucket();
+  /** The cluster's bucket, and during a move the previous one. */
+  memory = new MemoryBucket();
+  previous: MemoryBucket | null = null;
+  /** Every object as it was sent, whatever has become of it. */
+  readonly sent = new Map<string, Uint8Array>();
+  /** When a request was last slow or failed, by the clock of the loop. */
+  troubledAt = Number.NEGATIVE_INFINITY;
   trouble: Trouble | null = null;
   readonly #world: World;
-  readonly #onDeleted: (key: string) => void;
+  readonly #hooks: ServiceHooks;
 
-  constructor(world: World, onDeleted: (key: string) => void) {
+  constructor(world: World, hooks: ServiceHooks) {
     this.#world = world;
-    this.#onDeleted = onDeleted;
+    this.#hooks = hooks;
   }
 
-  targetOf(caller: Caller, signal = new AbortController().signal): StorageTarget {
-    const direct = this.memory.target();
+  targetOf(caller: Caller, memory: MemoryBucket, signal = new AbortController().signal): StorageTarget {
+    const direct = memory.target();
     const send = async <Answer>(what: string, effect: (mishap: Mishap | null) => Promise<Answer>): Promise<Answer> => {
       signal.throwIfAborted();
       return await abortable(this.#exchange(caller, what, effect), signal);
     };
     return {
       name: direct.name,
-      until: (other) => this.targetOf(caller, AbortSignal.any([signal, other])),
-      async put(key, content) {
+      until: (other) => this.targetOf(caller, memory, AbortSignal.any([signal, other])),
+      put: async (key, content) => {
         const bytes = content instanceof Uint8Array ? content : await concat(content);
-        await send(`put ${key}`, () => direct.put(key, bytes));
+        await send(`put ${key}`, async (mishap) => this.#store(memory, key, bytes, mishap));
       },
       create: (key, content) => send(`create ${key}`, () => direct.create(key, content)),
       get: (key, range) =>
@@ -65,9 +79,19 @@ export class SimBucketService {
       async *list(prefix) {
         yield* await send(`list ${prefix}`, () => Array.fromAsync(direct.list(prefix)));
       },
-      delete: (key) => send(`delete ${key}`, () => direct.delete(key).then(() => this.#onDeleted(key))),
+      delete: (key) => send(`delete ${key}`, () => direct.delete(key).then(() => this.#hooks.onDeleted(key))),
       removeUnfinished: (prefix, names) => send(`clean ${prefix}`, () => direct.removeUnfinished(prefix, names)),
     };
+  }
+
+  #store({ objects }: MemoryBucket, key: string, bytes: Uint8Array, mishap: Mishap | null): void {
+    const { loop, chance } = this.#world;
+    this.sent.set(key, bytes);
+    // A hold that the bucket drops protects nothing, and no design could change that.
+    if (!LIES.some((lie) => lie === mishap) || key.includes('/hold-')) return void objects.set(key, bytes);
+    this.#hooks.onLie(key);
+    if (mishap === 'truncated writes') objects.set(key, bytes.slice(0, chance.below(bytes.length)));
+    if (mishap === 'delayed writes') loop.in(chance.between(0, SLOW_MS), null, () => objects.set(key, bytes));
   }
 
   /** A request that was sent takes effect even if its sender has died. */
@@ -84,6 +108,7 @@ export class SimBucketService {
         trace.note(`bucket: ${what} of ${caller.id}${mishap === null ? '' : ` (${mishap})`}`);
         effect(mishap).then(answer, (error: unknown) => loop.fail(error));
       });
+    if (MISHAPS.some((one) => one === mishap)) this.troubledAt = loop.now;
     tally.add(mishap === null ? 'bucket requests without a fault' : 'bucket requests with a fault');
     if (mishap === 'throttled') failIn(travelMs());
     else if (mishap === 'gone') failIn(TIMEOUT_MS);

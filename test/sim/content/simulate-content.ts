@@ -66,6 +66,7 @@ async function play(cluster: ContentCluster, clients: ContentClients): Promise<v
     await loop.sleep(STORM_MS);
     world.phase = 'calm';
     faults.heal();
+    await bucket?.lies?.reclaim();
     for (let waited = 0; clients.pending + faults.removals.size > 0; waited += POLL_MS) {
       ensure(waited < PATIENCE_MS, 'the cluster heals', () => 'a request or a removal does not end');
       await loop.sleep(POLL_MS);
@@ -74,6 +75,7 @@ async function play(cluster: ContentCluster, clients: ContentClients): Promise<v
     ledger.expectRepaired();
   }
   if (bucket !== null) {
+    await bucket.lies?.expectLossesReported();
     await expectCollected(cluster, bucket);
     expectUploaded(cluster, bucket);
     await Promise.all(cluster.members.map((member) => member.evict(Infinity)));

@@ -11,6 +11,8 @@ const COPIES = [1, 2, 2, 2, 3];
 const SLOW_MS = 3000;
 /** Every seed that is a multiple of this has a bucket. */
 const BUCKET_SEEDS = 4;
+/** Every seed that leaves this remainder after a division by 8 has a bucket that lies. */
+const LYING_SEEDS = { of: 8, remainder: 2 };
 
 /** What a seed selects for its whole run. Times are means. */
 export interface Profile {
@@ -35,6 +37,8 @@ export interface BucketProfile {
   readonly spaceBytes: number;
   /** During a storm, the time between two evictions that empty a disk as far as they can. */
   readonly evictionMs: number;
+  /** Whether the bucket loses objects, and has a second writer. */
+  readonly lies: boolean;
 }
 
 /** What all parts of one run share. */
@@ -50,13 +54,17 @@ export interface World {
 
 export function profileOf(seed: number, chance: Chance): Profile {
   const profile = profileWithoutBucket(chance);
-  if (seed % BUCKET_SEEDS !== 0) return profile;
+  const lies = seed % LYING_SEEDS.of === LYING_SEEDS.remainder;
+  if (seed % BUCKET_SEEDS !== 0 && !lies) return profile;
   const bucket = {
     givenAfterMs: chance.happens(0.5) ? null : chance.between(0, 25_000),
     spaceBytes: chance.pick([Infinity, Infinity, 200]),
     evictionMs: chance.pick([300, 3000]),
+    lies,
   };
-  return { ...profile, bucket, limits: { ...profile.limits, ...bucketLimitsOf(chance) } };
+  // Slow disks would stretch the time between the evidence and a removal, during which a loss is excused.
+  const slowPart = lies ? 0 : profile.slowPart;
+  return { ...profile, bucket, slowPart, limits: { ...profile.limits, ...bucketLimitsOf(chance) } };
 }
 
 /** Days become seconds, so that a blob can be uploaded, condemned, saved and deleted during one storm. */
@@ -74,6 +82,9 @@ function bucketLimitsOf(chance: Chance): Partial<BlobLimits> {
     bucketFullSweepMs: 30_000,
     bucketOwnerCheckMs: 30_000,
     bucketAnswerMs: 8000,
+    bucketEvidenceMs: 1000,
+    bucketRefusedMs: 10_000,
+    bucketUnansweredGapMs: 40_000,
     bucketPackBytes: 200,
     bucketPackCacheBytes: 400,
     bucketSegmentCacheBytes: chance.pick([500, BLOB_LIMITS.bucketSegmentCacheBytes]),

@@ -1,4 +1,5 @@
 import type { EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
+import { parseMarks } from '../../../node/blobs/bucket/journal-marks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { bucketOf, journalOf } from '../../../src/state/index.ts';
 import type { ClusterState } from '../../../src/state/tables/state.ts';
@@ -59,7 +60,9 @@ export class BucketRules {
     const { entries, service } = this.#bucket;
     const used = this.#usedKeys();
     for (const key of used) ensure(service.sizes.has(key), 'the objects of the catalog exist', () => key);
-    const garbage = service.sizes.keys().filter((key) => !used.has(key));
+    const garbage = service.sizes
+      .keys()
+      .filter((key) => !used.has(key.replace('/index/', '/content/')) && !this.#isCurrentMark(key));
     this.#garbageSince = new Map(garbage.map((key) => [key, this.#garbageSince.get(key) ?? Date.now()]));
     for (const [key, since] of this.#garbageSince)
       ensure(Date.now() - since <= GARBAGE_MS, 'unused objects are deleted', () => key);
@@ -74,6 +77,11 @@ export class BucketRules {
       ['entries of the catalog', entries.size],
       ['kB of the journal and its checkpoints', sum(Array.from(ofCatalog, ([, size]) => size)) / 1000],
     ];
+  }
+
+  #isCurrentMark(key: string): boolean {
+    const marks = parseMarks([key.slice(keyOf('marks', '').length)]);
+    return marks.some(({ position }) => position >= (bucketOf(this.#state)?.checkpoint?.position ?? 0));
   }
 
   #usedKeys(): ReadonlySet<string> {

@@ -61,7 +61,7 @@ export class Member {
       (name, held) => images.deletionOf(name, 'replaced', held),
       (project) => store.needed.measure(project, 'exact'),
     );
-    const releaseNames: ReleaseNames = (project, kind, part) => names.releasePart(project, kind, part);
+    const releaseNames: ReleaseNames = (...request) => names.releasePart(...request);
     this.spaceBytes = storage === 'bucket' ? BUCKET_BYTES : STORE_BYTES;
     const store = new MemoryStore(
       { releaseNames, onEvicted, bucket: () => this.bucket, logger },

@@ -22,7 +22,11 @@ export class SizedBucket {
         );
       },
       create: (key, content) => direct.create(key, content),
-      get: (key, range) => direct.get(key, range),
+      async get(key, range) {
+        const stream = await direct.get(key, range);
+        if (stream === null || range === undefined || !key.includes('/content/')) return stream;
+        return streamOfZeros(Math.min(range.length, (sizes.get(key) ?? 0) - range.offset));
+      },
       async *list(prefix): AsyncGenerator<StoredObject, void> {
         for await (const object of direct.list(prefix)) yield { ...object, size: sizes.get(object.key) ?? 0 };
       },

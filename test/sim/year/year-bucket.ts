@@ -2,11 +2,14 @@ import type { Logger } from 'pino';
 import type { BucketLog } from '../../../node/blobs/api/bucket.ts';
 import { BucketDuties } from '../../../node/blobs/bucket/bucket-duties.ts';
 import { BucketObjects } from '../../../node/blobs/bucket/bucket-objects.ts';
-import type { CatalogEntry } from '../../../node/blobs/bucket/catalog-format.ts';
+import type { CatalogedBlob, CatalogEntry } from '../../../node/blobs/bucket/catalog-format.ts';
 import { BucketCatalog, type EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
+import { Collector } from '../../../node/blobs/bucket/collector.ts';
 import { DiskCache } from '../../../node/blobs/bucket/disk-cache.ts';
 import { Housekeeping } from '../../../node/blobs/bucket/housekeeping.ts';
 import { Journal } from '../../../node/blobs/bucket/journal.ts';
+import { JournalMarks } from '../../../node/blobs/bucket/journal-marks.ts';
+import { ObjectRepair } from '../../../node/blobs/bucket/object-repair.ts';
 import { Observations } from '../../../node/blobs/bucket/observations.ts';
 import { claimPrefix } from '../../../node/blobs/bucket/prefix-owner.ts';
 import { BucketRetention } from '../../../node/blobs/bucket/bucket-retention.ts';
@@ -75,13 +78,20 @@ export class YearBucket {
       sweptAt = began;
       return true;
     };
+    const marks = new JournalMarks(parts);
+    const housekeeping = new Housekeeping({ ...parts, marks, reader: { readFromPacks } }, limits);
+    // The company deletes no jobs, and its bucket loses nothing and never moves.
+    const jobs = { beginRelease: async () => {}, endRelease: async () => true };
+    const retention = new BucketRetention({ ...parts, ...space, jobs }, limits);
+    const repair = new ObjectRepair({ ...parts, housekeeping }, limits);
+    const move = { run: async () => {} };
     this.duties = new BucketDuties(
       {
         active: () => 0,
         ...parts,
-        uploader: { sweep } as Uploader,
-        retention: new BucketRetention({ ...parts, ...space }, limits),
-        housekeeping: new Housekeeping({ ...parts, reader: { readFromPacks } }, limits),
+        rescue: { catchUp: async () => void (await journal.catchUp()) },
+        uploader: { sweep },
+        collector: new Collector({ ...parts, marks, retention, housekeeping, repair, move }, limits),
         addedBytes: () => 0,
         capacityBytes: () => disk.capacityBytes,
       },
@@ -95,7 +105,9 @@ export class YearBucket {
     const refuse = (): Promise<never> => Promise.reject(new Error('no file is copied from the bucket to the disk'));
     const { index, capacityBytes } = disk;
     const local = { index, capacityBytes, remove: disk.remove.bind(disk), put: refuse, putMany: refuse };
-    this.cache = new DiskCache({ ...parts, ...uploads, local }, limits);
+    const confirm = async (blobs: readonly CatalogedBlob[]) =>
+      blobs.map(({ name }) => (this.has(name) ? 'seen' : 'none'));
+    this.cache = new DiskCache({ ...parts, ...uploads, local, evidence: { confirm } }, limits);
     this.#observations = observations;
   }
 
@@ -124,6 +136,6 @@ export class YearBucket {
   }
 }
 
-export function keyOf(folder: 'content' | 'catalog', id: string): string {
+export function keyOf(folder: 'content' | 'index' | 'catalog' | 'marks', id: string): string {
   return `${CLUSTER_ID}/${folder}/${id}`;
 }

@@ -45,8 +45,8 @@ export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
   ...breaking('history lasts 30 days', {
     name: 'needed blobs expire in the bucket',
     mutations: [
-      { file: RETENTION, find: '!this.#dependencies.needed.isReferenced(blob.name, blob.size) &&', replace: '' },
-      { file: RETENTION, find: 'needed.has(name, size) || condemnedAt >', replace: 'condemnedAt >' },
+      { file: 'src/space/verdict.ts', find: "need === 'needed' || need === 'overShare'", replace: 'false' },
+      { file: RETENTION, find: "needed.has(name, size) ? 'needed' : 'none'", replace: "'none'" },
     ],
   }),
   ...breaking(
@@ -66,9 +66,9 @@ export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     'unused objects are deleted',
     mistake(
       'old segments and checkpoints stay',
-      'node/blobs/bucket/housekeeping.ts',
-      'isGarbage(round, described.has(id))',
-      'false',
+      'node/blobs/bucket/inventory.ts',
+      'unused.concat(ofJournal.unused)',
+      'unused',
     ),
   ),
 ];

@@ -9,6 +9,7 @@ import { makeTempFolder } from '../temp-folder.ts';
 import { GiveUp, waitUntil } from '../wait-until.ts';
 
 export const BUCKET = 'backups';
+const KEY = { AWS_ACCESS_KEY_ID: 'backup-key', AWS_SECRET_ACCESS_KEY: 'secret-of-the-backup-key' };
 
 export interface S3Server extends AsyncDisposable {
   readonly port: number;
@@ -24,7 +25,6 @@ export async function startS3Server({ volumeMib = 64 } = {}): Promise<S3Server> 
   const names = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [`${part}.port`, `${part}.port.grpc`]);
   const ports = await Promise.all(names.map(freePort));
   const [port = 0] = ports;
-  const key = { AWS_ACCESS_KEY_ID: 'backup-key', AWS_SECRET_ACCESS_KEY: 'secret-of-the-backup-key' };
   const flags = [
     `dir=${folder.path}`,
     'ip=127.0.0.1',
@@ -39,26 +39,50 @@ export async function startS3Server({ volumeMib = 64 } = {}): Promise<S3Server> 
     ...['s3', 'filer'].map((part) => `${part}.localSocket=${join(folder.path, part)}.sock`),
     ...names.map((name, at) => `${name}=${ports[at]}`),
   ];
-  const weed = spawn('weed', ['server', ...flags.map((flag) => `-${flag}`)], {
-    cwd: folder.path,
-    env: { PATH: process.env['PATH'], HOME: folder.path, ...key },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let log = '';
-  weed.stderr.on('data', (chunk: Buffer) => (log = `${log}${chunk.toString()}`.slice(-4000)));
-  const closed = once(weed, 'close');
-  const stop = async (): Promise<void> => {
-    weed.kill('SIGKILL');
-    await closed;
-    await folder.remove();
+  return await serve('weed', ['server', ...flags.map((flag) => `-${flag}`)], { folder, port, env: KEY }, async () => {
     // No flag moves these.
     for (const [at, name] of names.entries())
       await rm(`/tmp/seaweedfs-${name.split('.')[0]}-grpc-${ports[at]}.sock`, { force: true });
+  });
+}
+
+/** MinIO on loopback, with one bucket. */
+export async function startMinio(): Promise<S3Server> {
+  const folder = await makeTempFolder('minio');
+  const port = await freePort();
+  const env = {
+    MINIO_ROOT_USER: KEY.AWS_ACCESS_KEY_ID,
+    MINIO_ROOT_PASSWORD: KEY.AWS_SECRET_ACCESS_KEY,
+    MINIO_BROWSER: 'off',
+    MINIO_UPDATE: 'off',
   };
-  const env = { ...key, AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` };
+  return await serve('minio', ['server', '--quiet', '--address', `127.0.0.1:${port}`, 'data'], { folder, port, env });
+}
+
+async function serve(
+  program: string,
+  args: readonly string[],
+  { folder, port, env: settings }: { folder: Awaited<ReturnType<typeof makeTempFolder>>; port: number; env: object },
+  cleanUp = async (): Promise<void> => {},
+): Promise<S3Server> {
+  const server = spawn(program, args, {
+    cwd: folder.path,
+    env: { PATH: process.env['PATH'], HOME: folder.path, ...settings },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  let log = '';
+  server.stderr.on('data', (chunk: Buffer) => (log = `${log}${chunk.toString()}`.slice(-4000)));
+  const closed = once(server, 'close');
+  const stop = async (): Promise<void> => {
+    server.kill('SIGKILL');
+    await closed;
+    await folder.remove();
+    await cleanUp();
+  };
+  const env = { ...KEY, AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` };
   const api = new S3Api(await readS3Settings(env), { bucket: BUCKET, retries: { count: 0, minMs: 0, maxMs: 0 } });
-  await waitUntil('SeaweedFS', async () => {
-    if (weed.exitCode !== null) throw new GiveUp(log);
+  await waitUntil(program, async () => {
+    if (server.exitCode !== null) throw new GiveUp(log);
     (await api.send({ method: 'PUT', key: '', signal: AbortSignal.timeout(30_000) })).discard();
     return true;
   }).catch(async (error: unknown) => {

@@ -4,7 +4,7 @@ import {
   type StoredObject,
   type StorageTarget,
 } from '../../../node/platform/object-storage/target.ts';
-import { Fault } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 
 export interface TargetRequest {
   readonly method: 'put' | 'create' | 'get' | 'list' | 'delete' | 'removeUnfinished';
@@ -24,6 +24,8 @@ export class MemoryBucket {
   /** While this is set, every request fails, and so does every answer that is being read. */
   isDown = false;
   enforcesRanges = true;
+  /** Larger objects are refused, as by a proxy. */
+  maxObjectBytes = Infinity;
   /** Awaited before a request takes effect. */
   beforeRequest: RequestHook = () => {};
   /** Awaited after a request has taken effect, so an error is a lost answer. */
@@ -68,6 +70,7 @@ class MemoryTarget implements StorageTarget {
 
   async put(key: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     const bytes = Buffer.concat(content instanceof Uint8Array ? [content] : await Array.fromAsync(content));
+    if (bytes.length > this.#bucket.maxObjectBytes) throw new Rejection('tooLarge', 'the request is too large');
     await this.#request({ method: 'put', key: checkKey(key) }, (objects) => objects.set(key, bytes));
   }
 

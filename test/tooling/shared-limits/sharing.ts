@@ -128,6 +128,8 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ),
   ...explained(['bucketAddressMs', 'bucketPauseMs'], 'These times apply to each address or worker separately.'),
   ...explained(['bucketClaimMs', 's3CaBundleLength'], 'Only administrators set the bucket.'),
+  ...explained(['bucketAffectedOwners'], 'Only administrators verify the bucket.'),
+  ...explained(['bucketReleases'], 'It refuses nothing: the outputs of further deleted jobs stay for their retention.'),
   ...explained(['bucketWaitMs'], 'This time applies to each attempt separately.'),
   ...explained(['pools', 'machines'], 'Only administrators set pools and their sizes.'),
   ...explained(['poolUseRecords'], 'It refuses nothing: the hours of further projects are counted together.'),

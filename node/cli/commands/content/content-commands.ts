@@ -62,7 +62,7 @@ Prints the key that was found.
 
 export const STORAGE = defineCommand({
   name: 'storage',
-  description: 'show the storage usage of the cluster, or configure a bucket',
+  description: 'show the storage usage of the cluster, or configure and verify its bucket',
   subcommands: {
     show: {
       description: 'show the stored content by project and kind, the shares of projects, and the fullest limits',
@@ -74,14 +74,25 @@ export const STORAGE = defineCommand({
       operands: { '<ADDRESS>': 's3://BUCKET/PREFIX' },
       flags: {
         '--space <SIZE>': 'maximum size of the content in the bucket (default: unchanged, initially 10TiB)',
+        '--move': 'copy the content to this other bucket or endpoint, while the cluster keeps working',
         '--member-credentials': "use the credentials, region and endpoint for S3 that each member's machine has",
       },
       epilog: `
 Requires the scope admin. The cluster stores AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL and
 the certificates in AWS_CA_BUNDLE encrypted. Run the command again to change them. That keeps the option ?sse= of the
-address, and ?sse=none removes it. The bucket and the prefix cannot be changed or removed later.
+address, and ?sse=none removes it. A cluster can move to another bucket, but not give it up.
 
   quorate storage set s3://builds/quorate --space 5TiB`,
+    },
+    verify: {
+      description:
+        'compare the catalog with the bucket, repair it, and name the jobs, images and caches that lack content',
+      flags: {
+        '--read': 'read every byte, instead of comparing only the sizes of the objects',
+        '--take-over': 'declare that a second cluster that has written here, or a failing previous bucket, is gone',
+      },
+      epilog: `
+Requires the scope admin. Exits with 1 if content is lost, or if a second cluster has written to the bucket.`,
     },
   },
 });

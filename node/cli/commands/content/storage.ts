@@ -25,6 +25,7 @@ import { credentialsToStore, levelOfCluster } from '../../flags/s3-credentials.t
 import { plain } from '../../terminal/plain-text.ts';
 import { formatFields, table } from '../../terminal/table.ts';
 import type { STORAGE } from './content-commands.ts';
+import { verifyBucket } from './verify-bucket.ts';
 
 /** The maximum number of rows for projects, and for their limits. A limit with a warning is shown even beyond it. */
 const PROJECT_ROWS = 40;
@@ -45,17 +46,20 @@ export const storage: Action<typeof STORAGE> = {
   async set(context, { address }, options) {
     const level = (): Promise<number> => levelOfCluster(connect(context, options));
     const credentials = await credentialsToStore(context, { ...options, address, level });
-    const body = { address, ...omitUndefined({ space: options.space, credentials }) };
+    const body = { address, ...omitUndefined({ space: options.space, credentials, move: options.move }) };
     const view = await connect(context, options).call('PUT /v1/storage/bucket', { body });
     const warnings = [...(view.warnings ?? []), ...(view.isBackupTarget ? [SHARED_WITH_BACKUPS] : [])];
     const note = warnings.map((warning) => `warning: ${plain(warning)}`).join('\n');
     return { value: view, text: describeBucket(view), note: note === '' ? undefined : note };
   },
+
+  verify: verifyBucket,
 };
 
-function describeBucket({ address, spaceBytes, hasCredentials }: BucketView): string {
+function describeBucket({ address, spaceBytes, hasCredentials, movingFrom }: BucketView): string {
   return formatFields([
     ['bucket', plain(address)],
+    ['moving from', movingFrom === undefined ? null : plain(movingFrom)],
     ['space', formatSize(spaceBytes)],
     ['credentials', hasCredentials ? 'stored' : 'those of each member'],
   ]);
@@ -93,6 +97,7 @@ function summary({ bytes, keptBytes, members }: StorageView): string {
 function bucketSummary({ bytes: onDisks }: StorageView, { usage, details }: BucketStorageView): string {
   return formatFields([
     ['bucket', details?.address ?? null],
+    ['moving from', details?.movingFrom ?? null],
     ['space', details && formatSize(details.spaceBytes)],
     ['stored', usage && `${formatSize(usage.bytes)} in the bucket`],
     ['kept', usage && `${formatSize(usage.keptBytes)}: ${KEPT_MEANING}`],

@@ -198,8 +198,10 @@ export const RESTORE = defineCommand({
     '--take-over':
       'take over the pools, GitLab connections and scheduled backups; only if the original cluster is gone',
     '--storage <ADDRESS>': 'write the content to a new s3://BUCKET/PREFIX, which becomes the storage of the cluster',
-    '--space <SIZE>': 'with --storage: maximum size of the content in the bucket (default: 10TiB)',
-    '--member-credentials': "with --storage: use the credentials for S3 that each member's machine has",
+    '--adopt-bucket':
+      "take the original's bucket, or the one at --storage, and copy no content; the original can no longer write",
+    '--space <SIZE>': 'maximum size of the content in the bucket (default: 10TiB, or that of an adopted bucket)',
+    '--member-credentials': "for the bucket, use the credentials for S3 that each member's machine has",
     ...JSON_FLAG,
   },
   epilog: '\nStart the node with `quorate up --data DIR`. Other nodes join it as new members.',

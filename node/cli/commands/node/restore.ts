@@ -5,6 +5,7 @@ import { quote } from '../../../../src/base/text.ts';
 import { expandSizeUnit, parseSize } from '../../../../src/base/units.ts';
 import { CACHE_SPACE, IMAGE_SPACE } from '../../../../src/content/content-name.ts';
 import {
+  type BucketRecord,
   DEFAULT_BUCKET_SPACE_BYTES,
   LEAST_BUCKET_SPACE_BYTES,
   TOO_LITTLE_BUCKET_SPACE,
@@ -24,6 +25,7 @@ import {
   type RestoreOptions,
   type Settled,
 } from '../../../server/recovery/index.ts';
+import { keepEncryption } from '../../../server/service/storage/keep-encryption.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { credentialsToStore } from '../../flags/s3-credentials.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';
@@ -42,6 +44,9 @@ import type { RESTORE } from './node-commands.ts';
 import { resolveDataDir } from './recover.ts';
 
 type Options = OptionsOf<typeof RESTORE>;
+
+const ADOPTED = `The cluster has adopted the bucket.
+It deletes nothing there until you have started it and run quorate storage verify, which names what lacks content.`;
 
 interface Outcome extends Restored {
   /** The id of the full backup, or null for a backup file. */
@@ -92,26 +97,37 @@ function withLayerFields({ ofLayers, ...own }: { readonly ofLayers: readonly Res
 }
 
 async function restoreOptions(context: ActionContext, options: Options): Promise<RestoreOptions> {
-  return {
+  const common = {
     original: options.takeOver === true ? 'gone' : 'mayRun',
-    storage: await openStorage(context, options),
     layers: await loadStateLayers(context.program.layers),
-  };
+  } as const;
+  if (options.adoptBucket === true) {
+    const adopt = ({ address, spaceBytes }: BucketRecord): Promise<NewStorage> =>
+      openStorage(context, options, { address: keepEncryption(options.storage ?? address, address), spaceBytes });
+    return { ...common, adopt };
+  }
+  const { storage: address, space, memberCredentials } = options;
+  if (address !== undefined)
+    return {
+      ...common,
+      storage: await openStorage(context, options, { address, spaceBytes: DEFAULT_BUCKET_SPACE_BYTES }),
+    };
+  if (space === undefined && memberCredentials !== true) return common;
+  throw new UsageError('--space and --member-credentials are only for --storage and --adopt-bucket');
 }
 
 /**
  * Validates `--storage` and its related flags, and returns the new storage without accessing it yet.
  * @throws UsageError
  */
-async function openStorage(context: ActionContext, options: Options): Promise<NewStorage | undefined> {
-  const { storage: address, space, memberCredentials } = options;
-  if (address === undefined) {
-    if (space === undefined && memberCredentials !== true) return undefined;
-    throw new UsageError('--space and --member-credentials are only for --storage');
-  }
+async function openStorage(
+  context: ActionContext,
+  { space, memberCredentials }: Options,
+  { address, spaceBytes: defaultBytes }: Pick<NewStorage, 'address' | 'spaceBytes'>,
+): Promise<NewStorage> {
   if (!address.startsWith('s3://') || address.length > LIMITS.nameLength || parseS3Address(address) === null)
     throw new UsageError(`--storage must be s3://BUCKET/PREFIX, with at most ${LIMITS.nameLength} characters`);
-  const spaceBytes = space === undefined ? DEFAULT_BUCKET_SPACE_BYTES : parseSize(expandSizeUnit(space));
+  const spaceBytes = space === undefined ? defaultBytes : parseSize(expandSizeUnit(space));
   if (spaceBytes < LEAST_BUCKET_SPACE_BYTES) throw new UsageError(`--space ${TOO_LITTLE_BUCKET_SPACE}`);
   // The new cluster begins with a member of this version, which uses stored certificates at any level.
   const credentials = await credentialsToStore(context, {
@@ -126,7 +142,10 @@ async function openStorage(context: ActionContext, options: Options): Promise<Ne
 }
 
 async function restoreFile(context: ActionContext, file: string, dataDir: string, options: Options): Promise<Outcome> {
-  const summary = 'This backup has no content and no secrets; one made with --full has them.';
+  const summary =
+    options.adoptBucket === true
+      ? `This backup has no secrets. ${ADOPTED}`
+      : 'This backup has no content and no secrets; one made with --full has them.';
   return {
     ...(await restoreBackup(fileSource(file), dataDir, await restoreOptions(context, options)).catch(suggestOtherFile)),
     backup: null,
@@ -164,10 +183,11 @@ async function restoreComplete(
     const next = 'To write them to a bucket instead, add --storage s3://BUCKET/NEW-PREFIX';
     await context.print({ note: `quorate: warning: the cluster kept its content in a bucket, and ${need}. ${next}` });
   };
-  const interrupted =
-    storage === undefined
-      ? 'the restore was interrupted, and has created nothing'
-      : 'the restore was interrupted. Repeat it with the same --storage, or delete that prefix';
+  let interrupted = 'the restore was interrupted, and has created nothing';
+  if (storage !== undefined)
+    interrupted = 'the restore was interrupted. Repeat it with the same --storage, or delete that prefix';
+  if (options.adoptBucket === true)
+    interrupted = 'the restore was interrupted, and may have taken the bucket already. Repeat it';
   using progress = new ProgressMeter(context, { what: 'blobs restored', total: blobs, quiet: options.json });
   const restored = await undoneByInterrupt(context, interrupted, (signal) =>
     restoreBackup(backupSource(target.until(signal), backup, { keys, onBlob: () => progress.increment() }), dataDir, {
@@ -177,6 +197,10 @@ async function restoreComplete(
     }).catch(suggestOtherBackup),
   );
   const secrets = keys === null ? '; secrets must be set again' : ' and the secrets';
+  if (options.adoptBucket === true) {
+    const summary = `${keys === null ? 'Secrets must be set again.' : 'Restored the secrets.'} ${ADOPTED}`;
+    return { ...restored, backup: backup.id, others, summary };
+  }
   const summary = `Restored ${formatCount(blobs, 'blob')} (${formatSize(bytes)})${secrets}.${describeContentLocation(bytes, storage)}`;
   return { ...restored, backup: backup.id, others, summary };
 }

@@ -8,7 +8,7 @@ import { levelHas } from '../../../../src/base/features.ts';
 import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
-import { type DependencyOutcome, purgedJob } from '../../../../src/state/member.ts';
+import { DELETED_TREES_MAX, type DependencyOutcome, purgedJob } from '../../../../src/state/member.ts';
 import { bucketOf, type Command } from '../../../../src/state/index.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
@@ -207,7 +207,15 @@ export class JobService {
       kind: 'deleteJob',
       purged: purgedJob(record, record),
       readAt,
+      ...this.#outputsToFree(record),
     }));
+  }
+
+  #outputsToFree({ past }: FinalJob): { readonly outputs?: readonly string[] } {
+    const { state } = this.#replica;
+    const outputs = past.flatMap((attempt) => attempt.outputs?.rootDigest ?? []).slice(-DELETED_TREES_MAX);
+    const isFreed = outputs.length > 0 && bucketOf(state) !== null && levelHas(levelOf(state), 'bucketReleases');
+    return isFreed ? { outputs } : {};
   }
 
   /**

@@ -1,15 +1,21 @@
 import type { Identity } from '../../../../src/access/auth.ts';
 import { type BucketView, toBucketView } from '../../../../src/api/views/bucket-view.ts';
-import { parseS3Address, type StoredCredentials } from '../../../../src/backups/s3-address.ts';
+import type { VerificationView } from '../../../../src/api/views/verification-view.ts';
+import { locationOf, parseS3Address, type StoredCredentials } from '../../../../src/backups/s3-address.ts';
 import { assert, errorMessage, Fault, Rejection } from '../../../../src/base/errors.ts';
-import { FEATURES } from '../../../../src/base/features.ts';
+import { FEATURES, levelHas } from '../../../../src/base/features.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
 import type { BucketRecord } from '../../../../src/space/bucket.ts';
-import { bucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
-import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
+import { bucketOf, journalOf, previousBucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
+import { STILL_MOVING } from '../../../../src/state/member.ts';
+import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
+import { BUCKET_HOLDS } from '../../../blobs/api/bucket.ts';
+import { objectKey } from '../../../blobs/bucket/bucket-objects.ts';
+import { holdName } from '../../../blobs/bucket/journal-marks.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
-import type { BucketSettings } from '../../../blobs/index.ts';
+import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
 import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
 import type { StorageTarget } from '../../../platform/object-storage/target.ts';
 import type { BucketCredentials } from '../../blobs/bucket-credentials.ts';
@@ -25,13 +31,22 @@ export interface BucketRequest {
   readonly credentials: StoredCredentials | undefined;
   /** The space that the cluster may use in the bucket, or null to keep the present value. */
   readonly spaceBytes: number | null;
+  /** Whether the content may be copied to another bucket or endpoint. */
+  readonly move: boolean;
 }
 
-type BucketAccess = Pick<BucketSettings, 'address' | 'env'>;
+/** The fields of a command that say how the cluster comes to use a bucket. */
+type Change =
+  | { readonly kind: 'setBucket' }
+  | { readonly kind: 'moveBucket'; readonly after: Timestamp; readonly isReturn: boolean };
+
+/** The present bucket may be gone for good, so a move waits only this long to learn of its holds. */
+const HOLD_CHECK_MS = 5000;
 
 export interface BucketServiceDependencies {
   readonly credentials: BucketCredentials;
   readonly connect: (access: BucketAccess) => Promise<StorageTarget>;
+  readonly blobs: Pick<BucketControl, 'verifyBucket'>;
 }
 
 /**
@@ -52,17 +67,26 @@ export class BucketService {
     const { credentials, spaceBytes } = request;
     await replica.barrier();
     const address = await this.#addressFor(request);
-    // Check before claiming the prefix, so that a refused request leaves no ownership marker in the bucket.
-    const refusal = refuseBelowLevel(FEATURES.bucket, replica.state) ?? refuseOtherBucket(replica.state, address);
-    if (refusal !== null) throw toRejection(refusal);
-    const warnings = await this.#claim({ ...request, address }).catch((error: unknown) => {
-      throw asRejection(error);
-    });
+    const access = { address, env: this.#dependencies.credentials.environmentFor(credentials) };
+    const { change, warnings } = await this.#prepare(access, request.move);
     const sealed = this.#dependencies.credentials.seal(credentials);
-    throwIfRefused(await replica.propose(principal, [{ kind: 'setBucket', address, sealed, spaceBytes }]));
+    throwIfRefused(await replica.propose(principal, [{ ...change, address, sealed, spaceBytes }]));
     const view = toBucketView(replica.state);
     assert(view !== null, 'a cluster keeps its bucket');
     return { ...view, warnings: [...warnings] };
+  }
+
+  /** @throws Rejection `wrongState` if the cluster has no bucket; as `barrier` */
+  async expectBucket(): Promise<void> {
+    const { replica } = this.#member;
+    await replica.barrier();
+    if (bucketOf(replica.state) === null) throw new Rejection('wrongState', 'the cluster has no bucket');
+  }
+
+  /** @throws as `BucketControl.verifyBucket` */
+  async verify(options: VerifyOptions, signal: AbortSignal): Promise<VerificationView> {
+    const report = await this.#dependencies.blobs.verifyBucket(options, signal);
+    return { ...report, affected: [...report.affected] };
   }
 
   async #addressFor({ address, credentials }: BucketRequest): Promise<string> {
@@ -72,27 +96,81 @@ export class BucketService {
     return await addressToStore(requested, { state, current, own: this.#dependencies.credentials.own });
   }
 
-  /** Returns the warnings of `tryBucket`. */
-  async #claim({ address, credentials }: BucketRequest): Promise<readonly string[]> {
+  /** Tries and claims the bucket. Returns the command that makes the cluster use it, and the warnings of `tryBucket`. */
+  async #prepare(access: BucketAccess, move: boolean): Promise<{ change: Change; warnings: readonly string[] }> {
     const { state } = this.#member.replica;
     if (state.cluster === null) throw new Rejection('wrongState', 'there is no cluster yet');
     const { clusterId } = state.cluster;
     const bucket = bucketOf(state);
-    const env = this.#dependencies.credentials.environmentFor(credentials);
-    const connected = await this.#dependencies.connect({ address, env });
-    const limited = (): StorageTarget => connected.until(AbortSignal.timeout(LIMITS.bucketClaimMs));
-    if (
-      bucket !== null &&
-      !(await this.#hasEndpointOf(bucket, { address, env })) &&
-      (await readOwner(limited())) === null
-    ) {
-      const next = 'check AWS_ENDPOINT_URL, or copy all objects there first';
-      throw new Rejection('conflict', `${connected.name} at this endpoint lacks the content of the cluster: ${next}`);
+    // Everything is checked before the claim, so that a refused request leaves no ownership marker in the bucket.
+    const refusal = move
+      ? refuseBelowLevel(FEATURES.bucketMoves, state)
+      : (refuseBelowLevel(FEATURES.bucket, state) ?? refuseOtherBucket(state, access.address));
+    if (refusal !== null) throw toRejection(refusal);
+    try {
+      const target = await this.#dependencies.connect(access);
+      let change: Change = { kind: 'setBucket' };
+      if (bucket !== null && !(await this.#leadsTo(bucket, access)))
+        change = move ? await this.#planMove(bucket, access) : await this.#planSwitch(bucket, target);
+      const origin = bucket?.origin ?? clusterId;
+      const warnings = await tryBucket(target, origin);
+      await claimPrefix(limited(target), { origin, clusterId });
+      return { change, warnings };
+    } catch (error) {
+      throw asRejection(error);
     }
-    const origin = bucket?.origin ?? clusterId;
-    const warnings = await tryBucket(connected, origin);
-    await claimPrefix(limited(), { origin, clusterId });
-    return warnings;
+  }
+
+  /** @throws Rejection `conflict` */
+  async #planMove(bucket: BucketRecord, access: BucketAccess): Promise<Change> {
+    const previous = previousBucketOf(this.#member.replica.state);
+    const isReturn = previous !== null && (await this.#leadsTo(previous, access));
+    if (previous !== null && !isReturn) throw toRejection(STILL_MOVING);
+    if (await this.#isHeld(bucket))
+      throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
+    return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn };
+  }
+
+  /**
+   * Plans the change to another endpoint, to which the operator has copied the objects. Where possible that is a move,
+   * which copies what the cluster has written since. Otherwise the copy must be up to date.
+   * @throws Rejection `conflict`
+   */
+  async #planSwitch(bucket: BucketRecord, target: StorageTarget): Promise<Change> {
+    const { state } = this.#member.replica;
+    const lacking = (next: string): Rejection =>
+      new Rejection('conflict', `${target.name} at this endpoint lacks the content of the cluster: ${next}`);
+    if ((await readOwner(limited(target))) === null)
+      throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
+    const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
+    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && !(await this.#isHeld(bucket)))
+      return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
+    const { segments, checkpoint } = journalOf(state, bucket, bucket.position);
+    const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
+    if (last !== undefined && !(await hasObject(limited(target), objectKey(bucket.origin, 'catalog', last.id))))
+      throw lacking('the cluster has written more since it was copied');
+    return { kind: 'setBucket' };
+  }
+
+  /** Returns whether the bucket has a hold, which a move would leave behind. A bucket that fails counts as having none. */
+  async #isHeld({ address, sealed, origin }: BucketRecord): Promise<boolean> {
+    const { credentials, connect } = this.#dependencies;
+    const env = credentials.open(sealed);
+    if (env === null) return false;
+    try {
+      const target = (await connect({ address, env })).until(AbortSignal.timeout(HOLD_CHECK_MS));
+      const found = await Promise.all(
+        BUCKET_HOLDS.map((hold) => hasObject(target, objectKey(origin, 'marks', holdName(hold)))),
+      );
+      return found.includes(true);
+    } catch (error) {
+      if (isOfBucket(error)) return false;
+      throw error;
+    }
+  }
+
+  async #leadsTo(bucket: BucketRecord, access: BucketAccess): Promise<boolean> {
+    return locationOf(bucket.address) === locationOf(access.address) && (await this.#hasEndpointOf(bucket, access));
   }
 
   async #hasEndpointOf({ address, sealed }: BucketRecord, access: BucketAccess): Promise<boolean> {
@@ -102,6 +180,24 @@ export class BucketService {
     const stored = await endpointOf({ address, env }).catch(() => undefined);
     return stored === (await endpointOf(access));
   }
+}
+
+function limited(target: StorageTarget): StorageTarget {
+  return target.until(AbortSignal.timeout(LIMITS.bucketClaimMs));
+}
+
+async function hasObject(target: StorageTarget, key: string): Promise<boolean> {
+  const stream = await target.get(key, { offset: 0, length: 1 });
+  if (stream !== null) await Array.fromAsync(stream);
+  return stream !== null;
+}
+
+function isLate(error: unknown): boolean {
+  return error instanceof DOMException && error.name === 'TimeoutError';
+}
+
+function isOfBucket(error: unknown): boolean {
+  return isLate(error) || error instanceof Rejection || error instanceof Fault;
 }
 
 async function endpointOf({ address, env }: BucketAccess): Promise<string | null> {
@@ -114,8 +210,7 @@ async function endpointOf({ address, env }: BucketAccess): Promise<string | null
  */
 function asRejection(error: unknown): unknown {
   if (error instanceof Rejection && error.code === 'conflict') return error;
-  const isLate = error instanceof DOMException && error.name === 'TimeoutError';
-  if (!(isLate || error instanceof Rejection || error instanceof Fault)) return error;
-  const reason = isLate ? 'it did not answer in time' : errorMessage(error);
+  if (!isOfBucket(error)) return error;
+  const reason = isLate(error) ? 'it did not answer in time' : errorMessage(error);
   return new Rejection('invalidRequest', `the member cannot use the bucket: ${reason}`);
 }

@@ -16,7 +16,7 @@ async function sweepBesideClient() {
   let checks = 0;
   const fakes = {
     objects: { readFailure: null, expectOwner: async () => {} },
-    journal: { catchUp: async () => {} },
+    rescue: { catchUp: async () => {} },
     observations: { isUrgent: false },
     uploader: {
       async sweep({ giveWay }: SweepOptions) {

@@ -2,14 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
-import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
-import { digestOf } from '../../../support/digest-of.ts';
 import {
   blobOf,
   blobsOf,
   BucketCluster,
   DAY_MS,
   expectReadable,
+  folderOf,
   KIB,
   MIB,
   put,
@@ -29,12 +28,6 @@ function need({ a }: BucketCluster, blobs: readonly TestBlob[]): void {
     digest: formatName(name),
   }));
   a.space.needed.change({ kind: 'all', needed });
-}
-
-function folderOf(files: readonly TestBlob[]): TestBlob {
-  const entries = files.map(({ name }, at) => ({ name: `file${at}`, digest: name, executable: false, mode: null }));
-  const bytes = Buffer.from(encodeDirectory({ files: entries, directories: [], symlinks: [] }));
-  return { name: digestOf(bytes), bytes };
 }
 
 function needInputs({ a }: BucketCluster, folders: readonly TestBlob[]): void {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import type { HeldBlob, BlobPutOptions } from '../../../../node/blobs/api/blob-store.ts';
-import type { BucketSettings, BucketStatus } from '../../../../node/blobs/api/bucket.ts';
+import type { BucketSettings, BucketStatus, VerifyOptions, VerifyReport } from '../../../../node/blobs/api/bucket.ts';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import type { BlobRange } from '../../../../node/blobs/bytes/blob-bytes.ts';
@@ -10,8 +10,10 @@ import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limit
 import { singleChunk } from '../../../../node/platform/streams/single-chunk.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
+import { encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { MemoryLog } from '../../../support/bucket/memory-log.ts';
 import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
+import { digestOf } from '../../../support/digest-of.ts';
 import { removeFolder } from '../../../support/temp-folder.ts';
 import { memoryFolder } from '../../server/storage/temp-folder.ts';
 import { MemoryNetwork } from '../cluster/memory-network.ts';
@@ -32,6 +34,8 @@ export interface ClusterOptions {
   readonly limits?: Partial<BlobLimits>;
 }
 
+const FIRST_ADDRESS = 's3://memory/prefix';
+
 const QUICK: Partial<BlobLimits> = {
   bucketTickMs: 2,
   bucketDelayMs: 5,
@@ -39,6 +43,10 @@ const QUICK: Partial<BlobLimits> = {
   bucketCollectEveryMs: 5,
   bucketTakeOverMs: DAY_MS,
   bucketRoomMs: 60_000,
+  bucketEvidenceMs: 0,
+  // A busy machine must not make the bucket look silent.
+  bucketProbeMs: 60_000,
+  bucketGapMs: 0,
   evictionPauseMs: 5,
   retryMs: 5,
   reviewDelayMs: 10,
@@ -53,6 +61,12 @@ export function blobOf(number: number, size: number): TestBlob {
 
 export function blobsOf(count: number, size: number, first = 0): TestBlob[] {
   return Array.from({ length: count }, (_, at) => blobOf(first + at, size));
+}
+
+export function folderOf(files: readonly TestBlob[]): TestBlob {
+  const entries = files.map(({ name }, at) => ({ name: `file${at}`, digest: name, executable: false, mode: null }));
+  const bytes = Buffer.from(encodeDirectory({ files: entries, directories: [], symlinks: [] }));
+  return { name: digestOf(bytes), bytes };
 }
 
 export async function put(
@@ -77,7 +91,8 @@ export async function statusOf(host: BlobHost): Promise<BucketStatus> {
 
 /** Real blob stores with real disks, whose network, bucket and replicated state are in memory. */
 export class BucketCluster {
-  readonly bucket = new MemoryBucket();
+  bucket = new MemoryBucket();
+  readonly #buckets = new Map([[FIRST_ADDRESS, this.bucket]]);
   readonly network = new MemoryNetwork();
   readonly log = new MemoryLog(() => Date.now());
   readonly #hosts = new Map<string, BlobHost>();
@@ -106,6 +121,13 @@ export class BucketCluster {
     const { now } = Date;
     Date.now = () => now() + this.#aheadMs;
     this.log.onAppended = () => void this.#report();
+    this.log.onReplaced = () => void this.#report();
+    this.log.onMoved = () => {
+      if (this.#settings === null) return;
+      const { previous: _, ...settings } = this.#settings;
+      this.#settings = settings;
+      void this.#report();
+    };
     onTestFinished(async () => {
       Date.now = now;
       await Promise.all([...this.#hosts.keys()].map((id) => this.stop(id)));
@@ -130,10 +152,40 @@ export class BucketCluster {
   }
 
   async setBucket(changes: Partial<BucketSettings> = {}): Promise<void> {
-    const first = { address: 's3://memory/prefix', env: {}, origin: 'one', clusterId: 'one', spaceBytes: 2 ** 40 };
+    const first = { address: FIRST_ADDRESS, env: {}, origin: 'one', clusterId: 'one', spaceBytes: 2 ** 40 };
     if (this.#settings === null) await claimPrefix(this.bucket.target(), first);
     this.#settings = { ...(this.#settings ?? first), ...changes };
     await this.#report();
+  }
+
+  get isMoving(): boolean {
+    return this.#settings?.previous !== undefined;
+  }
+
+  /** Begins a move, and returns the previous bucket. */
+  async moveTo(next = new MemoryBucket()): Promise<MemoryBucket> {
+    const previous = this.bucket;
+    const address = `s3://memory/${this.#buckets.size}`;
+    this.#buckets.set(address, (this.bucket = next));
+    await claimPrefix(next.target(), { origin: 'one', clusterId: 'one' });
+    this.log.beginMove();
+    const from = { address: this.#settings?.address ?? FIRST_ADDRESS, env: {} };
+    await this.setBucket({ address, previous: from, movedIn: this.log.view.round });
+    return previous;
+  }
+
+  /** Lets the first member lead until the condition holds. */
+  async leadUntil(condition: () => boolean | Promise<boolean>): Promise<void> {
+    this.log.leader = 'a';
+    await expect.poll(condition).toBe(true);
+    this.log.leader = null;
+  }
+
+  async verify(options: Partial<VerifyOptions> = {}): Promise<VerifyReport> {
+    return await this.a.bucket.verifyBucket(
+      { readsAll: false, takesOver: false, ...options },
+      new AbortController().signal,
+    );
   }
 
   async start(id: string): Promise<BlobHost> {
@@ -170,6 +222,12 @@ export class BucketCluster {
     const host = this.host(id);
     this.#hosts.delete(id);
     await host.close();
+  }
+
+  async replaceDisk(id: string): Promise<void> {
+    await this.stop(id);
+    await removeFolder(join(this.#folder, id));
+    await this.start(id);
   }
 
   /** Replaces all members by new ones with empty disks, so that only the bucket has blobs. */
@@ -217,7 +275,11 @@ export class BucketCluster {
     if (this.#settings === null) return;
     const settings = { ...this.#settings, position: this.log.position };
     await Promise.all(
-      this.#hosts.values().map((host) => host.bucket.setBucket(settings, async () => this.bucket.target())),
+      this.#hosts
+        .values()
+        .map((host) =>
+          host.bucket.setBucket(settings, async ({ address }) => (this.#buckets.get(address) ?? this.bucket).target()),
+        ),
     );
   }
 }

@@ -282,6 +282,20 @@ describe('replaced images', () => {
     expect(await free(1)).toEqual([4]);
   });
 
+  it('give way before caches that were used in the last minutes, which go only if that is not enough', async () => {
+    const { state, free, releaseNames } = withImages('cached:b');
+    state.needed.add(4);
+    state.parts = [...state.parts, { project: 'b', use: 'caches', bytes: SIZE }];
+    releaseNames.mockResolvedValue(false);
+    await free(1);
+    const asked = (releaseNames.mock.calls as unknown[][]).map(([, kind, , unusedMs]) => [kind, unusedMs]);
+    expect(asked.slice(0, 3)).toEqual([
+      ['caches', BLOB_LIMITS.recentMs],
+      ['replacedImages', undefined],
+      ['caches', undefined],
+    ]);
+  });
+
   it('give way for a write that would otherwise be refused', async () => {
     expect(await withImages('output:b').free(2)).toEqual([0, 4]);
   });

@@ -55,7 +55,7 @@ async function setUp(commands: readonly Command[], level: number = FEATURES.unus
   };
   const namesWithShare = (share: number): NameRelease =>
     new NameRelease(
-      testMember({ replica, logger }),
+      testMember({ replica, now: () => applied.at, logger }),
       (name, held) => release.deletionOf(name, 'replaced', held),
       async () => ({ bytes: 1, holdableBytes: manifestsIn(applied, 'replaced').length, share }),
     );
@@ -69,7 +69,7 @@ async function setUp(commands: readonly Command[], level: number = FEATURES.unus
 
 describe('a replaced image, at a limit,', () => {
   /** The project has 80 bytes: three indexes with 20 bytes each, of which two are replaced, and a newer cache. */
-  async function withCache() {
+  async function withCache(unusedMs = DAY) {
     const world = await setUp([]);
     const pushes = ['1', '2', '3'].flatMap((name) => [
       push(`amd${name}`, [], { bytes: 19 }),
@@ -79,6 +79,7 @@ describe('a replaced image, at a limit,', () => {
       world.applied.at += 1;
       world.change(command);
     }
+    world.applied.pass(unusedMs);
     const limitTo = (storageBytes: number): void => world.change(setProject('team', { limits: { storageBytes } }));
     const left = (): readonly string[] => [
       ...manifestsIn(world.applied, 'replaced').filter((name) => !name.startsWith('amd')),
@@ -93,6 +94,12 @@ describe('a replaced image, at a limit,', () => {
     expect(left()).toEqual(['1', '2']);
     await names.releaseBytes('team', 20);
     expect(left()).toEqual(['2']);
+  });
+
+  it('gives way before a cache of the last minutes', async () => {
+    const { names, left } = await withCache(1000);
+    await names.releaseBytes('team', 20);
+    expect(left()).toEqual(['2', 'deps']);
   });
 
   it('stays until the limit on storage refuses jobs', async () => {

@@ -29,6 +29,20 @@ function setUp(...names: readonly string[]) {
   return { applied, release, left };
 }
 
+it('spares the names that were used lately, if it is asked to', async () => {
+  const { applied, left } = setUp('cache a old');
+  applied.at += 1000;
+  applied.local(changeNames(['cache', 'a', 'new'], { bytes: 10 }));
+  const replica = {
+    state: applied.state,
+    propose: async (by: Principal, all: readonly Command[]) => applied.propose(by, all),
+  };
+  const release = new NameRelease(testMember({ replica, now: () => applied.at }), () => null, measure);
+  expect(await release.releasePart('a', 'caches', 1, 500)).toBe(true);
+  expect(await release.releasePart('a', 'caches', 1, 500)).toBe(false);
+  expect(left()).toBe('new');
+});
+
 it('deletes the least recently used part of one kind of one project', async () => {
   const { applied, release, left } = setUp(
     'cache b o',

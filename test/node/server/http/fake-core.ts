@@ -136,6 +136,17 @@ export class FakeCore implements CoreServices {
       state: 'active',
       isBackupTarget: false,
     }),
+    expectBucket: async () => {},
+    verify: async () => ({
+      objects: 0,
+      blobs: 0,
+      recoveredBlobs: 0,
+      blobsOnDisks: 0,
+      lostBlobs: 0,
+      affected: [],
+      affectedCount: 0,
+      hasSecondWriter: false,
+    }),
   };
 
   readonly rates: Mutable<CoreServices['rates']> = {

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { SYSTEM } from '../../../../src/access/auth.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BucketRecord, DEFAULT_BUCKET_SPACE_BYTES } from '../../../../src/space/bucket.ts';
-import { bucketOf, journalOf } from '../../../../src/state/cluster/bucket.ts';
+import { bucketOf, journalOf, previousBucketOf } from '../../../../src/state/cluster/bucket.ts';
 import { sealedTexts } from '../../../../src/state/cluster/keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { ADDRESS, replicaAtLevel, replicaWithBucket, setBucket } from '../../../support/bucket/bucket-state.ts';
-import { R1, type TestReplica } from '../../builders.ts';
+import { jobId, R1, type TestReplica } from '../../builders.ts';
 
 const OK = [{ ok: true }];
 const BEGIN_ROUND: Command = { kind: 'beginBucketRound' };
@@ -120,5 +120,51 @@ describe('the journal', () => {
     );
     expect(replica.system(append('b', round))).toMatchObject([{ limit: { name: 'bucketSegments' } }]);
     expect(replica.system(checkpoint(1, 'a', round), append('b', round))).toEqual([...OK, ...OK]);
+  });
+});
+
+describe('a move', () => {
+  const move = (after: number, isReturn = false): Command => {
+    return { kind: 'moveBucket', address: 's3://other', sealed: 'new', spaceBytes: null, after, isReturn };
+  };
+
+  it('needs level 6', () => {
+    const replica = replicaAtLevel(5);
+    replica.local(setBucket());
+    expect(replica.local(move(0))).toMatchObject([{ code: 'needsUpgrade' }]);
+  });
+
+  it('closes the earlier rounds, and keeps the previous credentials until it ends', () => {
+    const replica = replicaAtLevel();
+    replica.local(setBucket({ sealed: 'old' }));
+    const before = recordOf(replica).round;
+    expect(replica.local(move(0))).toMatchObject(OK);
+    const { round } = recordOf(replica);
+    expect(replica.system(append('late', before))).toMatchObject([{ code: 'wrongState' }]);
+    expect(replica.system(append('new', round))).toMatchObject(OK);
+    expect(Array.from(sealedTexts(replica.state), ({ sealed }) => sealed).toSorted()).toEqual(['new', 'old']);
+    expect(replica.local(move(round))).toMatchObject([{ code: 'conflict' }]);
+    expect(replica.local(move(0, true))).toMatchObject([{ code: 'conflict' }]);
+    expect(replica.system({ kind: 'endBucketMove', movedIn: before })).toMatchObject([{ code: 'wrongState' }]);
+    expect(replica.system({ kind: 'endBucketMove', movedIn: round })).toMatchObject(OK);
+    expect(previousBucketOf(replica.state)).toBeNull();
+  });
+});
+
+describe('the outputs of a deleted job', () => {
+  it('wait for a release, which leaves a note until the retentions are recorded again', () => {
+    const replica = replicaWithBucket();
+    const job = jobId(1);
+    replica.local({ kind: 'deleteJob', purged: { job, index: 1 }, readAt: 1, outputs: ['sha256:tree'] });
+    expect(replica.state.deletedOutputs.get(job)).toMatchObject({ trees: ['sha256:tree'] });
+    const { round } = recordOf(replica);
+    expect(replica.system({ kind: 'beginBucketRelease', jobs: [job], round: round - 1 })).toMatchObject([
+      { ok: false },
+    ]);
+    expect(replica.system({ kind: 'beginBucketRelease', jobs: [job], round })).toMatchObject(OK);
+    expect([replica.state.deletedOutputs.size, recordOf(replica).releasedIn]).toEqual([0, round]);
+    expect(replica.system({ kind: 'endBucketRelease', round: round - 1 })).toMatchObject([{ ok: false }]);
+    expect(replica.system({ kind: 'endBucketRelease', round })).toMatchObject(OK);
+    expect(recordOf(replica)).not.toHaveProperty('releasedIn');
   });
 });

@@ -25,10 +25,11 @@ function setUp(log: TestReplica = replicaAtLevel()) {
   });
   const service = new BucketService(member, {
     credentials,
+    blobs: { verifyBucket: () => expect.unreachable() },
     connect: async ({ env }) => (env['AWS_ENDPOINT_URL'] === OTHER_ENDPOINT ? buckets.other : buckets.first).target(),
   });
   const set = (some: Partial<BucketRequest> = {}) =>
-    service.set({ principal: LOCAL }, { address: ADDRESS, credentials: KEY, spaceBytes: null, ...some });
+    service.set({ principal: LOCAL }, { address: ADDRESS, credentials: KEY, spaceBytes: null, move: false, ...some });
   return { log, buckets, credentials, set };
 }
 
@@ -112,6 +113,38 @@ describe('setting the bucket', () => {
     await expect(set(moved)).rejects.toThrow('lacks the content of the cluster');
     for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
     await expect(set(moved)).resolves.toMatchObject({ state: 'active' });
+  });
+
+  it('copies what another endpoint lacks, or refuses an outdated copy in a cluster that cannot move', async () => {
+    const switchAfterCopy = async (level: number) => {
+      const { log, buckets, set } = setUp(replicaAtLevel(level));
+      await set();
+      for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
+      const round = bucketOf(log.state)?.round ?? 0;
+      log.system({ kind: 'appendBucketSegment', segment: { id: 'later', sha256: 'h', bytes: 1 }, round });
+      return await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT } });
+    };
+    expect(await switchAfterCopy(6)).toMatchObject({ movingFrom: ADDRESS });
+    await expect(switchAfterCopy(5)).rejects.toThrow('has written more since');
+  });
+
+  it('moves only if asked to, and during a move only back', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    const other = { address: 's3://other/prefix', credentials: { ...KEY, endpoint: OTHER_ENDPOINT } };
+    await expect(set(other)).rejects.toThrow('add --move');
+    expect(buckets.other.keys()).toEqual([]);
+    expect(await set({ ...other, move: true })).toMatchObject({ address: other.address, movingFrom: ADDRESS });
+    expect(await set({ ...other, move: true })).toMatchObject({ address: other.address, movingFrom: ADDRESS });
+    await expect(set({ address: 's3://third', move: true })).rejects.toThrow('still moving');
+    expect(await set({ move: true })).toMatchObject({ address: ADDRESS, movingFrom: other.address });
+  });
+
+  it('does not move away from a hold', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    buckets.first.objects.set(`${bucketOf(log.state)?.origin}/marks/hold-rebuilt`, new Uint8Array());
+    await expect(set({ address: 's3://other', move: true })).rejects.toThrow('storage verify');
   });
 
   it('takes the prefix over after a recovery', async () => {

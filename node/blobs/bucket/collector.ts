@@ -1,0 +1,131 @@
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { BucketLog } from '../api/bucket.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
+import type { BucketMove } from './bucket-move.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+import type { BucketRetention } from './bucket-retention.ts';
+import type { Housekeeping } from './housekeeping.ts';
+import { compareJournal, takeInventory } from './inventory.ts';
+import type { JournalMarks } from './journal-marks.ts';
+import { hasObject } from './journal-rescue.ts';
+import type { Journal } from './journal.ts';
+import type { ObjectRepair } from './object-repair.ts';
+
+export interface CollectorDependencies {
+  readonly log: Pick<BucketLog, 'read' | 'leads' | 'beginRound'>;
+  readonly objects: BucketObjects;
+  readonly catalog: Pick<BucketCatalog, 'head'>;
+  readonly journal: Journal;
+  readonly marks: JournalMarks;
+  readonly retention: Pick<BucketRetention, 'collect'>;
+  readonly housekeeping: Housekeeping;
+  readonly repair: Pick<ObjectRepair, 'repair'>;
+  readonly move: Pick<BucketMove, 'run'>;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Decides what the leader does in the bucket next: watch it, move it, repair it or collect its garbage. */
+export class Collector {
+  readonly #dependencies: CollectorDependencies;
+  readonly #limits: BlobLimits;
+  /** When the latest runs began, by the monotonic clock. */
+  readonly #began = { watch: -Infinity, round: -Infinity };
+  /** Whether this member has begun a round and not finished it. */
+  #isCollecting = false;
+  #isRepairDue = false;
+  /** An object of the journal that another member has found lost. */
+  #lostObject: string | null = null;
+
+  constructor(dependencies: CollectorDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  /** Makes the leader compare all objects with the catalog without waiting for a round, because some may be lost. */
+  suspectLoss(): void {
+    this.#isRepairDue = true;
+  }
+
+  /** Makes this member write the journal again, whether or not it leads. */
+  replaceObject(object: string): void {
+    this.#lostObject = object;
+  }
+
+  /** Does what is due. Calls must not overlap. */
+  async step(): Promise<void> {
+    const { log, objects, catalog, journal, housekeeping, move } = this.#dependencies;
+    await this.#replaceLostObject();
+    if (!(await log.leads())) {
+      this.#isCollecting = false;
+      this.#isRepairDue = false;
+      return;
+    }
+    const { round, checkpoint } = await journal.catchUp();
+    await this.#watchIfDue();
+    if (objects.isMoving) return await move.run(() => log.leads());
+    if (this.#isCollecting || this.#isRoundOver(round)) return await this.#collect();
+    // A busy cluster can reach the maximum length of the journal between two rounds.
+    if (catalog.head.position - (checkpoint?.position ?? 0) >= this.#limits.bucketJournalSegments) {
+      await objects.expectOwner();
+      await housekeeping.shortenJournal();
+    }
+    if (this.#isRepairDue) await this.#repair();
+  }
+
+  async #replaceLostObject(): Promise<void> {
+    const { log, housekeeping } = this.#dependencies;
+    const object = this.#lostObject;
+    this.#lostObject = null;
+    if (object !== null && hasObject(await log.read(0), object)) await housekeeping.rewriteJournal();
+  }
+
+  /** Makes the cheap checks. A bucket that was emptied or replaced by an older copy lacks the end of the journal. */
+  async #watchIfDue(): Promise<void> {
+    const { log, objects, marks, clock } = this.#dependencies;
+    const began = clock();
+    // The end of a hold should show soon, although another member may have ended it.
+    if (marks.holds.length === 0 && began - this.#began.watch < this.#limits.bucketOwnerCheckMs) return;
+    await objects.expectOwner();
+    await marks.compare();
+    if (!(await compareJournal(objects, await log.read(0))).isWhole) this.suspectLoss();
+    this.#began.watch = began;
+  }
+
+  async #repair(): Promise<void> {
+    const { repair } = this.#dependencies;
+    await repair.repair(await takeInventory(this.#dependencies));
+    // The damage that the repair has recorded is no reason for another one.
+    this.#isRepairDue = false;
+  }
+
+  async #collect(): Promise<void> {
+    const { log, objects, journal, marks, retention, housekeeping, repair, clock } = this.#dependencies;
+    await objects.expectOwner();
+    const isHeld = (await marks.compare()).length > 0;
+    await log.beginRound();
+    this.#began.round = clock();
+    this.#isCollecting = true;
+    await housekeeping.shortenJournal();
+    if (!isHeld) await retention.collect(await journal.catchUp());
+    const inventory = await takeInventory(this.#dependencies);
+    // The repair comes first, because an unused object may have the last copy of a blob.
+    const recovered = await repair.repair(inventory);
+    this.#isRepairDue = false;
+    if (!isHeld) await housekeeping.repack(inventory);
+    await housekeeping.completeIndexes(inventory);
+    if (!isHeld) await housekeeping.deleteUnused(inventory, recovered.objects);
+    this.#isCollecting = false;
+  }
+
+  #isRoundOver(round: Timestamp): boolean {
+    const { clock, now } = this.#dependencies;
+    const { bucketRoundMs } = this.#limits;
+    // A start time far in the future comes from a wrong clock, so the age of that round is measured locally.
+    const ageMs = round > now() + bucketRoundMs ? clock() - this.#began.round : now() - round;
+    return ageMs >= bucketRoundMs;
+  }
+}

@@ -1,0 +1,89 @@
+import type { Timestamp } from '../../../src/base/time.ts';
+import type { ContentRoot } from '../../../src/content/cas/walk-content.ts';
+import type { JournalView } from '../../../src/space/bucket.ts';
+import type { BucketLog } from '../api/bucket.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import { keepingOf, logsAccount } from '../local/stored-keeping.ts';
+import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
+import { isNewUse } from './coverage.ts';
+import type { Journal } from './journal.ts';
+import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
+
+export interface JobRetentionDependencies {
+  readonly log: Pick<BucketLog, 'owners' | 'beginRelease' | 'endRelease'>;
+  readonly journal: Pick<Journal, 'append' | 'catchUp' | 'findCurrent'>;
+  readonly readFolder: ReadFolder;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/**
+ * Makes the retentions in the catalog follow the jobs in the state.
+ *
+ * A blob has one retention, the longest that any job gave it, and the catalog does not know which jobs share it. The
+ * leader therefore frees the outputs of deleted jobs in two steps. First it ends the retention of all their blobs. A
+ * day later, when every job that stored such a blob before then has ended, it records the retention of all jobs again.
+ * No blob is dropped in between.
+ */
+export class JobRetention {
+  readonly #dependencies: JobRetentionDependencies;
+  readonly #limits: BlobLimits;
+
+  constructor(dependencies: JobRetentionDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  /** Ends the retention of the outputs of deleted jobs. If the member dies meanwhile, some keep their retention. */
+  async beginRelease(round: Timestamp): Promise<void> {
+    const { log, journal } = this.#dependencies;
+    for (let taken = await log.beginRelease(round); taken.length > 0; taken = await log.beginRelease(round)) {
+      const changes: CatalogChange[] = [];
+      for (const { trees, deletedAt } of taken) {
+        for await (const entries of this.#entriesBelow(trees.map((digest) => ({ content: 'tree', digest })))) {
+          for (const entry of entries) {
+            const { kind, keepUntil } = keepingOf(entry, deletedAt);
+            if (kind === 'outputs' && keepUntil !== null)
+              changes.push({ kind: 'release', name: entry.name, lastUse: entry.lastUse, at: deletedAt });
+          }
+          if (changes.length >= this.#limits.bucketSegmentChanges) await journal.append(changes.splice(0), round);
+        }
+      }
+      await journal.append(changes, round);
+    }
+  }
+
+  /** Takes the second step if it is due. Returns whether the catalog has the retention of all jobs. */
+  async endRelease({ round, releasedIn }: JournalView): Promise<boolean> {
+    if (releasedIn === undefined) return true;
+    // Until that round is closed, a former leader could still commit a release.
+    if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
+    await this.renew();
+    await this.#dependencies.log.endRelease(releasedIn);
+    return true;
+  }
+
+  /** Records the retention of every job's outputs and logs where the catalog has a shorter one. */
+  async renew(signal?: AbortSignal): Promise<void> {
+    const { log, journal, now } = this.#dependencies;
+    const changes: CatalogChange[] = [];
+    const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
+    for await (const { project, part, roots, keepUntil } of ownedContent(log, 'jobs')) {
+      signal?.throwIfAborted();
+      if (keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
+      const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
+      for await (const entries of this.#entriesBelow(roots)) {
+        for (const entry of entries)
+          if (isNewUse(use, entry, this.#limits)) changes.push({ kind: 'use', name: entry.name, ...use });
+        if (changes.length >= this.#limits.bucketSegmentChanges) await commit();
+      }
+    }
+    await commit();
+  }
+
+  async *#entriesBelow(roots: readonly ContentRoot[]): AsyncGenerator<readonly CatalogEntry[], void> {
+    const { journal, readFolder } = this.#dependencies;
+    for await (const names of blobsBelow(roots, readFolder))
+      yield (await journal.findCurrent(names)).filter((entry) => entry !== null);
+  }
+}

@@ -1,0 +1,107 @@
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import type { JournalView } from '../../../src/space/bucket.ts';
+import { BUCKET_HOLDS, type BucketHold, type BucketLog } from '../api/bucket.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+
+export interface JournalMarksDependencies {
+  readonly log: Pick<BucketLog, 'read'>;
+  readonly objects: Pick<BucketObjects, 'listMarks' | 'putMark' | 'deleteMark'>;
+}
+
+/** Says that a cluster has committed this segment at this position. */
+export interface Mark {
+  readonly position: number;
+  readonly segment: string;
+}
+
+const MARK = /^([0-9]{1,15})-([0-9a-f]{32})$/;
+const REQUESTS_AT_ONCE = 8;
+
+/**
+ * Keeps a trace of the committed journal in the bucket. A copy of the members' disks has the same cluster id as the
+ * original, so only these marks show that two clusters are writing. Whichever notices it first leaves a hold in the
+ * bucket, which stops the deletions of both.
+ */
+export class JournalMarks {
+  readonly #dependencies: JournalMarksDependencies;
+  #holds: readonly BucketHold[] = [];
+
+  constructor(dependencies: JournalMarksDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** The holds as of the latest call. */
+  get holds(): readonly BucketHold[] {
+    return this.#holds;
+  }
+
+  /**
+   * Compares the marks with the journal, and returns the holds. This must precede each deletion and each checkpoint,
+   * because the marks of the positions that a checkpoint has replaced can no longer be compared.
+   */
+  async compare(): Promise<readonly BucketHold[]> {
+    const { objects } = this.#dependencies;
+    const { names, foreign, view } = await this.#read();
+    const holds = new Set(BUCKET_HOLDS.filter((hold) => names.includes(holdName(hold))));
+    const isNews = foreign.length > 0 && !holds.has('secondWriter');
+    this.#holds = [...(isNews ? holds.add('secondWriter') : holds)];
+    if (isNews) await objects.putMark(holdName('secondWriter'));
+    // The member that committed the last segment may have died before its mark, or may run an earlier version.
+    const last = lastMarkOf(view);
+    if (last !== null && !names.includes(markName(last))) await objects.putMark(markName(last));
+    return this.#holds;
+  }
+
+  /** Ends a hold. That of a second writer returns by itself if the writer is still at work. */
+  async release(hold: BucketHold): Promise<void> {
+    const { objects } = this.#dependencies;
+    if (hold === 'secondWriter') await this.#deleteAll((await this.#read()).foreign);
+    await objects.deleteMark(holdName(hold));
+    await this.compare();
+  }
+
+  /** Deletes the marks that the checkpoint has replaced. The mark of the checkpoint's own position stays. */
+  async deleteReplaced({ checkpoint }: JournalView): Promise<void> {
+    if (checkpoint === null) return;
+    const marks = parseMarks(await this.#dependencies.objects.listMarks());
+    await this.#deleteAll(marks.filter(({ position }) => position < checkpoint.position));
+  }
+
+  async #read(): Promise<{ names: readonly string[]; foreign: readonly Mark[]; view: JournalView }> {
+    const { objects, log } = this.#dependencies;
+    const names = await objects.listMarks();
+    // A mark is written after its commit, so a journal that is read after the list has all marks of this cluster.
+    const view = await log.read(0);
+    const { checkpoint, segments } = view;
+    const own = new Map(segments.map(({ position, id }) => [position, id]));
+    if (checkpoint !== null) own.set(checkpoint.position, checkpoint.segment);
+    const isForeign = ({ position, segment }: Mark): boolean =>
+      position >= (checkpoint?.position ?? 0) && own.get(position) !== segment;
+    return { names, foreign: parseMarks(names).filter(isForeign), view };
+  }
+
+  async #deleteAll(marks: readonly Mark[]): Promise<void> {
+    await forEachAtOnce(marks, REQUESTS_AT_ONCE, (mark) => this.#dependencies.objects.deleteMark(markName(mark)));
+  }
+}
+
+export function markName({ position, segment }: Mark): string {
+  return `${position}-${segment}`;
+}
+
+export function holdName(hold: BucketHold): string {
+  return `hold-${hold}`;
+}
+
+export function parseMarks(names: readonly string[]): readonly Mark[] {
+  return names.flatMap((name) => {
+    const [, position, segment] = MARK.exec(name) ?? [];
+    return segment === undefined ? [] : [{ position: Number(position), segment }];
+  });
+}
+
+/** Returns the position and id of the last segment of a view that was read from the beginning. */
+export function lastMarkOf({ segments, checkpoint }: JournalView): Mark | null {
+  const last = segments.at(-1);
+  return last === undefined ? checkpoint : { position: last.position, segment: last.id };
+}

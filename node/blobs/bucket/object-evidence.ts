@@ -1,0 +1,144 @@
+import { LRUCache } from 'lru-cache';
+import type { Logger } from 'pino';
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { Evidence } from '../../../src/space/verdict.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import { type BucketObjects, isRefusal } from './bucket-objects.ts';
+import { type CatalogedBlob, endOf } from './catalog-format.ts';
+import type { Observations } from './observations.ts';
+import { hasEnd, hasRightEnd } from './read-objects.ts';
+
+export interface EvidenceDependencies {
+  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost'>;
+  readonly observations: Pick<Observations, 'recordCheck'>;
+  readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
+}
+
+/** What this member has seen of an object. */
+interface Sighting {
+  /** The object had at least this many bytes. */
+  readonly end: number;
+  /** The end of the blob that was verified last, and when that read began. */
+  readonly verified: { readonly end: number; readonly at: number } | null;
+}
+
+type Probe = typeof hasRightEnd;
+
+/**
+ * What this member has seen in the bucket with its own requests. The catalog says where a blob should be, but only this
+ * evidence lets a copy leave the disk. It is kept in memory, and holds for one endpoint.
+ */
+export class ObjectEvidence {
+  readonly #dependencies: EvidenceDependencies;
+  readonly #limits: BlobLimits;
+  #sightings: LRUCache<string, Sighting>;
+  /** The bucket has not answered, and is not asked again before this time. */
+  #silentUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: EvidenceDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+    this.#sightings = this.#noSightings();
+  }
+
+  /** Discards all evidence, because the endpoint has changed or the bucket has lost something. */
+  forget(): void {
+    // Reads that have begun keep the old cache, so their results are discarded too.
+    this.#sightings = this.#noSightings();
+    this.#silentUntil = Number.NEGATIVE_INFINITY;
+  }
+
+  /**
+   * Returns the evidence for each blob, after verifying the end of each object that was not verified within `maxAgeMs`.
+   * A blob whose object is lost is reported as damaged. This method throws no Fault.
+   */
+  async confirm(blobs: readonly CatalogedBlob[], maxAgeMs: number): Promise<readonly Evidence[]> {
+    const { objects, clock } = this.#dependencies;
+    const since = clock() - maxAgeMs;
+    const isFresh = (blob: CatalogedBlob): boolean => {
+      const verified = this.#sightingOf(blob)?.verified ?? null;
+      return verified !== null && verified.at >= since && verified.end >= endOf(blob);
+    };
+    const stale = blobs.filter((blob) => !isFresh(blob));
+    if (stale.length > 0 && clock() >= this.#silentUntil) await this.#verify(stale);
+    const isSilent = clock() < this.#silentUntil;
+    return blobs.map((blob) => {
+      if (objects.isPrefixLost) return 'none';
+      if (isFresh(blob)) return 'seen';
+      return isSilent && this.#sightingOf(blob) !== null ? 'seenBeforeOutage' : 'none';
+    });
+  }
+
+  /**
+   * Reads the last byte of each object that this member has not seen yet. That finds a lost upload while the disks still
+   * have its blobs, and lets the member make room during an outage.
+   * @throws Fault `bucketUnavailable` if the bucket does not answer
+   */
+  async look(blobs: readonly CatalogedBlob[]): Promise<void> {
+    await this.#probe(
+      blobs.filter((blob) => this.#sightingOf(blob) === null),
+      hasEnd,
+    );
+  }
+
+  async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {
+    const { bucketProbeMs, retryMs } = this.#limits;
+    let answers = 0;
+    const probing = this.#probe(blobs, async (objects, blob) => {
+      const isRight = await hasRightEnd(objects, blob);
+      answers += 1;
+      return isRight;
+    });
+    const isSilent = await withTimeout(probing, bucketProbeMs).then(
+      // Slow reads continue, and the next eviction has their results.
+      (result) => result === TIMED_OUT && answers === 0,
+      (error: unknown) => {
+        if (error instanceof Fault) return true;
+        throw error;
+      },
+    );
+    if (isSilent) this.#silentUntil = this.#dependencies.clock() + retryMs;
+  }
+
+  /** Probes each object at the last of its blobs. An object whose read is refused yields no evidence. */
+  async #probe(blobs: readonly CatalogedBlob[], probe: Probe): Promise<void> {
+    const { objects, clock } = this.#dependencies;
+    const byObject = Map.groupBy(blobs, ({ object }) => object).values();
+    await forEachAtOnce(byObject, this.#limits.bucketProbesAtOnce, async (inside) => {
+      const last = inside.reduce((one, other) => (endOf(other) > endOf(one) ? other : one));
+      const sightings = this.#sightings;
+      const read = { end: endOf(last), at: clock() };
+      try {
+        // A single wrong answer may be the fault of the connection.
+        if (!(await probe(objects, last)) && !(await probe(objects, last))) return await this.#reportLoss(inside);
+        const { end = 0, verified = null } = sightings.get(last.object) ?? {};
+        sightings.set(last.object, { end: Math.max(end, read.end), verified: probe === hasEnd ? verified : read });
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        sightings.delete(last.object);
+      }
+    });
+  }
+
+  /** Reports the blobs as damaged, so that the copies on the disks are uploaded again. */
+  async #reportLoss(blobs: readonly CatalogedBlob[]): Promise<void> {
+    const { objects, observations, logger } = this.#dependencies;
+    this.forget();
+    await objects.expectOwner();
+    logger.error({ object: blobs[0]?.object }, 'an object in the bucket is missing or damaged');
+    for (const blob of blobs) observations.recordCheck(blob, true);
+  }
+
+  #sightingOf(blob: CatalogedBlob): Sighting | null {
+    const sighting = this.#sightings.get(blob.object);
+    return sighting !== undefined && sighting.end >= endOf(blob) ? sighting : null;
+  }
+
+  #noSightings(): LRUCache<string, Sighting> {
+    return new LRUCache({ maxSize: this.#limits.bucketEvidenceObjects, sizeCalculation: () => 1 });
+  }
+}

@@ -1,0 +1,132 @@
+import type { Logger } from 'pino';
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+import { additionOf, type CatalogChange, type CatalogEntry, endOf } from './catalog-format.ts';
+import type { Housekeeping } from './housekeeping.ts';
+import { entriesOfObjects, idsOf, type Inventory, isLacking } from './inventory.ts';
+import type { Journal } from './journal.ts';
+import { hasEnd, intactAmong, readIndex } from './read-objects.ts';
+
+export interface ObjectRepairDependencies {
+  readonly objects: BucketObjects;
+  readonly catalog: Pick<BucketCatalog, 'head'>;
+  readonly journal: Pick<Journal, 'append' | 'findLatest' | 'scanAfter' | 'round'>;
+  readonly housekeeping: Pick<Housekeeping, 'rewriteJournal'>;
+  readonly logger: Logger;
+}
+
+export interface Recovered {
+  /** The number of damaged blobs that were found intact. */
+  readonly blobs: number;
+  /** The objects that were unused, and hold some of these blobs. */
+  readonly objects: ReadonlySet<string>;
+}
+
+const REQUESTS_AT_ONCE = 8;
+
+/**
+ * Makes the catalog agree with what the bucket has. It deletes nothing, so any member may do it. A blob that it marks
+ * as damaged is uploaded again by the members that still have a copy.
+ */
+export class ObjectRepair {
+  readonly #dependencies: ObjectRepairDependencies;
+  readonly #limits: BlobLimits;
+
+  constructor(dependencies: ObjectRepairDependencies, limits: BlobLimits) {
+    this.#dependencies = dependencies;
+    this.#limits = limits;
+  }
+
+  /** Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back. */
+  async repair(inventory: Inventory): Promise<Recovered> {
+    await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
+    if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
+    const healed = await this.read(
+      inventory,
+      idsOf(inventory, ({ size, hasDamagedBlobs }) => hasDamagedBlobs && size !== null),
+    );
+    const recovered = await this.#recoverFromUnused(inventory);
+    return { ...recovered, blobs: recovered.blobs + healed };
+  }
+
+  /**
+   * Reads objects whole, and records for each of their blobs whether it is intact.
+   * @returns the number of blobs that counted as damaged, but are intact
+   */
+  async read(inventory: Inventory, ids: readonly string[], signal?: AbortSignal): Promise<number> {
+    const { objects } = this.#dependencies;
+    let healed = 0;
+    await this.#check(inventory, ids, async (entries) => {
+      signal?.throwIfAborted();
+      const intact = new Set(await intactAmong(objects, entries));
+      // A single wrong answer may be the fault of the connection.
+      for (const entry of await intactAmong(
+        objects,
+        entries.filter((one) => !intact.has(one)),
+      ))
+        intact.add(entry);
+      healed += entries.filter((entry) => entry.isDamaged && intact.has(entry)).length;
+      return entries.filter((entry) => entry.isDamaged === intact.has(entry));
+    });
+    return healed;
+  }
+
+  /** @param findWrong returns the entries of one object whose `isDamaged` is wrong */
+  async #check(
+    { view }: Inventory,
+    ids: readonly string[],
+    findWrong: (entries: readonly CatalogEntry[]) => Promise<readonly CatalogEntry[]>,
+  ): Promise<void> {
+    const { objects, journal, logger } = this.#dependencies;
+    for await (const batch of entriesOfObjects(journal, view, ids, this.#limits)) {
+      const wrong: CatalogEntry[] = [];
+      await forEachAtOnce(batch, REQUESTS_AT_ONCE, async (entries) => wrong.push(...(await findWrong(entries))));
+      if (wrong.length === 0) continue;
+      await objects.expectOwner();
+      const lost = wrong.filter(({ isDamaged }) => !isDamaged);
+      if (lost.length > 0)
+        logger.error({ blobs: lost.length, object: lost[0]?.object }, 'objects in the bucket are missing or damaged');
+      const checks = wrong.map(({ name, object, isDamaged }): CatalogChange => ({
+        kind: 'check',
+        name,
+        object,
+        isDamaged: !isDamaged,
+      }));
+      await journal.append(checks, journal.round);
+    }
+  }
+
+  /** Returns the blobs of a lacking object that it is too short for, if they do not count as damaged yet. */
+  async #findCutOff({ used }: Inventory, entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> {
+    const beyond = entries
+      .filter((entry) => !entry.isDamaged && endOf(entry) > (used.get(entry.object)?.size ?? -1))
+      .toSorted((one, other) => endOf(one) - endOf(other));
+    const last = beyond.at(-1);
+    // The lists of some services are only eventually consistent, so a read confirms the loss.
+    return last === undefined || (await hasEnd(this.#dependencies.objects, last)) ? [] : beyond;
+  }
+
+  /**
+   * Looks for damaged blobs in the objects that nothing refers to, which would soon be deleted. A second upload or a
+   * pack that has been rewritten may hold the last copy.
+   */
+  async #recoverFromUnused({ unused }: Inventory): Promise<Recovered> {
+    const { objects, catalog, journal } = this.#dependencies;
+    const changes: CatalogChange[] = [];
+    const ids = new Set<string>();
+    const candidates = catalog.head.damagedBlobs === 0 ? [] : unused.filter(({ folder }) => folder === 'content');
+    await forEachAtOnce(candidates, REQUESTS_AT_ONCE, async ({ id }) => {
+      const blobs = (await readIndex(objects, id)) ?? [];
+      const entries = await journal.findLatest(blobs.map(({ name }) => name));
+      const wanted = blobs.filter((_, at) => entries[at]?.isDamaged === true);
+      for (const blob of await intactAmong(objects, wanted)) {
+        changes.push(additionOf(blob));
+        ids.add(id);
+      }
+    });
+    await journal.append(changes, journal.round);
+    return { blobs: new Set(changes.map(({ name }) => name.hash)).size, objects: ids };
+  }
+}

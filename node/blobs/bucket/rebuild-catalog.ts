@@ -1,0 +1,84 @@
+// Finds out from the objects alone which blobs a bucket has, for a journal that is lost or that another cluster wrote.
+import { formatName } from '../../../src/content/cas/digest.ts';
+import { concat } from '../bytes/blob-bytes.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+import {
+  additionOf,
+  type CatalogChange,
+  type CatalogedBlob,
+  decodeUnverified,
+  endOf,
+  type ObjectLocation,
+} from './catalog-format.ts';
+import { readIndex } from './read-objects.ts';
+
+const INDEX_READS_AT_ONCE = 32;
+/** The parts of a checkpoint are large, so few are read at a time. */
+const JOURNAL_READS_AT_ONCE = 4;
+
+/**
+ * Yields changes that add every blob whose bytes the bucket lists, some of them repeatedly, and then the recorded uses.
+ * The order of the journal is not needed, because its deletions are ignored: a blob that returns expires again.
+ *
+ * The indexes suffice, but the remains of the journal also cover objects without one, and have the later retentions.
+ * @param known further blobs, such as those of an outdated catalog
+ */
+export async function* rebuildCatalog(
+  objects: Pick<BucketObjects, 'list' | 'get'>,
+  known: AsyncIterable<readonly CatalogedBlob[]> | readonly never[] = [],
+): AsyncGenerator<readonly CatalogChange[], void> {
+  const sizes = new Map(await Array.fromAsync(objects.list('content'), ({ id, size }) => [id, size] as const));
+  const isStored = (blob: CatalogedBlob): boolean => (sizes.get(blob.object) ?? -1) >= endOf(blob);
+  const journal = newestFirst(await Array.fromAsync(objects.list('catalog'), ({ id }) => id));
+  const indexed = newestFirst(await Array.fromAsync(objects.list('index'), ({ id }) => id)).filter((id) =>
+    sizes.has(id),
+  );
+
+  // The first addition of a blob counts. A later object is preferred, because it may replace a damaged one.
+  for await (const blobs of readEach(indexed, (id) => readIndex(objects, id), INDEX_READS_AT_ONCE))
+    yield blobs.filter(isStored).map(additionOf);
+
+  const readJournal = (): AsyncIterable<readonly CatalogChange[]> =>
+    readEach(journal, (id) => readChanges(objects, id), JOURNAL_READS_AT_ONCE);
+  const hasIndex = new Set(indexed);
+  const moves = new Map<string, ObjectLocation>();
+  for await (const changes of readJournal()) {
+    for (const change of changes) {
+      if (change.kind === 'move' && sizes.has(change.to.object) && !hasIndex.has(change.to.object))
+        moves.getOrInsert(formatName(change.name), change.to);
+    }
+  }
+  const additionsOf = (blobs: readonly CatalogedBlob[]): readonly CatalogChange[] =>
+    blobs
+      .map((blob) => ({ ...blob, ...moves.get(formatName(blob.name)) }))
+      .filter((blob) => isStored(blob) && !hasIndex.has(blob.object))
+      .map(additionOf);
+  for await (const blobs of known) yield additionsOf(blobs);
+  for await (const changes of readJournal()) yield additionsOf(changes.filter((change) => change.kind === 'add'));
+  for await (const changes of readJournal()) yield changes.flatMap(useIn);
+}
+
+function useIn(change: CatalogChange): readonly CatalogChange[] {
+  if (change.kind !== 'add' && change.kind !== 'use') return [];
+  return [{ kind: 'use', name: change.name, lastUse: change.lastUse, account: change.account }];
+}
+
+function newestFirst(ids: readonly string[]): readonly string[] {
+  return ids.toSorted().toReversed();
+}
+
+/** Reads objects concurrently, and yields their items in order. An object that cannot be decoded has none. */
+async function* readEach<Item>(
+  ids: readonly string[],
+  read: (id: string) => Promise<readonly Item[] | null>,
+  atOnce: number,
+): AsyncGenerator<readonly Item[], void> {
+  for (let from = 0; from < ids.length; from += atOnce)
+    yield (await Promise.all(ids.slice(from, from + atOnce).map(read))).flatMap((items) => items ?? []);
+}
+
+/** Returns the changes of a segment or of a part of a checkpoint, or null if they are not well-formed. */
+async function readChanges(objects: Pick<BucketObjects, 'get'>, id: string): Promise<readonly CatalogChange[] | null> {
+  const stream = await objects.get('catalog', id);
+  return stream === null ? null : decodeUnverified(await concat(stream));
+}

@@ -1,0 +1,142 @@
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
+import type { JournalView } from '../../../src/space/bucket.ts';
+import type { BucketLog, OwnedContent, VerifyOptions, VerifyReport } from '../api/bucket.ts';
+import type { BucketCatalog } from './bucket-catalog.ts';
+import type { BucketMove } from './bucket-move.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+import type { CatalogChange } from './catalog-format.ts';
+import type { Housekeeping } from './housekeeping.ts';
+import { takeInventory } from './inventory.ts';
+import type { JobRetention } from './job-retention.ts';
+import type { JournalMarks } from './journal-marks.ts';
+import type { Journal } from './journal.ts';
+import type { ObjectRepair } from './object-repair.ts';
+import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
+import { rebuildCatalog } from './rebuild-catalog.ts';
+
+export interface VerificationDependencies {
+  readonly log: Pick<BucketLog, 'read' | 'owners'>;
+  readonly objects: BucketObjects;
+  readonly catalog: Pick<BucketCatalog, 'head'>;
+  readonly journal: Journal;
+  readonly marks: JournalMarks;
+  readonly repair: ObjectRepair;
+  readonly housekeeping: Pick<Housekeeping, 'completeIndexes'>;
+  readonly move: Pick<BucketMove, 'abandonIfFailing'>;
+  readonly jobs: Pick<JobRetention, 'renew'>;
+  readonly readFolder: ReadFolder;
+  /** Returns whether a member or the bucket has an intact copy of a blob. */
+  readonly exists: (name: BlobName) => Promise<boolean>;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+const QUESTIONS_AT_ONCE = 16;
+
+/** Compares the catalog with the bucket for an operator, repairs what it can, and ends the holds. */
+export class Verification {
+  readonly #dependencies: VerificationDependencies;
+  #isRunning = false;
+
+  constructor(dependencies: VerificationDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** @throws Rejection `conflict` if this member is verifying already; Fault `bucketUnavailable`, `blobUnavailable` */
+  async run(options: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
+    if (this.#isRunning) throw new Rejection('conflict', 'this member is already verifying the bucket');
+    this.#isRunning = true;
+    try {
+      return await this.#verify(options, signal);
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #verify({ readsAll, takesOver }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
+    const { objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
+    await objects.expectOwner();
+    if (takesOver) await move.abandonIfFailing();
+    const ended = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
+    let recoveredBlobs = ended.length > 0 ? await this.#addUnlisted(signal) : 0;
+
+    const inventory = await takeInventory(this.#dependencies);
+    if (readsAll) recoveredBlobs += await repair.read(inventory, [...inventory.used.keys()], signal);
+    recoveredBlobs += (await repair.repair(inventory)).blobs;
+    await housekeeping.completeIndexes(inventory);
+    if (ended.length > 0) await jobs.renew(signal);
+
+    const affected = await this.#findAffected(ended.length > 0, signal);
+    const damage = await this.#countDamage(inventory.view);
+    signal.throwIfAborted();
+    for (const hold of ended) await marks.release(hold);
+    const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs };
+    return { ...totals, ...damage, ...affected, hasSecondWriter: marks.holds.includes('secondWriter') };
+  }
+
+  /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */
+  async #addUnlisted(signal: AbortSignal): Promise<number> {
+    const { objects, journal } = this.#dependencies;
+    let added = 0;
+    for await (const changes of rebuildCatalog(objects)) {
+      signal.throwIfAborted();
+      const entries = await journal.findLatest(changes.map(({ name }) => name));
+      const isNews = (change: CatalogChange, at: number): boolean => {
+        const entry = entries[at] ?? null;
+        return entry === null ? change.kind === 'add' : change.kind === 'use' && change.lastUse > entry.lastUse;
+      };
+      const news = changes.filter(isNews);
+      added += new Set(news.flatMap(({ kind, name }) => (kind === 'add' ? [name.hash] : []))).size;
+      await journal.append(news, journal.round);
+    }
+    return added;
+  }
+
+  async #countDamage(view: JournalView): Promise<Pick<VerifyReport, 'blobsOnDisks' | 'lostBlobs'>> {
+    const { journal, exists } = this.#dependencies;
+    const counts = { blobsOnDisks: 0, lostBlobs: 0 };
+    for await (const { head, entries } of journal.scanAfter(view)) {
+      if (head.damagedBlobs === 0) break;
+      const damaged = entries.filter(({ isDamaged }) => isDamaged);
+      await forEachAtOnce(damaged, QUESTIONS_AT_ONCE, async ({ name }) => {
+        counts[(await exists(name)) ? 'blobsOnDisks' : 'lostBlobs'] += 1;
+      });
+    }
+    return counts;
+  }
+
+  /** @param wasRebuilt whether a blob that the catalog does not list may have been lost, instead of having given way */
+  async #findAffected(
+    wasRebuilt: boolean,
+    signal: AbortSignal,
+  ): Promise<Pick<VerifyReport, 'affected' | 'affectedCount'>> {
+    const { log, catalog, now } = this.#dependencies;
+    const affected: VerifyReport['affected'][number][] = [];
+    let affectedCount = 0;
+    for (const owners of ['names', 'jobs'] as const) {
+      for await (const owned of ownedContent(log, owners)) {
+        signal.throwIfAborted();
+        const { kind, project, name, part, keepUntil } = owned;
+        const mustBeListed = keepUntil === null || wasRebuilt;
+        if ((keepUntil ?? Infinity) <= now() || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
+        if (!(await this.#lacksBlob(owned, mustBeListed))) continue;
+        affectedCount += 1;
+        if (affected.length < LIMITS.bucketAffectedOwners) affected.push({ kind, project, name, part });
+      }
+    }
+    return { affected, affectedCount };
+  }
+
+  async #lacksBlob({ roots }: OwnedContent, mustBeListed: boolean): Promise<boolean> {
+    const { journal, readFolder, exists } = this.#dependencies;
+    for await (const names of blobsBelow(roots, readFolder)) {
+      const entries = await journal.findCurrent(names);
+      for (const [at, name] of names.entries())
+        if ((entries[at]?.isDamaged ?? mustBeListed) && !(await exists(name))) return true;
+    }
+    return false;
+  }
+}

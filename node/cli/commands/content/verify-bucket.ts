@@ -1,0 +1,37 @@
+import type { VerificationView } from '../../../../src/api/views/verification-view.ts';
+import { formatNumber, formatQuantity } from '../../../../src/api/wording/format.ts';
+import { connect } from '../../flags/connect.ts';
+import type { Action } from '../../flags/define-command.ts';
+import { omitUndefined } from '../../flags/flag-values.ts';
+import { plain } from '../../terminal/plain-text.ts';
+import { EXIT } from '../../terminal/result.ts';
+import { formatFields, table } from '../../terminal/table.ts';
+import type { STORAGE } from './content-commands.ts';
+
+const SECOND_WRITER = `The bucket has a journal that this cluster did not write, so nothing is deleted there.
+A copy of the members' disks has probably been started. Stop it for good. Then, in the cluster that stays, run:
+  quorate storage verify --take-over`;
+
+export const verifyBucket: Action<typeof STORAGE>['verify'] = async (context, _, { read, takeOver, ...options }) => {
+  const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver }));
+  const isSound = result.lostBlobs === 0 && result.affectedCount === 0 && !result.hasSecondWriter;
+  return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
+};
+
+function describe(view: VerificationView, columns: number | null): string {
+  const { objects, blobs, recoveredBlobs, blobsOnDisks, lostBlobs, affected, affectedCount, hasSecondWriter } = view;
+  const summary = formatFields([
+    ['checked', `${formatQuantity(blobs, 'blob')} in ${formatQuantity(objects, 'object')}`],
+    ['recovered', recoveredBlobs === 0 ? null : `${formatQuantity(recoveredBlobs, 'blob')}, from the bucket`],
+    ['repairing', blobsOnDisks === 0 ? null : `${formatQuantity(blobsOnDisks, 'blob')}, from the disks of the members`],
+    ['lost', formatQuantity(lostBlobs, 'blob')],
+  ]);
+  const rows = affected.map(({ kind, project, name, part }) => [kind, project, name, part].map((text) => plain(text)));
+  const unnamed = affectedCount - affected.length;
+  return [
+    summary,
+    ...(rows.length === 0 ? [] : [table(['AFFECTED', 'PROJECT', 'NAME', 'INCOMPLETE'], rows, columns)]),
+    ...(unnamed === 0 ? [] : [`${formatNumber(unnamed)} more are affected.`]),
+    ...(hasSecondWriter ? [SECOND_WRITER] : []),
+  ].join('\n\n');
+}

@@ -1,0 +1,55 @@
+// Lists the content of jobs and names in small pages, so that the blob thread can walk it without delaying consensus.
+import { isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
+import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
+import type { ClusterState } from '../../../src/state/index.ts';
+import { contentOf, copiedLogKey, inputsOf, logKey } from '../../../src/state/member.ts';
+import type { OwnedContent, OwnerPage } from '../../blobs/index.ts';
+import type { StateStore } from '../storage/ports.ts';
+
+const JOBS_PER_PAGE = 128;
+const NAMES_PER_PAGE = 1024;
+
+export async function ownersAmongJobs(
+  store: Pick<StateStore, 'jobs' | 'get'>,
+  after: string | null,
+): Promise<OwnerPage> {
+  const owned: OwnedContent[] = [];
+  let count = 0;
+  for await (const job of store.jobs(after)) {
+    owned.push(...(await contentOfJob(store, job)).filter(({ roots }) => roots.length > 0));
+    count += 1;
+    if (count === JOBS_PER_PAGE) return { owned, next: job.id };
+  }
+  return { owned, next: null };
+}
+
+/** Names have no order, so a page is an offset. A name may be skipped if others are deleted between two pages. */
+export function ownersAmongNames({ names }: Pick<ClusterState, 'names'>, after: string | null): OwnerPage {
+  const from = Number(after ?? 0);
+  const page = Iterator.from(names.values()).drop(from).take(NAMES_PER_PAGE);
+  const owned = Array.from(page, (value): OwnedContent => {
+    const roots = contentOf([], { table: 'contentName', key: value.name, value });
+    return { kind: value.space, project: value.project, name: value.name, part: 'content', roots, keepUntil: null };
+  });
+  return { owned, next: owned.length < NAMES_PER_PAGE ? null : String(from + owned.length) };
+}
+
+async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<readonly OwnedContent[]> {
+  const owner = { kind: 'job', project: job.plan.project, name: job.id };
+  const logsUntil = isFinal(job) ? keptUntil(job) : Date.now() + job.plan.retentionMs;
+  // The inputs of a job that has ended are not kept.
+  const owned: OwnedContent[] = isFinal(job)
+    ? []
+    : [{ ...owner, part: 'inputs', roots: inputsOf(job.spec), keepUntil: null }];
+  for (const { attempt, outputs, outputsLost, endedAt } of job.past) {
+    if (outputs !== undefined && outputsLost !== true) {
+      const roots = [{ content: 'tree', digest: outputs.rootDigest } as const];
+      owned.push({ ...owner, part: 'outputs', roots, keepUntil: keepOutputsUntil(job, endedAt) });
+    }
+    for (const key of [logKey(job.id, attempt), copiedLogKey(job.id, attempt)]) {
+      const roots = contentOf([], { table: 'log', key, value: await store.get('log', key) });
+      owned.push({ ...owner, part: 'log', roots, keepUntil: logsUntil });
+    }
+  }
+  return owned;
+}

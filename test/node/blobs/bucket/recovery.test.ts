@@ -1,0 +1,249 @@
+import { describe, expect, it } from 'vitest';
+import type { OwnedContent } from '../../../../node/blobs/api/bucket.ts';
+import { adoptBucket } from '../../../../node/blobs/bucket/adopt-bucket.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { formatName } from '../../../../src/content/cas/digest.ts';
+import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
+import {
+  blobOf,
+  blobsOf,
+  BucketCluster,
+  DAY_MS,
+  expectReadable,
+  folderOf,
+  KIB,
+  MIB,
+  read,
+  statusOf,
+  type TestBlob,
+} from './start-cluster.ts';
+
+const SMALL = blobsOf(4, KIB);
+const LARGE = blobOf(4, 2 * MIB + 1);
+const BLOBS = [...SMALL, LARGE];
+const IDLE_MS = BLOB_LIMITS.bucketIdleMs + 60_000;
+const YEAR_MS = 365 * DAY_MS;
+
+function lose({ bucket }: BucketCluster, part: string): void {
+  for (const key of bucket.keys(part)) bucket.objects.delete(key);
+}
+
+function image(name: string, { name: blob }: TestBlob): OwnedContent {
+  const roots = [{ content: 'blob', digest: formatName(blob) } as const];
+  return { kind: 'image', project: 'team', name, part: 'content', roots, keepUntil: null };
+}
+
+function outputs(name: string, folder: TestBlob, keepUntil: number): OwnedContent {
+  const roots = [{ content: 'tree', digest: formatName(folder.name) } as const];
+  return { kind: 'job', project: 'team', name, part: 'outputs', roots, keepUntil };
+}
+
+async function rebuild(cluster: BucketCluster): Promise<void> {
+  const before = cluster.log.view.checkpoint;
+  await cluster.loseDisks();
+  await cluster.leadUntil(() => cluster.log.view.checkpoint !== before);
+  await cluster.uploaded();
+}
+
+describe('a lost journal', () => {
+  it('is written again by a member that has the catalog, although it does not lead', async () => {
+    const cluster = await BucketCluster.start({ members: ['a', 'b'], limits: { bucketSegmentCacheBytes: 1 } });
+    await cluster.store(BLOBS);
+    lose(cluster, '/catalog/');
+    lose(cluster, '/index/');
+    await cluster.replaceDisk('a');
+    await cluster.uploaded();
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: BLOBS.length, holds: [] });
+  });
+
+  it('is rebuilt from the indexes, and nothing expires until a verification has restored the retentions', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf(SMALL);
+    await cluster.store([...BLOBS, folder]);
+    cluster.log.owned = [outputs('job', folder, Date.now() + YEAR_MS)];
+    await cluster.store([...SMALL, folder], Date.now() + YEAR_MS);
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    const { round } = cluster.log.view;
+    cluster.pass(IDLE_MS);
+    await cluster.leadUntil(() => cluster.log.view.round > round);
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['rebuilt'] });
+
+    expect(await cluster.verify()).toMatchObject({ blobs: BLOBS.length + 1, lostBlobs: 0, affectedCount: 0 });
+    await cluster.collect();
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: SMALL.length + 1 });
+    await expectReadable(cluster.a, SMALL);
+  });
+
+  it('costs only the blobs of the lost segment in a bucket without indexes', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const [first = ''] = cluster.bucket.keys('/catalog/');
+    await cluster.store(SMALL);
+    lose(cluster, first);
+    lose(cluster, '/index/');
+    await rebuild(cluster);
+    await expectReadable(cluster.a, SMALL);
+    cluster.log.owned = [image('lost', LARGE)];
+    expect(await cluster.verify()).toMatchObject({ affected: [{ kind: 'image', name: 'lost' }] });
+  });
+
+  it('can be rebuilt in a bucket of version 0.5 after one round', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    lose(cluster, '/index/');
+    await cluster.collect();
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await expectReadable(cluster.a, BLOBS);
+  });
+});
+
+describe('a verification', () => {
+  it('finds a wrong byte only if it reads, names what is affected, and notices that the object is back', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf([LARGE]);
+    await cluster.store([LARGE]);
+    const [key = ''] = cluster.objects;
+    await cluster.store([folder]);
+    await cluster.loseDisks();
+    cluster.log.owned = [
+      image('app', LARGE),
+      outputs('kept', folder, Date.now() + DAY_MS),
+      outputs('expired', folder, 1),
+    ];
+    cluster.bucket.damage(key);
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: 0, affected: [] });
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({
+      lostBlobs: 1,
+      affected: [{ name: 'app' }, { name: 'kept', part: 'outputs' }],
+    });
+    cluster.bucket.damage(key);
+    expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 1, lostBlobs: 0, affected: [] });
+  });
+
+  it('loses only the blobs that a truncated pack lacks', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    await cluster.loseDisks();
+    const [key = ''] = cluster.objects;
+    cluster.bucket.objects.set(key, cluster.bucket.objects.get(key)?.subarray(0, 3 * KIB + 1) ?? new Uint8Array());
+    expect(await cluster.verify()).toMatchObject({ objects: 1, lostBlobs: 1 });
+  });
+
+  it('has the copies on the disks uploaded again', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    lose(cluster, '/content/');
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: 0 });
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, BLOBS);
+  });
+});
+
+describe('a round of collection', () => {
+  it('saves a lost blob from the old pack that it would otherwise delete', async () => {
+    const cluster = await BucketCluster.start();
+    const [kept = LARGE] = SMALL;
+    await cluster.store(SMALL);
+    const [old = ''] = cluster.objects;
+    await cluster.store([kept], Date.now() + YEAR_MS);
+    await cluster.collect(IDLE_MS);
+    await cluster.collect(2 * DAY_MS);
+    const rewritten = cluster.objects.filter((key) => key !== old);
+    expect(rewritten).toHaveLength(1);
+    await cluster.loseDisks();
+    lose(cluster, rewritten.join());
+    await cluster.collect(2 * DAY_MS);
+    await expectReadable(cluster.a, [kept]);
+  });
+
+  it('frees the outputs of a deleted job, except those that another job has too', async () => {
+    const cluster = await BucketCluster.start();
+    const [deleted, other] = [folderOf(SMALL), folderOf(SMALL.slice(0, 1))];
+    await cluster.a.store.putMany([...SMALL, deleted, other], { keepUntil: Date.now() + YEAR_MS, project: 'team' });
+    await cluster.uploaded();
+    cluster.log.owned = [outputs('other', other, Date.now() + YEAR_MS)];
+    cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
+    await cluster.loseDisks();
+    await cluster.collect();
+    await cluster.collect(2 * DAY_MS);
+    expect(cluster.log.view.releasedIn).toBeUndefined();
+    for (const ms of [IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+    expect((await statusOf(cluster.a)).blobs).toBe(2);
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
+  });
+});
+
+describe('a move', () => {
+  it('keeps all content readable, and leaves the previous bucket as it was', async () => {
+    const cluster = await BucketCluster.start({ members: ['a', 'b'] });
+    await cluster.store(BLOBS);
+    await cluster.loseDisks();
+    const previous = await cluster.moveTo();
+    const before = previous.keys();
+    await expectReadable(cluster.host('b'), BLOBS);
+    const later = blobOf(5, KIB);
+    await cluster.store([later]);
+    await cluster.leadUntil(() => !cluster.isMoving);
+    expect(previous.keys()).toEqual(before);
+    previous.isDown = true;
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, [...BLOBS, later]);
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ lostBlobs: 0, hasSecondWriter: false });
+  });
+
+  it('does not need the previous bucket if the operator has copied everything', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    const copy = new MemoryBucket();
+    for (const [key, bytes] of cluster.bucket.objects) copy.objects.set(key, bytes);
+    cluster.bucket.isDown = true;
+    const objects = cluster.objects;
+    await cluster.moveTo(copy);
+    await cluster.leadUntil(() => !cluster.isMoving);
+    expect(cluster.objects).toEqual(objects);
+  });
+
+  it('waits for a previous bucket that fails, until the operator gives it up', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    await cluster.loseDisks();
+    await cluster.store(SMALL);
+    (await cluster.moveTo()).objects.clear();
+    await cluster.leadUntil(
+      async () => (await statusOf(cluster.a)).failure?.message.includes('no longer has') === true,
+    );
+    expect(cluster.isMoving).toBe(true);
+    cluster.log.owned = [image('lost', LARGE)];
+    expect(await cluster.verify({ takesOver: true })).toMatchObject({ lostBlobs: 1, affected: [{ name: 'lost' }] });
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, SMALL);
+    await expect(read(cluster.a, LARGE)).rejects.toMatchObject({ code: 'notFound' });
+  });
+});
+
+describe('an adoption', () => {
+  it('finds what was stored after the backup, and fences the earlier owner', async () => {
+    const cluster = await BucketCluster.start({ limits: { bucketOwnerCheckMs: 0 } });
+    await cluster.store(SMALL);
+    const backup = { origin: 'one', round: cluster.log.view.round, position: cluster.log.position, checkpoint: null };
+    await cluster.store([LARGE]);
+    await expect(adoptBucket(new MemoryBucket().target(), backup, 'two')).rejects.toMatchObject({ code: 'conflict' });
+    const { round, checkpoint } = await adoptBucket(cluster.bucket.target(), backup, 'two');
+    await expect.poll(async () => (await statusOf(cluster.a)).failure?.message).toContain('belongs to the cluster two');
+
+    await cluster.stop('a');
+    cluster.log.resetTo({ round, checkpoint, segments: [] });
+    await cluster.setBucket({ clusterId: 'two' });
+    await cluster.start('a');
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, BLOBS);
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).holds.includes('rebuilt'));
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: 0, hasSecondWriter: false });
+    expect((await statusOf(cluster.a)).holds).toEqual([]);
+  });
+});

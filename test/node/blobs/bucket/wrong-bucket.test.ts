@@ -1,0 +1,129 @@
+import { describe, expect, it } from 'vitest';
+import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
+import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import type { MemoryBucket } from '../../../support/bucket/memory-target.ts';
+import { blobOf, blobsOf, BucketCluster, DAY_MS, expectReadable, KIB, MIB, put, statusOf } from './start-cluster.ts';
+
+const BLOBS = [...blobsOf(3, KIB), blobOf(3, MIB + 1)];
+const SMALL_DISK = { capacityBytes: 4 * MIB };
+
+async function turnOver({ a }: BucketCluster): Promise<void> {
+  for (const blob of blobsOf(12, MIB / 2, 100)) await put(a, blob);
+}
+
+function changeContent({ objects }: MemoryBucket, change: (bytes: Uint8Array) => Uint8Array | null): void {
+  for (const [key, bytes] of objects) {
+    const changed = key.includes('/content/') ? change(bytes) : bytes;
+    if (changed === null) objects.delete(key);
+    else objects.set(key, changed);
+  }
+}
+
+describe('the last copy on a disk', () => {
+  it.each<[string, (bytes: Uint8Array) => Uint8Array | null]>([
+    ['lost', () => null],
+    ['truncated', (bytes) => bytes.subarray(0, -1)],
+    ['replaced', (bytes) => new Uint8Array(bytes.length).fill(0xee)],
+  ])('is uploaded again before it is removed, if the bucket has %s its object', async (_, change) => {
+    const cluster = await BucketCluster.start(SMALL_DISK);
+    await cluster.store(BLOBS);
+    changeContent(cluster.bucket, change);
+    await turnOver(cluster);
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, BLOBS);
+  });
+
+  it('stays while the bucket is emptied, and is uploaded again once it is claimed', async () => {
+    const cluster = await BucketCluster.start(SMALL_DISK);
+    await cluster.store(BLOBS);
+    cluster.bucket.objects.clear();
+    await expect(turnOver(cluster)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await claimPrefix(cluster.bucket.target(), { origin: 'one', clusterId: 'one' });
+    const before = cluster.log.view.checkpoint;
+    await cluster.leadUntil(() => cluster.log.view.checkpoint !== before);
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, BLOBS);
+  });
+
+  it('stays while the bucket refuses to show its object', async () => {
+    const cluster = await BucketCluster.start(SMALL_DISK);
+    await cluster.store(BLOBS);
+    const refused = new Set(cluster.objects);
+    cluster.bucket.beforeRequest = ({ key }) => {
+      if (refused.has(key)) throw new Rejection('forbidden', 'InvalidObjectState');
+    };
+    await turnOver(cluster);
+    await expectReadable(cluster.a, BLOBS);
+  });
+
+  it('makes room during an outage only if this member has seen its object', async () => {
+    const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { retryMs: DAY_MS } });
+    await cluster.store(blobsOf(7, MIB / 2));
+    cluster.bucket.isDown = true;
+    await put(cluster.a, blobOf(10, MIB));
+    await cluster.stop('a');
+    await cluster.start('a');
+    await expect(put(cluster.a, blobOf(11, MIB))).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  });
+
+  it('is not given up by a member that leaves, if the bucket has lost its object', async () => {
+    const cluster = await BucketCluster.start({ members: ['a', 'b'] });
+    await cluster.store(BLOBS);
+    await cluster.replaceDisk('b');
+    changeContent(cluster.bucket, () => null);
+    expect(await cluster.a.membership.handOver()).toEqual({ left: 0 });
+    await cluster.stop('a');
+    await expectReadable(cluster.host('b'), BLOBS);
+  });
+});
+
+describe('an object that the bucket refuses', () => {
+  it('holds up no other, and a pack is divided until it fits', async () => {
+    const cluster = await BucketCluster.startWithoutBucket();
+    const accepted = blobsOf(8, MIB / 2);
+    const tooLarge = blobOf(10, 3 * MIB);
+    await cluster.a.store.putMany([...accepted, tooLarge], { keepUntil: null });
+    cluster.bucket.maxObjectBytes = 2 * MIB;
+    await cluster.setBucket();
+    await expect.poll(async () => (await statusOf(cluster.a)).blobs).toBe(accepted.length);
+    expect(await statusOf(cluster.a)).toMatchObject({
+      uploadedUntil: null,
+      failure: { message: expect.stringContaining('too large') },
+    });
+    expect(cluster.objects).toHaveLength(2);
+
+    cluster.bucket.maxObjectBytes = Infinity;
+    await cluster.uploaded();
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: accepted.length + 1, failure: null });
+  });
+});
+
+describe('a copy of the cluster', () => {
+  it('deletes nothing of the original, and lists its blobs once it has taken over', async () => {
+    const cluster = await BucketCluster.start();
+    const [earlier, later] = [blobsOf(1, KIB), blobsOf(1, KIB, 1)];
+    await cluster.store(earlier);
+    const image = cluster.log.view;
+    await cluster.store(later);
+    cluster.log.resetTo(image);
+    await cluster.loseDisks();
+
+    const keys = cluster.bucket.keys();
+    for (const days of [2, 10, 2, 2]) {
+      const { round } = cluster.log.view;
+      cluster.pass(days * DAY_MS);
+      await cluster.leadUntil(() => cluster.log.view.round > round);
+    }
+    expect(await cluster.verify()).toMatchObject({ hasSecondWriter: true });
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['secondWriter'], blobs: 1 });
+    expect(cluster.bucket.keys()).toEqual(expect.arrayContaining([...keys, 'one/marks/hold-secondWriter']));
+
+    expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
+    await expectReadable(cluster.a, later);
+    await cluster.collect(BLOB_LIMITS.bucketIdleMs + DAY_MS);
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: 0 });
+  });
+});
