@@ -19,7 +19,7 @@ from typing import NoReturn
 
 from ._leftovers import IdentityWatch, PrivateState, has_started_processes
 from ._pipes import RESULT_BYTES, Pipes
-from ._task import Result, Task
+from ._task import Result, Task, flush_streams
 
 # Any signal may be sent to all processes of the job. The call handles it, and its parent must not die first.
 JOB_SIGNALS = frozenset(signal.Signals) - {signal.SIGCHLD}
@@ -92,9 +92,7 @@ def _exit_unless_finalization_matters() -> None:
         return
     # `logging` has registered this handler before the fork, so it has not run yet.
     logging.shutdown()
-    for stream in (sys.stdout, sys.stderr):
-        if stream is not None and not stream.closed:
-            stream.flush()
+    flush_streams()
     os._exit(0)
 
 

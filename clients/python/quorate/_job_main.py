@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import atexit
 import base64
 import json
 import os
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.machinery import PathFinder
 from types import ModuleType
 
+SHIPPED = ("quorate", "cloudpickle")
 # OpenBLAS, MKL, NumExpr and PyTorch follow the variable of OpenMP, and `joblib.cpu_count` that of loky.
 THREAD_VARIABLES = ("OMP_NUM_THREADS", "VECLIB_MAXIMUM_THREADS", "LOKY_MAX_CPU_COUNT")
 
@@ -24,6 +27,22 @@ def without_package_init() -> Iterator[None]:
     del sys.modules["quorate"]
 
 
+@contextmanager
+def without_work_folder() -> Iterator[None]:
+    """Lets a block import the standard library, whatever the inputs contain. A call then gets its own `signal.py`."""
+    work, path, earlier = os.getcwd(), sys.path.copy(), set(sys.modules)
+    sys.path[:] = [entry for entry in path if os.path.abspath(entry) != work]
+    yield
+    sys.path[:] = path
+    added = sys.modules.keys() - earlier
+    for name in added.difference(SHIPPED):
+        # Built-in modules precede the work folder, and all others precede a folder without `__init__.py`.
+        is_file = "." not in name and getattr(getattr(sys.modules[name], "__spec__", None), "has_location", False)
+        if is_file and getattr(PathFinder.find_spec(name, [work]), "has_location", False):
+            for hidden in (other for other in added if other.partition(".")[0] == name):
+                del sys.modules[hidden]
+
+
 def read_pieces(folder: str) -> Iterator[bytes]:
     for number in range(len(os.listdir(folder))):
         with open(os.path.join(folder, str(number)), "rb") as piece:
@@ -33,12 +52,14 @@ def read_pieces(folder: str) -> Iterator[bytes]:
 def main() -> None:
     inline = base64.b85decode(sys.stdin.readline().strip())
     options = json.loads(sys.stdin.readline())
-    with without_package_init():
-        from quorate._task import CALL_FOLDER, MODULE_FOLDER, Task
+    with without_work_folder(), without_package_init():
+        from quorate._task import CALL_FOLDER, MODULE_FOLDER, Task, flush_streams
 
         if options["sharing"] != "nothing":
             from quorate._warm import run_calls
 
+    # This handler runs after the threads of a call have ended, and after the handlers that the call registers.
+    atexit.register(flush_streams)
     call = inline or b"".join(read_pieces(CALL_FOLDER))
     for name in THREAD_VARIABLES:
         os.environ.setdefault(name, str(options["threads"]))

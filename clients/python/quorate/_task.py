@@ -95,6 +95,15 @@ class Task:
         return False
 
 
+def flush_streams() -> None:
+    """Removes a standard stream that a call has left and that cannot be flushed. Python would exit with 120 for it."""
+    for name in ("stdout", "stderr"):
+        try:
+            getattr(sys, name).flush()
+        except Exception:
+            setattr(sys, name, None)
+
+
 def run_call(data: bytes) -> tuple[str | None, bytes]:
     """Returns None and the pickled value of a call, or a traceback and the pickled exception."""
     note = None

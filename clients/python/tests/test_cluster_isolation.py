@@ -106,6 +106,25 @@ def test_a_call_gets_blocking_streams() -> None:
         assert executor.submit(os.get_blocking, 1).result()
 
 
+@pytest.mark.parametrize("reuse", [{}, {"reuse": False}, {"reuse": True}], ids=str)
+def test_a_call_may_leave_a_stream_that_cannot_be_flushed(reuse: Any) -> None:
+    def replace_stdout() -> str:
+        sys.stdout = cast(Any, type("Log", (), {"write": len})())
+        return "returned"
+
+    with Executor(1, spec=SMALL, **reuse) as executor:
+        futures = [executor.submit(replace_stdout) for _ in range(2)]
+    assert [future.result() for future in futures] == ["returned"] * 2
+    assert {Client().jobs.get(cast(Any, future).job)["state"] for future in futures} == {"succeeded"}
+
+
+def test_only_a_call_imports_an_input_with_the_name_of_a_standard_module(tmp_path: Path) -> None:
+    (tmp_path / "signal.py").write_text("ORIGIN = 'inputs'")
+    (tmp_path / "pickle.py").write_text("raise ImportError")
+    with Executor(1, spec={**SMALL, "inputs": {"rootDigest": Client().files.upload(tmp_path)}}) as executor:
+        assert in_one_job(executor, int, lambda: __import__("signal").ORIGIN) == (0, "inputs")
+
+
 def test_a_call_meets_no_process_of_another() -> None:
     def start_daemon() -> int:
         return int(subprocess.check_output("sleep 600 >/dev/null 2>&1 & echo $!", shell=True))

@@ -60,7 +60,7 @@ def test_sends_only_the_sources_that_a_program_imports(
 
 
 CHANGES = f"""
-import importlib, os, pathlib, sys, types
+import importlib, os, pathlib, sys
 sys.path.append({str(Path(quorate.__file__).parents[1])!r})
 from quorate._runtime import Runtimes
 
@@ -90,20 +90,14 @@ write("lazy.py", "# edited")
 step("edit of what only calls import")
 importlib.reload(first)
 step("reload of another module")
+import lazy
+step("import of that module")
 write("second.py", "")
 import second
 step("late import")
 os.remove("second.py")
 import fractions
 step("removal")
-listeners = {{}}
-shell = types.SimpleNamespace(events=types.SimpleNamespace(register=listeners.setdefault, unregister=listeners.pop))
-sys.modules["IPython"] = sys.modules["IPython.extensions.autoreload"] = types.SimpleNamespace(get_ipython=lambda: shell)
-step("extension")
-write("first.py", "# edited again")
-step("edit during a cell")
-listeners["pre_run_cell"]()
-step("autoreload")
 """
 
 
@@ -116,12 +110,10 @@ def test_follows_the_code_that_the_program_would_run(tmp_path: Path, writes_byte
         "reload new",
         "reload without edit same",
         "edit of what only calls import same",
-        "reload of another module new",
+        "reload of another module same",
+        "import of that module new",
         "late import new",
         "removal same",
-        "extension new",
-        "edit during a cell same",
-        "autoreload new",
     ]
 
 

@@ -120,8 +120,8 @@ export const REQUIREMENTS = {
     'pytest-cov==7.1.0 pytest-xdist==3.9.0 syrupy==7.0.4 pytest-dependency==0.6.1 pytest-order==1.5.0 pytest-randomly==5.1.0',
   ),
   pythonTools: python(
-    'cloudpickle flit_core mypy ruff',
-    'cloudpickle==3.1.3 flit_core==4.2.0 mypy==2.5.0 ruff==0.17.8',
+    'cloudpickle flit_core IPython mypy ruff',
+    'cloudpickle==3.1.3 flit_core==4.2.0 ipython==9.19.1 mypy==2.5.0 ruff==0.17.8',
   ),
   pythonLibraries: python('dask joblib', 'dask==2026.11.0 joblib==1.6.0'),
   django: python('django', 'django==5.2.20'),
