@@ -18,7 +18,8 @@ const KIB = 1024;
 const SIZES = [...Array<number>(128).fill(4096 * KIB), ...Array<number>(1024).fill(512 * KIB)];
 const FLAGS = ['--blob-space', '128MiB', '--election', '3s', '--runner-lease', '40s', '--runner-lost-after', '45s'];
 const ANY_PORT = ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0'];
-const [FIRST, SECOND] = [`s3://${BUCKET}/first`, `s3://${BUCKET}/second`];
+const FIRST = `s3://${BUCKET}/first`;
+const SECOND = `s3://${BUCKET}/second`;
 const PATIENT = { timeoutMs: 600_000, everyMs: 1000 };
 
 describe.each([

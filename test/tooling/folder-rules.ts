@@ -50,7 +50,8 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
   ),
   'src/scheduling': words('index.ts'),
   'node/blobs': words(`index.ts bytes/index.ts trees/index.ts job-files.ts blob-thread.ts local/open-local-store.ts
-    trees/job-trees.ts bucket/bucket-import.ts bucket/connect-bucket.ts bucket/prefix-owner.ts`),
+    trees/job-trees.ts bucket/bucket-import.ts bucket/adopt-bucket.ts bucket/connect-bucket.ts bucket/prefix-owner.ts
+    bucket/inspect-prefix.ts`),
   'node/runner': words('index.ts main.ts'),
   'node/worker':
     words(`index.ts layer.ts protocol/index.ts protocol/core.ts remote/index.ts remote/start-worker.ts remote/worker-config.ts

@@ -102,8 +102,10 @@ export type BucketHold = (typeof BUCKET_HOLDS)[number];
 export interface VerifyOptions {
   /** Whether to read every byte, instead of comparing only the sizes of the objects. */
   readonly readsAll: boolean;
-  /** Whether the operator has declared that a second writer, or a previous bucket that fails, is gone for good. */
+  /** Whether the operator has declared that a second writer is gone for good. */
   readonly takesOver: boolean;
+  /** Whether to end a move without the rest of its content, if the previous bucket fails. */
+  readonly isPreviousGone: boolean;
 }
 
 /** The result of comparing the catalog with the bucket. */

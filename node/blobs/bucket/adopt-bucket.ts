@@ -34,7 +34,7 @@ export async function adoptBucket(
   await objects.putMark(holdName('rebuilt'));
   await claimPrefix(target, owner);
   const round = Math.max(earlier.round, Date.now());
-  const parts = await writeParts(objects, round, rebuildCatalog(objects), BLOB_LIMITS);
+  const parts = await writeParts(objects, round, rebuildCatalog(objects, Date.now()), BLOB_LIMITS);
   const { object: segment } = await writeChanges(objects, round, []);
   // The checkpoint follows all that the earlier owner has committed, so its marks do not count as a second writer's.
   const marks = parseMarks(await objects.listMarks());

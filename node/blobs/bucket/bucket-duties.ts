@@ -6,7 +6,7 @@ import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { type BucketObjects, continuedFailure } from './bucket-objects.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
-import type { Collector } from './collector.ts';
+import type { BucketCollector } from './collector.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
 import type { Uploader } from './uploader.ts';
@@ -19,7 +19,7 @@ export interface BucketDutiesDependencies {
   readonly rescue: { catchUp(): Promise<void> };
   readonly observations: Pick<Observations, 'isUrgent'>;
   readonly uploader: Pick<Uploader, 'sweep'>;
-  readonly collector: Pick<Collector, 'step'>;
+  readonly collector: Pick<BucketCollector, 'step'>;
   /** Returns the number of bytes that were added to the disk since the start. */
   readonly addedBytes: () => number;
   /** Returns the maximum number of bytes that the disk can hold. */

@@ -1,6 +1,5 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { BucketLog } from '../api/bucket.ts';
@@ -9,7 +8,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { entriesOfObjects, idsOf, type Inventory, isLacking, takeInventory } from './inventory.ts';
+import { entriesOfObjects, idsOf, type BucketInventory, isLacking, takeInventory } from './inventory.ts';
 import type { Journal } from './journal.ts';
 import { intactAmong, intactBlocks, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
@@ -18,7 +17,7 @@ export interface BucketMoveDependencies {
   readonly log: Pick<BucketLog, 'read' | 'endMove'>;
   readonly objects: BucketObjects;
   readonly journal: Journal;
-  readonly housekeeping: Pick<Housekeeping, 'rewriteJournal' | 'shortenJournal'>;
+  readonly housekeeping: Pick<Housekeeping, 'rewriteJournal'>;
   readonly logger: Logger;
 }
 
@@ -56,7 +55,6 @@ export class BucketMove {
         left += await this.#copyBatch(batch);
         if (!(await mayContinue())) return;
       }
-      await housekeeping.shortenJournal();
     }
     // A blob is left behind only if a later pass cannot read it either, because the connection may have been at fault.
     const isFinal = left === 0 || left === this.#leftBefore;
@@ -68,18 +66,16 @@ export class BucketMove {
   }
 
   /** Ends the move although the previous bucket fails. The next comparison reports what only that bucket had. */
-  async abandonIfFailing(): Promise<boolean> {
+  async abandonIfFailing(): Promise<void> {
     const { log, objects, logger } = this.#dependencies;
     const { movedIn } = await log.read(0);
-    if (movedIn === undefined || !objects.isMoving) return false;
+    if (movedIn === undefined || !objects.isMoving) return;
     try {
       await objects.expectPrevious();
-      return false;
     } catch (err) {
       if (!isBucketFault(err)) throw err;
       logger.warn({ err }, 'the previous bucket is given up');
       await log.endMove(movedIn);
-      return true;
     }
   }
 
@@ -119,14 +115,11 @@ export class BucketMove {
     if (large === undefined)
       return await relocatePacked(objects, round, await readPacked(objects, entries, 'previous'));
     const content = intactBlocks(objects, large, { start: 0, end: large.size }, 'previous');
-    return await relocateLarge(objects, round, large, content).catch((error: unknown) => {
-      if (error instanceof Fault && error.code === 'corrupt') return [];
-      throw error;
-    });
+    return await relocateLarge(objects, round, large, content);
   }
 }
 
-function isComplete(inventory: Inventory): boolean {
+function isComplete(inventory: BucketInventory): boolean {
   return inventory.isJournalWhole && idsOf(inventory, isLacking).length === 0;
 }
 

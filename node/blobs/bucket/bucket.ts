@@ -1,31 +1,18 @@
-import type { Logger } from 'pino';
 import { Fault } from '../../../src/base/errors.ts';
-import type { NodeId } from '../../../src/base/ids.ts';
 import { type BlobName, type Digest, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
-import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
-import type {
-  BucketAccess,
-  BucketLog,
-  BucketSettings,
-  BucketStatus,
-  VerifyOptions,
-  VerifyReport,
-} from '../api/bucket.ts';
+import type { BucketSettings, BucketStatus, VerifyOptions, VerifyReport } from '../api/bucket.ts';
 import type { AddressedBlob, LocatedFiles } from '../api/worker-blobs.ts';
 import { type BlobRange, clampRange } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
-import type { LocalStore } from '../local/local-store.ts';
-import type { Holders } from '../peers/holders.ts';
-import type { Peers } from '../peers/peers.ts';
 import { BucketConnection } from './bucket-connection.ts';
+import type { BucketDependencies } from './bucket-dependencies.ts';
 import { BucketObjects } from './bucket-objects.ts';
 import { BucketReader } from './bucket-reader.ts';
 import type { CatalogEntry } from './catalog-format.ts';
-import type { CatalogTable } from './catalog-table.ts';
 import { BucketCatalog, type EntryChange } from './bucket-catalog.ts';
 import { isCovered } from './coverage.ts';
 import { DiskCache } from './disk-cache.ts';
@@ -33,32 +20,7 @@ import { Journal, JournalGap } from './journal.ts';
 import { locateFiles } from './locate-files.ts';
 import { ObjectEvidence } from './object-evidence.ts';
 import { Observations } from './observations.ts';
-import type { RetentionDependencies } from './bucket-retention.ts';
 import { type BucketUpkeep, createUpkeep } from './upkeep.ts';
-import type { VerificationDependencies } from './verification.ts';
-
-export interface BucketDependencies
-  extends
-    Pick<RetentionDependencies, 'needed' | 'quotas' | 'releaseNames'>,
-    Pick<VerificationDependencies, 'readFolder' | 'exists'> {
-  readonly self: NodeId;
-  readonly local: LocalStore;
-  readonly peers: Pick<Peers, 'readSegment' | 'rewriteJournal'>;
-  readonly holders: Pick<Holders, 'members' | 'reachable' | 'accepting'>;
-  /** The number of client puts and reads in progress. */
-  readonly active: () => number;
-  readonly log: BucketLog;
-  readonly table: CatalogTable;
-  /** Creates a client for the bucket, without sending a request. */
-  readonly connect: (access: BucketAccess) => Promise<StorageTarget>;
-  /** Returns 20 random hexadecimal digits. */
-  readonly randomDigits: () => string;
-  readonly logger: Logger;
-  /** A monotonic clock in milliseconds. */
-  readonly clock: () => number;
-  /** Milliseconds since the epoch. */
-  readonly now: () => number;
-}
 
 /**
  * Whether the bucket has a blob.

@@ -6,7 +6,7 @@ import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { BucketRetention } from './bucket-retention.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { compareJournal, takeInventory } from './inventory.ts';
+import { compareJournal, idsOf, lacksIndex, takeInventory } from './inventory.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import { hasObject } from './journal-rescue.ts';
 import type { Journal } from './journal.ts';
@@ -29,7 +29,7 @@ export interface CollectorDependencies {
 }
 
 /** Decides what the leader does in the bucket next: watch it, move it, repair it or collect its garbage. */
-export class Collector {
+export class BucketCollector {
   readonly #dependencies: CollectorDependencies;
   readonly #limits: BlobLimits;
   /** When the latest runs began, by the monotonic clock. */
@@ -57,23 +57,28 @@ export class Collector {
 
   /** Does what is due. Calls must not overlap. */
   async step(): Promise<void> {
-    const { log, objects, catalog, journal, housekeeping, move } = this.#dependencies;
+    const { log, objects, journal, move } = this.#dependencies;
     await this.#replaceLostObject();
     if (!(await log.leads())) {
       this.#isCollecting = false;
       this.#isRepairDue = false;
       return;
     }
-    const { round, checkpoint } = await journal.catchUp();
+    const { round } = await journal.catchUp();
+    await this.#shortenIfLong();
     await this.#watchIfDue();
-    if (objects.isMoving) return await move.run(() => log.leads());
+    if (objects.isMoving) return await move.run(() => this.#shortenIfLong().then(() => log.leads()));
     if (this.#isCollecting || this.#isRoundOver(round)) return await this.#collect();
-    // A busy cluster can reach the maximum length of the journal between two rounds.
-    if (catalog.head.position - (checkpoint?.position ?? 0) >= this.#limits.bucketJournalSegments) {
-      await objects.expectOwner();
-      await housekeeping.shortenJournal();
-    }
     if (this.#isRepairDue) await this.#repair();
+  }
+
+  /** Comes before all that may fail or take long, because uploads stop once the journal is full. */
+  async #shortenIfLong(): Promise<void> {
+    const { objects, catalog, journal, housekeeping } = this.#dependencies;
+    const { checkpoint } = await journal.catchUp();
+    if (catalog.head.position - (checkpoint?.position ?? 0) < this.#limits.bucketJournalSegments) return;
+    await objects.expectOwner();
+    await housekeeping.shortenJournal();
   }
 
   async #replaceLostObject(): Promise<void> {
@@ -113,11 +118,14 @@ export class Collector {
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
     // The repair comes first, because an unused object may have the last copy of a blob.
-    const recovered = await repair.repair(inventory);
+    await repair.repair(inventory);
     this.#isRepairDue = false;
     if (!isHeld) await housekeeping.repack(inventory);
-    await housekeeping.completeIndexes(inventory);
-    if (!isHeld) await housekeeping.deleteUnused(inventory, recovered.objects);
+    await housekeeping.writeIndexes(
+      inventory,
+      idsOf(inventory, lacksIndex).slice(0, this.#limits.bucketIndexesPerRound),
+    );
+    if (!isHeld) await housekeeping.deleteUnused(inventory);
     this.#isCollecting = false;
   }
 

@@ -1,17 +1,16 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { assert } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { CatalogObject, JournalView } from '../../../src/space/bucket.ts';
 import { verdictOn } from '../../../src/space/verdict.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import type { BucketObjects } from './bucket-objects.ts';
+import { type BucketObjects, isRefusal } from './bucket-objects.ts';
 import type { BucketReader } from './bucket-reader.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import type { CatalogHead } from './bucket-catalog.ts';
-import { entriesOfObjects, idsOf, type Inventory, isLacking, type UsedObject } from './inventory.ts';
+import { entriesOfObjects, idsOf, type BucketInventory, isLacking, type UsedObject } from './inventory.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
 import { relocatePacked } from './relocate.ts';
@@ -67,16 +66,15 @@ export class Housekeeping {
    * Deletes the objects that nothing refers to, unless the bucket is held.
    *
    * This is safe for a former leader too. The state refuses new references to objects of old rounds, so an old object
-   * that the journal does not refer to at one moment is never referred to again.
-   * @param spared the ids of unused objects to which a repair has given a use since the inventory
+   * that the journal does not refer to at one moment is never referred to again. Only a verification that ends a hold
+   * adds such references, and it begins a new round first.
    */
-  async deleteUnused({ view, used, unused }: Inventory, spared: ReadonlySet<string>): Promise<void> {
-    const { objects, marks } = this.#dependencies;
-    // A second writer may have appeared during the inventory, which can take long.
-    if ((await marks.compare()).length > 0) return;
+  async deleteUnused({ view, used, unused }: BucketInventory): Promise<void> {
+    const { objects, journal, marks } = this.#dependencies;
+    // The inventory can take long, so a second writer may have appeared, or even have been taken over.
+    if ((await marks.compare()).length > 0 || (await journal.catchUp()).round !== view.round) return;
     await forEachAtOnce(unused, REQUESTS_AT_ONCE, async (object) => {
-      assert(!used.has(object.id), 'no object of the catalog is deleted');
-      const facts = { remover: 'object', isReferenced: spared.has(object.id), round: object.round } as const;
+      const facts = { remover: 'object', isReferenced: used.has(object.id), round: object.round } as const;
       const verdict = verdictOn(facts, view.round, this.#limits);
       if (!verdict.stays) await objects.delete(object, verdict);
     });
@@ -85,7 +83,7 @@ export class Housekeeping {
   }
 
   /** Moves the blobs of sparse packs into new ones. The emptied packs are deleted in the next round. */
-  async repack(inventory: Inventory): Promise<void> {
+  async repack(inventory: BucketInventory): Promise<void> {
     const { view } = inventory;
     const sparse = idsOf(inventory, isSparse).slice(0, this.#limits.bucketRepackedPacks);
     for await (const packs of entriesOfObjects(this.#dependencies.journal, view, sparse, this.#limits))
@@ -93,10 +91,9 @@ export class Housekeeping {
       return await this.#repack(packs.flat(), view.round);
   }
 
-  /** Writes the indexes that are missing, as are those of all objects that version 0.5 has written. */
-  async completeIndexes(inventory: Inventory): Promise<void> {
+  /** Writes the indexes of objects in use. Those of version 0.5 have none. */
+  async writeIndexes(inventory: BucketInventory, ids: readonly string[]): Promise<void> {
     const { objects, journal } = this.#dependencies;
-    const ids = idsOf(inventory, ({ size, hasIndex }) => size !== null && !hasIndex);
     for await (const batch of entriesOfObjects(journal, inventory.view, ids, this.#limits))
       await forEachAtOnce(batch, REQUESTS_AT_ONCE, (entries) => writeIndex(objects, entries));
   }
@@ -125,7 +122,10 @@ export class Housekeeping {
     const parts = await writeParts(objects, round, pages(), this.#limits);
     const { position = 0, segment = null } = scanned.head ?? {};
     if (segment === null) return;
-    await marks.compare();
+    await marks.compare().catch((error: unknown) => {
+      // With a key that cannot list, the journal must still be shortened. Nothing is deleted then.
+      if (!isRefusal(error)) throw error;
+    });
     await log.checkpoint({ position, segment, parts }, round);
   }
 }

@@ -1,6 +1,7 @@
 // Compares the objects that the catalog and the journal refer to with those that the bucket lists.
 import type { JournalView } from '../../../src/space/bucket.ts';
 import type { BucketLog } from '../api/bucket.ts';
+import { concat } from '../bytes/blob-bytes.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects, ListedObject } from './bucket-objects.ts';
 import { type CatalogEntry, endOf } from './catalog-format.ts';
@@ -14,17 +15,17 @@ export interface InventoryDependencies {
 
 /** An object with content that the catalog refers to. */
 export interface UsedObject {
-  /** The total size of its listed blobs. */
+  /** The total size of the listed blobs. */
   bytes: number;
   /** The size that it must have for its blobs that do not count as damaged, or null if there are none. */
   end: number | null;
   hasDamagedBlobs: boolean;
-  /** Its size according to the bucket, or null if the bucket does not list it. */
+  /** The size according to the bucket, or null if the bucket does not list it. */
   size: number | null;
   hasIndex: boolean;
 }
 
-export interface Inventory {
+export interface BucketInventory {
   readonly view: JournalView;
   readonly used: ReadonlyMap<string, Readonly<UsedObject>>;
   /** The objects that nothing refers to, those with content first. */
@@ -33,7 +34,7 @@ export interface Inventory {
 }
 
 /** @throws Fault `bucketUnavailable`, also if the prefix does not belong to this cluster */
-export async function takeInventory({ log, objects, journal }: InventoryDependencies): Promise<Inventory> {
+export async function takeInventory({ log, objects, journal }: InventoryDependencies): Promise<BucketInventory> {
   const view = await log.read(0);
   const used = new Map<string, UsedObject>();
   // The catalog is read first, so that each of its objects was complete before the list began.
@@ -61,7 +62,7 @@ export async function takeInventory({ log, objects, journal }: InventoryDependen
 
 /** Lists only the objects of the journal, which are few. The view must have been read from the beginning. */
 export async function compareJournal(
-  objects: Pick<BucketObjects, 'list'>,
+  objects: Pick<BucketObjects, 'list' | 'get'>,
   { segments, checkpoint }: JournalView,
 ): Promise<{ readonly isWhole: boolean; readonly unused: readonly ListedObject[] }> {
   const sizes = new Map([...segments, ...(checkpoint?.parts ?? [])].map(({ id, bytes }) => [id, bytes]));
@@ -71,7 +72,12 @@ export async function compareJournal(
     if (!sizes.has(listed.id)) unused.push(listed);
     else if (listed.size === sizes.get(listed.id)) lacking.delete(listed.id);
   }
-  return { isWhole: lacking.size === 0, unused };
+  // A list may lag, so a read confirms the loss.
+  for (const id of lacking) {
+    const end = await objects.get('catalog', id, { offset: (sizes.get(id) ?? 1) - 1, length: 1 }, 'current');
+    if (end === null || (await concat(end)).length === 0) return { isWhole: false, unused };
+  }
+  return { isWhole: true, unused };
 }
 
 /** Returns whether the bucket lists an object too short for its undamaged blobs, or not at all. */
@@ -79,7 +85,11 @@ export function isLacking({ end, size }: UsedObject): boolean {
   return end !== null && (size === null || size < end);
 }
 
-export function idsOf({ used }: Inventory, where: (object: UsedObject) => boolean): readonly string[] {
+export function lacksIndex({ size, hasIndex }: UsedObject): boolean {
+  return size !== null && !hasIndex;
+}
+
+export function idsOf({ used }: BucketInventory, where: (object: UsedObject) => boolean): readonly string[] {
   return [...used].flatMap(([id, object]) => (where(object) ? [id] : []));
 }
 

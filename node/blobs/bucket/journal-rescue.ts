@@ -25,6 +25,8 @@ export interface JournalRescueDependencies {
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
 }
 
 /**
@@ -80,24 +82,29 @@ export class JournalRescue {
     return answer;
   }
 
-  /** Returns null if the member does not answer, or runs a version that does not know the request. */
+  /**
+   * Returns null if the member does not answer.
+   * @throws Fault `bucketUnavailable` if it does not know the request, because a rebuild might destroy its catalog
+   */
   async #ask(member: NodeId, object: string): Promise<boolean | null> {
     try {
       return await this.#dependencies.peers.rewriteJournal(member, object);
     } catch (error) {
-      if (error instanceof Fault || error instanceof Rejection) return null;
-      throw error;
+      if (error instanceof Fault) return null;
+      if (!(error instanceof Rejection)) throw error;
+      const next = `the member ${member} may have the catalog: upgrade it, or make it the leader`;
+      throw new Fault('bucketUnavailable', `the object catalog/${object} in the bucket is lost; ${next}`);
     }
   }
 
   async #rebuild(): Promise<void> {
-    const { log, objects, marks, logger } = this.#dependencies;
+    const { log, objects, marks, logger, now } = this.#dependencies;
     logger.error('no member has the catalog of the bucket and its journal is lost, so it is rebuilt from the objects');
     const view = await log.read(0);
     const { round } = view;
     // The hold comes first, so that no leader ever collects by a catalog that may be incomplete.
     await objects.putMark(holdName('rebuilt'));
-    const parts = await writeParts(objects, round, rebuildCatalog(objects, this.#knownBlobs()), this.#limits);
+    const parts = await writeParts(objects, round, rebuildCatalog(objects, now(), this.#knownBlobs()), this.#limits);
     const { object: segment } = await writeChanges(objects, round, []);
     await marks.compare();
     // If another member has appended a segment meanwhile, the state refuses the checkpoint, which would lack its changes.

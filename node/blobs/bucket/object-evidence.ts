@@ -11,7 +11,7 @@ import type { Observations } from './observations.ts';
 import { hasEnd, hasRightEnd } from './read-objects.ts';
 
 export interface EvidenceDependencies {
-  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost'>;
+  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost' | 'isMoving'>;
   readonly observations: Pick<Observations, 'recordCheck'>;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
@@ -26,7 +26,12 @@ interface Sighting {
   readonly verified: { readonly end: number; readonly at: number } | null;
 }
 
-type Probe = typeof hasRightEnd;
+interface Probe {
+  readonly test: (blob: CatalogedBlob) => Promise<boolean>;
+  /** Whether the test verifies bytes, instead of only counting them. */
+  readonly verifies: boolean;
+  readonly onMissing: 'report' | 'ignore';
+}
 
 /**
  * What this member has seen in the bucket with its own requests. The catalog says where a blob should be, but only this
@@ -79,20 +84,22 @@ export class ObjectEvidence {
    * @throws Fault `bucketUnavailable` if the bucket does not answer
    */
   async look(blobs: readonly CatalogedBlob[]): Promise<void> {
-    await this.#probe(
-      blobs.filter((blob) => this.#sightingOf(blob) === null),
-      hasEnd,
-    );
+    const { objects } = this.#dependencies;
+    const unseen = blobs.filter((blob) => this.#sightingOf(blob) === null);
+    // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost.
+    const onMissing = objects.isMoving ? 'ignore' : 'report';
+    await this.#probe(unseen, { test: (blob) => hasEnd(objects, blob, 'current'), verifies: false, onMissing });
   }
 
   async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {
     const { bucketProbeMs, retryMs } = this.#limits;
     let answers = 0;
-    const probing = this.#probe(blobs, async (objects, blob) => {
-      const isRight = await hasRightEnd(objects, blob);
+    const test = async (blob: CatalogedBlob): Promise<boolean> => {
+      const isRight = await hasRightEnd(this.#dependencies.objects, blob);
       answers += 1;
       return isRight;
-    });
+    };
+    const probing = this.#probe(blobs, { test, verifies: true, onMissing: 'report' });
     const isSilent = await withTimeout(probing, bucketProbeMs).then(
       // Slow reads continue, and the next eviction has their results.
       (result) => result === TIMED_OUT && answers === 0,
@@ -105,8 +112,8 @@ export class ObjectEvidence {
   }
 
   /** Probes each object at the last of its blobs. An object whose read is refused yields no evidence. */
-  async #probe(blobs: readonly CatalogedBlob[], probe: Probe): Promise<void> {
-    const { objects, clock } = this.#dependencies;
+  async #probe(blobs: readonly CatalogedBlob[], { test, verifies, onMissing }: Probe): Promise<void> {
+    const { clock } = this.#dependencies;
     const byObject = Map.groupBy(blobs, ({ object }) => object).values();
     await forEachAtOnce(byObject, this.#limits.bucketProbesAtOnce, async (inside) => {
       const last = inside.reduce((one, other) => (endOf(other) > endOf(one) ? other : one));
@@ -114,9 +121,10 @@ export class ObjectEvidence {
       const read = { end: endOf(last), at: clock() };
       try {
         // A single wrong answer may be the fault of the connection.
-        if (!(await probe(objects, last)) && !(await probe(objects, last))) return await this.#reportLoss(inside);
-        const { end = 0, verified = null } = sightings.get(last.object) ?? {};
-        sightings.set(last.object, { end: Math.max(end, read.end), verified: probe === hasEnd ? verified : read });
+        if ((await test(last)) || (await test(last))) {
+          const { end = 0, verified = null } = sightings.get(last.object) ?? {};
+          sightings.set(last.object, { end: Math.max(end, read.end), verified: verifies ? read : verified });
+        } else if (onMissing === 'report') await this.#reportLoss(inside);
       } catch (error) {
         if (!isRefusal(error)) throw error;
         sightings.delete(last.object);

@@ -1,13 +1,15 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { additionOf, type CatalogChange, type CatalogEntry, endOf } from './catalog-format.ts';
+import { type CatalogChange, type CatalogedBlob, type CatalogEntry, endOf } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { entriesOfObjects, idsOf, type Inventory, isLacking } from './inventory.ts';
+import { entriesOfObjects, idsOf, type BucketInventory, isLacking } from './inventory.ts';
 import type { Journal } from './journal.ts';
-import { hasEnd, intactAmong, readIndex } from './read-objects.ts';
+import { hasEnd, intactAmong, intactBlocks, readIndex, readPacked } from './read-objects.ts';
+import { relocateLarge, relocatePacked } from './relocate.ts';
 
 export interface ObjectRepairDependencies {
   readonly objects: BucketObjects;
@@ -17,11 +19,9 @@ export interface ObjectRepairDependencies {
   readonly logger: Logger;
 }
 
-export interface Recovered {
-  /** The number of damaged blobs that were found intact. */
-  readonly blobs: number;
-  /** The objects that were unused, and hold some of these blobs. */
-  readonly objects: ReadonlySet<string>;
+/** A blob in an object that nothing refers to, with its entry in the catalog. */
+interface UnusedCopy extends CatalogedBlob {
+  readonly entry: CatalogEntry;
 }
 
 const REQUESTS_AT_ONCE = 8;
@@ -39,23 +39,25 @@ export class ObjectRepair {
     this.#limits = limits;
   }
 
-  /** Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back. */
-  async repair(inventory: Inventory): Promise<Recovered> {
+  /**
+   * Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back.
+   * @returns the number of damaged blobs that were found intact
+   */
+  async repair(inventory: BucketInventory): Promise<number> {
     await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
     if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
     const healed = await this.read(
       inventory,
       idsOf(inventory, ({ size, hasDamagedBlobs }) => hasDamagedBlobs && size !== null),
     );
-    const recovered = await this.#recoverFromUnused(inventory);
-    return { ...recovered, blobs: recovered.blobs + healed };
+    return healed + (await this.#recoverFromUnused(inventory));
   }
 
   /**
    * Reads objects whole, and records for each of their blobs whether it is intact.
    * @returns the number of blobs that counted as damaged, but are intact
    */
-  async read(inventory: Inventory, ids: readonly string[], signal?: AbortSignal): Promise<number> {
+  async read(inventory: BucketInventory, ids: readonly string[], signal?: AbortSignal): Promise<number> {
     const { objects } = this.#dependencies;
     let healed = 0;
     await this.#check(inventory, ids, async (entries) => {
@@ -73,9 +75,18 @@ export class ObjectRepair {
     return healed;
   }
 
+  /** Returns the ids of the objects in use that have a blob of which an unused object has another copy. */
+  async withUnusedCopies(inventory: BucketInventory): Promise<readonly string[]> {
+    const ids = new Set<string>();
+    await this.#forEachUnused(inventory, async (copies) => {
+      for (const { entry } of copies) ids.add(entry.object);
+    });
+    return [...ids];
+  }
+
   /** @param findWrong returns the entries of one object whose `isDamaged` is wrong */
   async #check(
-    { view }: Inventory,
+    { view }: BucketInventory,
     ids: readonly string[],
     findWrong: (entries: readonly CatalogEntry[]) => Promise<readonly CatalogEntry[]>,
   ): Promise<void> {
@@ -99,7 +110,7 @@ export class ObjectRepair {
   }
 
   /** Returns the blobs of a lacking object that it is too short for, if they do not count as damaged yet. */
-  async #findCutOff({ used }: Inventory, entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> {
+  async #findCutOff({ used }: BucketInventory, entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> {
     const beyond = entries
       .filter((entry) => !entry.isDamaged && endOf(entry) > (used.get(entry.object)?.size ?? -1))
       .toSorted((one, other) => endOf(one) - endOf(other));
@@ -112,21 +123,52 @@ export class ObjectRepair {
    * Looks for damaged blobs in the objects that nothing refers to, which would soon be deleted. A second upload or a
    * pack that has been rewritten may hold the last copy.
    */
-  async #recoverFromUnused({ unused }: Inventory): Promise<Recovered> {
-    const { objects, catalog, journal } = this.#dependencies;
-    const changes: CatalogChange[] = [];
-    const ids = new Set<string>();
-    const candidates = catalog.head.damagedBlobs === 0 ? [] : unused.filter(({ folder }) => folder === 'content');
-    await forEachAtOnce(candidates, REQUESTS_AT_ONCE, async ({ id }) => {
+  async #recoverFromUnused(inventory: BucketInventory): Promise<number> {
+    const { catalog, journal } = this.#dependencies;
+    if (catalog.head.damagedBlobs === 0) return 0;
+    const recovered = new Set<string>();
+    await this.#forEachUnused(inventory, async (copies) => {
+      const { round } = journal;
+      const moves = await this.#copyOut(
+        copies.filter(({ entry }) => entry.isDamaged),
+        round,
+      );
+      await journal.append(moves, round);
+      for (const { name } of moves) recovered.add(name.hash);
+    });
+    return recovered.size;
+  }
+
+  /** Copies the intact blobs of an unused object into a new one. A leader may be about to delete the unused object. */
+  async #copyOut(copies: readonly UnusedCopy[], round: Timestamp): Promise<readonly CatalogChange[]> {
+    const { objects } = this.#dependencies;
+    const large = copies.find(({ checksums }) => checksums !== null);
+    if (large !== undefined)
+      return await relocateLarge(
+        objects,
+        round,
+        large.entry,
+        intactBlocks(objects, large, { start: 0, end: large.size }),
+      );
+    const read = await readPacked(objects, copies);
+    return await relocatePacked(
+      objects,
+      round,
+      read.map(({ blob, bytes }) => ({ blob: blob.entry, bytes })),
+    );
+  }
+
+  /** Passes the listed blobs of each unused object to `visit`, as far as the object's index names them. */
+  async #forEachUnused(
+    { unused }: BucketInventory,
+    visit: (copies: readonly UnusedCopy[]) => Promise<void>,
+  ): Promise<void> {
+    const { objects, journal } = this.#dependencies;
+    const withContent = unused.filter(({ folder }) => folder === 'content');
+    await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
       const blobs = (await readIndex(objects, id)) ?? [];
       const entries = await journal.findLatest(blobs.map(({ name }) => name));
-      const wanted = blobs.filter((_, at) => entries[at]?.isDamaged === true);
-      for (const blob of await intactAmong(objects, wanted)) {
-        changes.push(additionOf(blob));
-        ids.add(id);
-      }
+      await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
     });
-    await journal.append(changes, journal.round);
-    return { blobs: new Set(changes.map(({ name }) => name.hash)).size, objects: ids };
   }
 }

@@ -1,6 +1,8 @@
 // Finds out from the objects alone which blobs a bucket has, for a journal that is lost or that another cluster wrote.
+import type { Timestamp } from '../../../src/base/time.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
 import { concat } from '../bytes/blob-bytes.ts';
+import { keepingOf } from '../local/stored-keeping.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import {
   additionOf,
@@ -17,14 +19,15 @@ const INDEX_READS_AT_ONCE = 32;
 const JOURNAL_READS_AT_ONCE = 4;
 
 /**
- * Yields changes that add every blob whose bytes the bucket lists, some of them repeatedly, and then the recorded uses.
+ * Yields changes that add every blob whose bytes the bucket lists, some of them repeatedly.
  * The order of the journal is not needed, because its deletions are ignored: a blob that returns expires again.
  *
- * The indexes suffice, but the remains of the journal also cover objects without one, and have the later retentions.
+ * The indexes suffice, but the remains of the journal also cover objects without one.
  * @param known further blobs, such as those of an outdated catalog
  */
 export async function* rebuildCatalog(
   objects: Pick<BucketObjects, 'list' | 'get'>,
+  now: Timestamp,
   known: AsyncIterable<readonly CatalogedBlob[]> | readonly never[] = [],
 ): AsyncGenerator<readonly CatalogChange[], void> {
   const sizes = new Map(await Array.fromAsync(objects.list('content'), ({ id, size }) => [id, size] as const));
@@ -34,13 +37,15 @@ export async function* rebuildCatalog(
     sizes.has(id),
   );
 
+  const hasIndex = new Set<string>();
   // The first addition of a blob counts. A later object is preferred, because it may replace a damaged one.
-  for await (const blobs of readEach(indexed, (id) => readIndex(objects, id), INDEX_READS_AT_ONCE))
+  for await (const blobs of readEach(indexed, (id) => readIndex(objects, id), INDEX_READS_AT_ONCE)) {
+    for (const { object } of blobs) hasIndex.add(object);
     yield blobs.filter(isStored).map(additionOf);
+  }
 
   const readJournal = (): AsyncIterable<readonly CatalogChange[]> =>
     readEach(journal, (id) => readChanges(objects, id), JOURNAL_READS_AT_ONCE);
-  const hasIndex = new Set(indexed);
   const moves = new Map<string, ObjectLocation>();
   for await (const changes of readJournal()) {
     for (const change of changes) {
@@ -55,12 +60,19 @@ export async function* rebuildCatalog(
       .map(additionOf);
   for await (const blobs of known) yield additionsOf(blobs);
   for await (const changes of readJournal()) yield additionsOf(changes.filter((change) => change.kind === 'add'));
-  for await (const changes of readJournal()) yield changes.flatMap(useIn);
+  for await (const changes of readJournal()) yield changes.flatMap((change) => retentionOfLog(change, now));
 }
 
-function useIn(change: CatalogChange): readonly CatalogChange[] {
+/**
+ * Returns the retention that a change gives to a log. The plans of pipelines and the events of builds count as logs, and
+ * no job in the state has their retention.
+ */
+function retentionOfLog(change: CatalogChange, now: Timestamp): readonly CatalogChange[] {
   if (change.kind !== 'add' && change.kind !== 'use') return [];
-  return [{ kind: 'use', name: change.name, lastUse: change.lastUse, account: change.account }];
+  const { kind, keepUntil } = keepingOf(change, now);
+  return kind === 'logs' && keepUntil !== null
+    ? [{ kind: 'use', name: change.name, lastUse: keepUntil, account: change.account }]
+    : [];
 }
 
 function newestFirst(ids: readonly string[]): readonly string[] {

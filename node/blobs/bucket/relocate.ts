@@ -20,17 +20,18 @@ export async function relocatePacked(
   );
 }
 
-/**
- * Writes a large blob as a new object, and returns the change that moves it there.
- * @throws Fault `corrupt` if the content is too short
- */
+/** Writes a large blob as a new object, and returns the change that moves it there, or none if the content is too short. */
 export async function relocateLarge(
   objects: BucketObjects,
   round: Timestamp,
   entry: CatalogEntry,
   content: AsyncIterable<Uint8Array>,
 ): Promise<readonly CatalogChange[]> {
-  return await confirmMoves(objects, [{ entry, to: await writeLarge(objects, round, { size: entry.size, content }) }]);
+  const to = await writeLarge(objects, round, { size: entry.size, content }).catch((error: unknown) => {
+    if (error instanceof Fault && error.code === 'corrupt') return null;
+    throw error;
+  });
+  return to === null ? [] : await confirmMoves(objects, [{ entry, to }]);
 }
 
 async function confirmMoves(

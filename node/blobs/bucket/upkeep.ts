@@ -7,8 +7,8 @@ import { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { BucketReader } from './bucket-reader.ts';
 import { BucketRetention } from './bucket-retention.ts';
-import type { BucketDependencies } from './bucket.ts';
-import { Collector } from './collector.ts';
+import type { BucketDependencies } from './bucket-dependencies.ts';
+import { BucketCollector } from './collector.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { JobRetention } from './job-retention.ts';
 import { JournalMarks } from './journal-marks.ts';
@@ -36,7 +36,7 @@ export interface UpkeepDependencies extends BucketDependencies {
 /** The parts of a bucket that work in the background, or for an operator. No client waits for them. */
 export interface BucketUpkeep {
   readonly duties: BucketDuties;
-  readonly collector: Collector;
+  readonly collector: BucketCollector;
   readonly retention: BucketRetention;
   readonly marks: JournalMarks;
   readonly refused: RefusedUploads;
@@ -51,7 +51,7 @@ export function createUpkeep(dependencies: UpkeepDependencies, limits: BlobLimit
   const shared = { ...dependencies, marks, jobs, housekeeping };
   const parts = { ...shared, repair: new ObjectRepair(shared, limits), move: new BucketMove(shared, limits) };
   const retention = new BucketRetention(parts, limits);
-  const collector = new Collector({ ...parts, retention }, limits);
+  const collector = new BucketCollector({ ...parts, retention }, limits);
   const refused = new RefusedUploads(dependencies, limits);
   // A leaving member is not among the accepting members. If there are none, it uploads its blobs itself.
   const ranksFirst = (name: BlobName): boolean => (rankHolders(name, holders.accepting())[0] ?? self) === self;

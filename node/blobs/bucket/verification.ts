@@ -9,22 +9,23 @@ import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogChange } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { takeInventory } from './inventory.ts';
+import { idsOf, type BucketInventory, lacksIndex, takeInventory } from './inventory.ts';
 import type { JobRetention } from './job-retention.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
 import type { ObjectRepair } from './object-repair.ts';
 import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
+import { readIndex } from './read-objects.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 
 export interface VerificationDependencies {
-  readonly log: Pick<BucketLog, 'read' | 'owners'>;
+  readonly log: Pick<BucketLog, 'read' | 'owners' | 'beginRound'>;
   readonly objects: BucketObjects;
   readonly catalog: Pick<BucketCatalog, 'head'>;
   readonly journal: Journal;
   readonly marks: JournalMarks;
   readonly repair: ObjectRepair;
-  readonly housekeeping: Pick<Housekeeping, 'completeIndexes'>;
+  readonly housekeeping: Pick<Housekeeping, 'writeIndexes'>;
   readonly move: Pick<BucketMove, 'abandonIfFailing'>;
   readonly jobs: Pick<JobRetention, 'renew'>;
   readonly readFolder: ReadFolder;
@@ -56,17 +57,22 @@ export class Verification {
     }
   }
 
-  async #verify({ readsAll, takesOver }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
+  async #verify({ readsAll, takesOver, isPreviousGone }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
     const { objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
     await objects.expectOwner();
-    if (takesOver) await move.abandonIfFailing();
+    if (isPreviousGone) await move.abandonIfFailing();
     const ended = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
     let recoveredBlobs = ended.length > 0 ? await this.#addUnlisted(signal) : 0;
 
     const inventory = await takeInventory(this.#dependencies);
-    if (readsAll) recoveredBlobs += await repair.read(inventory, [...inventory.used.keys()], signal);
-    recoveredBlobs += (await repair.repair(inventory)).blobs;
-    await housekeeping.completeIndexes(inventory);
+    let toRead: readonly string[] = [];
+    if (readsAll) toRead = [...inventory.used.keys()];
+    // A rebuild cannot know which of two copies is intact, and the unused one will be deleted.
+    else if (ended.length > 0) toRead = await repair.withUnusedCopies(inventory);
+    recoveredBlobs += await repair.read(inventory, toRead, signal);
+    recoveredBlobs += await repair.repair(inventory);
+    const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
+    await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
     if (ended.length > 0) await jobs.renew(signal);
 
     const affected = await this.#findAffected(ended.length > 0, signal);
@@ -79,9 +85,11 @@ export class Verification {
 
   /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */
   async #addUnlisted(signal: AbortSignal): Promise<number> {
-    const { objects, journal } = this.#dependencies;
+    const { log, objects, journal, now } = this.#dependencies;
+    // This stops a leader that has found these objects unused before the hold began.
+    await log.beginRound();
     let added = 0;
-    for await (const changes of rebuildCatalog(objects)) {
+    for await (const changes of rebuildCatalog(objects, now())) {
       signal.throwIfAborted();
       const entries = await journal.findLatest(changes.map(({ name }) => name));
       const isNews = (change: CatalogChange, at: number): boolean => {
@@ -93,6 +101,19 @@ export class Verification {
       await journal.append(news, journal.round);
     }
     return added;
+  }
+
+  async #findDamagedIndexes(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
+    const damaged: string[] = [];
+    await forEachAtOnce(
+      idsOf(inventory, ({ hasIndex }) => hasIndex),
+      QUESTIONS_AT_ONCE,
+      async (id) => {
+        signal.throwIfAborted();
+        if ((await readIndex(this.#dependencies.objects, id)) === null) damaged.push(id);
+      },
+    );
+    return damaged;
   }
 
   async #countDamage(view: JournalView): Promise<Pick<VerifyReport, 'blobsOnDisks' | 'lostBlobs'>> {

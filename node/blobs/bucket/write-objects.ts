@@ -92,10 +92,11 @@ export async function writeParts(
   const parts: CatalogObject[] = [];
   let changes: CatalogChange[] = [];
   for await (const page of pages) {
-    for (const change of page) changes.push(change);
-    if (changes.length < bucketCheckpointPartBlobs) continue;
-    parts.push((await writeChanges(objects, round, changes)).object);
-    changes = [];
+    for (const change of page) {
+      if (changes.push(change) < bucketCheckpointPartBlobs) continue;
+      parts.push((await writeChanges(objects, round, changes)).object);
+      changes = [];
+    }
   }
   if (changes.length > 0) parts.push((await writeChanges(objects, round, changes)).object);
   return parts;

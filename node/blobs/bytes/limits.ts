@@ -302,6 +302,8 @@ export const BLOB_LIMITS = {
    */
   bucketRepackedPacks: 4096,
   bucketRepackedBlobs: 200_000,
+  /** One round writes at most this many missing indexes. */
+  bucketIndexesPerRound: 65_536,
 } as const;
 
 export type BlobLimits = { readonly [Name in keyof typeof BLOB_LIMITS]: number };

@@ -40,9 +40,9 @@ export class BucketFeed implements Duty {
 
   changed(): void {
     const { state } = this.#member.replica;
+    if (bucketOf(state) === this.#reported && previousBucketOf(state) === this.#reportedPrevious) return;
     // The call fails only when the blob thread has ended, which is reported elsewhere.
-    if (bucketOf(state) !== this.#reported || previousBucketOf(state) !== this.#reportedPrevious)
-      this.#report().catch(() => {});
+    this.#report().catch(() => {});
   }
 
   restored(): void {

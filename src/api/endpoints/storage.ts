@@ -79,9 +79,11 @@ export const verifyBucket = endpoint({
       takeOver: z
         .boolean()
         .optional()
-        .describe(
-          'Declare that a second cluster which has written to the bucket is gone, and so is the previous bucket of a move if it fails. Default: false.',
-        ),
+        .describe('Declare that a second cluster which has written to the bucket is gone. Default: false.'),
+      previousIsGone: z
+        .boolean()
+        .optional()
+        .describe('End a move without the rest of its content, if the previous bucket fails. Default: false.'),
     }),
   ),
   responses: {

@@ -4,7 +4,7 @@ import { BucketDuties } from '../../../node/blobs/bucket/bucket-duties.ts';
 import { BucketObjects } from '../../../node/blobs/bucket/bucket-objects.ts';
 import type { CatalogedBlob, CatalogEntry } from '../../../node/blobs/bucket/catalog-format.ts';
 import { BucketCatalog, type EntryChange } from '../../../node/blobs/bucket/bucket-catalog.ts';
-import { Collector } from '../../../node/blobs/bucket/collector.ts';
+import { BucketCollector } from '../../../node/blobs/bucket/collector.ts';
 import { DiskCache } from '../../../node/blobs/bucket/disk-cache.ts';
 import { Housekeeping } from '../../../node/blobs/bucket/housekeeping.ts';
 import { Journal } from '../../../node/blobs/bucket/journal.ts';
@@ -91,7 +91,7 @@ export class YearBucket {
         ...parts,
         rescue: { catchUp: async () => void (await journal.catchUp()) },
         uploader: { sweep },
-        collector: new Collector({ ...parts, marks, retention, housekeeping, repair, move }, limits),
+        collector: new BucketCollector({ ...parts, marks, retention, housekeeping, repair, move }, limits),
         addedBytes: () => 0,
         capacityBytes: () => disk.capacityBytes,
       },

@@ -89,7 +89,8 @@ address, and ?sse=none removes it. A cluster can move to another bucket, but not
         'compare the catalog with the bucket, repair it, and name the jobs, images and caches that lack content',
       flags: {
         '--read': 'read every byte, instead of comparing only the sizes of the objects',
-        '--take-over': 'declare that a second cluster that has written here, or a failing previous bucket, is gone',
+        '--take-over': 'declare that a second cluster that has written to the bucket is gone for good',
+        '--previous-is-gone': 'end a move without the rest of its content, if the previous bucket fails',
       },
       epilog: `
 Requires the scope admin. Exits with 1 if content is lost, or if a second cluster has written to the bucket.`,

@@ -12,8 +12,12 @@ const SECOND_WRITER = `The bucket has a journal that this cluster did not write,
 A copy of the members' disks has probably been started. Stop it for good. Then, in the cluster that stays, run:
   quorate storage verify --take-over`;
 
-export const verifyBucket: Action<typeof STORAGE>['verify'] = async (context, _, { read, takeOver, ...options }) => {
-  const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver }));
+export const verifyBucket: Action<typeof STORAGE>['verify'] = async (
+  context,
+  _,
+  { read, takeOver, previousIsGone, ...options },
+) => {
+  const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver, previousIsGone }));
   const isSound = result.lostBlobs === 0 && result.affectedCount === 0 && !result.hasSecondWriter;
   return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
 };

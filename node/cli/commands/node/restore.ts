@@ -1,4 +1,5 @@
 import { formatCount, formatSize } from '../../../../src/api/wording/format.ts';
+import { keepEncryption } from '../../../../src/backups/keep-encryption.ts';
 import { parseS3Address } from '../../../../src/backups/s3-address.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
@@ -25,7 +26,6 @@ import {
   type RestoreOptions,
   type Settled,
 } from '../../../server/recovery/index.ts';
-import { keepEncryption } from '../../../server/service/storage/keep-encryption.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { credentialsToStore } from '../../flags/s3-credentials.ts';
 import { undoneByInterrupt } from '../../terminal/interrupt.ts';

@@ -20,13 +20,14 @@ export function storageRoutes(core: Pick<CoreServices, 'storageUse' | 'bucket'>)
         throw new Rejection('invalidRequest', `space: ${TOO_LITTLE_BUCKET_SPACE}`, { field: 'space' });
       return json(await core.bucket.set(identity, { address, credentials, spaceBytes, move }));
     }),
-    handle(verifyBucket, async ({ body: { read = false, takeOver = false }, requestId, signal }) => {
+    handle(verifyBucket, async ({ body, requestId, signal }) => {
+      const { read: readsAll = false, takeOver: takesOver = false, previousIsGone: isPreviousGone = false } = body;
       await core.bucket.expectBucket();
       return {
         kind: 'stream',
         status: 200,
         headers: { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' },
-        pieces: linesUntil(() => core.bucket.verify({ readsAll: read, takesOver: takeOver }, signal())),
+        pieces: linesUntil(() => core.bucket.verify({ readsAll, takesOver, isPreviousGone }, signal())),
         onError: (error) => toLine({ error: problemOf(error, requestId) }),
       };
     }),

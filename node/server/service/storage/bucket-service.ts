@@ -1,6 +1,7 @@
 import type { Identity } from '../../../../src/access/auth.ts';
 import { type BucketView, toBucketView } from '../../../../src/api/views/bucket-view.ts';
 import type { VerificationView } from '../../../../src/api/views/verification-view.ts';
+import { keepEncryption } from '../../../../src/backups/keep-encryption.ts';
 import { locationOf, parseS3Address, type StoredCredentials } from '../../../../src/backups/s3-address.ts';
 import { assert, errorMessage, Fault, Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../../src/base/features.ts';
@@ -11,9 +12,7 @@ import type { BucketRecord } from '../../../../src/space/bucket.ts';
 import { bucketOf, journalOf, previousBucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
 import { STILL_MOVING } from '../../../../src/state/member.ts';
 import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
-import { BUCKET_HOLDS } from '../../../blobs/api/bucket.ts';
-import { objectKey } from '../../../blobs/bucket/bucket-objects.ts';
-import { holdName } from '../../../blobs/bucket/journal-marks.ts';
+import { hasHold, hasJournalObject } from '../../../blobs/bucket/inspect-prefix.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
 import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
@@ -22,7 +21,6 @@ import type { BucketCredentials } from '../../blobs/bucket-credentials.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 import { addressToStore } from './address-to-store.ts';
-import { keepEncryption } from './keep-encryption.ts';
 import { tryBucket } from './try-bucket.ts';
 
 export interface BucketRequest {
@@ -147,7 +145,7 @@ export class BucketService {
       return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
     const { segments, checkpoint } = journalOf(state, bucket, bucket.position);
     const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
-    if (last !== undefined && !(await hasObject(limited(target), objectKey(bucket.origin, 'catalog', last.id))))
+    if (last !== undefined && !(await hasJournalObject(limited(target), bucket.origin, last.id)))
       throw lacking('the cluster has written more since it was copied');
     return { kind: 'setBucket' };
   }
@@ -159,10 +157,7 @@ export class BucketService {
     if (env === null) return false;
     try {
       const target = (await connect({ address, env })).until(AbortSignal.timeout(HOLD_CHECK_MS));
-      const found = await Promise.all(
-        BUCKET_HOLDS.map((hold) => hasObject(target, objectKey(origin, 'marks', holdName(hold)))),
-      );
-      return found.includes(true);
+      return await hasHold(target, origin);
     } catch (error) {
       if (isOfBucket(error)) return false;
       throw error;
@@ -184,12 +179,6 @@ export class BucketService {
 
 function limited(target: StorageTarget): StorageTarget {
   return target.until(AbortSignal.timeout(LIMITS.bucketClaimMs));
-}
-
-async function hasObject(target: StorageTarget, key: string): Promise<boolean> {
-  const stream = await target.get(key, { offset: 0, length: 1 });
-  if (stream !== null) await Array.fromAsync(stream);
-  return stream !== null;
 }
 
 function isLate(error: unknown): boolean {

@@ -88,6 +88,39 @@ describe('a lost journal', () => {
     expect(await cluster.verify()).toMatchObject({ affected: [{ kind: 'image', name: 'lost' }] });
   });
 
+  it('is rebuilt from its own remains where an index is damaged, which a verification that reads repairs', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const [first = ''] = cluster.bucket.keys('/catalog/');
+    const [ofLarge] = cluster.bucket.keys('/index/');
+    await cluster.store(SMALL);
+    for (const key of cluster.bucket.keys('/index/')) if (key !== ofLarge) cluster.bucket.damage(key);
+    lose(cluster, first);
+    await rebuild(cluster);
+    await expectReadable(cluster.a, BLOBS);
+    await cluster.verify({ readsAll: true });
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await expectReadable(cluster.a, BLOBS);
+  });
+
+  it.each([0, 1])('ends with the intact one of two objects of a blob, if number %d is damaged', async (damaged) => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const [key = ''] = cluster.objects;
+    const bytes = cluster.bucket.objects.get(key) ?? new Uint8Array();
+    lose(cluster, key);
+    await cluster.verify();
+    await cluster.uploaded();
+    cluster.bucket.objects.set(key, bytes);
+    cluster.bucket.damage(cluster.objects[damaged] ?? '');
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await cluster.verify();
+    await cluster.collect(2 * DAY_MS);
+    await expectReadable(cluster.a, [LARGE]);
+  });
+
   it('can be rebuilt in a bucket of version 0.5 after one round', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(BLOBS);
@@ -161,7 +194,8 @@ describe('a round of collection', () => {
 
   it('frees the outputs of a deleted job, except those that another job has too', async () => {
     const cluster = await BucketCluster.start();
-    const [deleted, other] = [folderOf(SMALL), folderOf(SMALL.slice(0, 1))];
+    const deleted = folderOf(SMALL);
+    const other = folderOf(SMALL.slice(0, 1));
     await cluster.a.store.putMany([...SMALL, deleted, other], { keepUntil: Date.now() + YEAR_MS, project: 'team' });
     await cluster.uploaded();
     cluster.log.owned = [outputs('other', other, Date.now() + YEAR_MS)];
@@ -207,6 +241,21 @@ describe('a move', () => {
     expect(cluster.objects).toEqual(objects);
   });
 
+  it('lets new content pass through the disk, and shortens the journal, while the previous bucket is down', async () => {
+    const cluster = await BucketCluster.start({
+      capacityBytes: 4 * MIB,
+      limits: { bucketJournalSegments: 2, bucketProbeMs: 60_000, retryMs: 200 },
+    });
+    await cluster.store(SMALL);
+    (await cluster.moveTo()).isDown = true;
+    for (const blob of blobsOf(12, MIB / 2, 10)) await cluster.store([blob]);
+    await cluster.leadUntil(() => (cluster.log.view.checkpoint?.position ?? 0) > 12);
+    await cluster.store(blobsOf(1, KIB, 30));
+    await cluster.store(blobsOf(1, KIB, 31));
+    await cluster.leadUntil(() => cluster.log.view.segments.length < 2);
+    await expectReadable(cluster.a, SMALL);
+  });
+
   it('waits for a previous bucket that fails, until the operator gives it up', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([LARGE]);
@@ -218,7 +267,10 @@ describe('a move', () => {
     );
     expect(cluster.isMoving).toBe(true);
     cluster.log.owned = [image('lost', LARGE)];
-    expect(await cluster.verify({ takesOver: true })).toMatchObject({ lostBlobs: 1, affected: [{ name: 'lost' }] });
+    expect(await cluster.verify({ isPreviousGone: true })).toMatchObject({
+      lostBlobs: 1,
+      affected: [{ name: 'lost' }],
+    });
     await cluster.uploaded();
     await cluster.loseDisks();
     await expectReadable(cluster.a, SMALL);

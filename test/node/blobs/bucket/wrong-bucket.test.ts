@@ -101,10 +101,23 @@ describe('an object that the bucket refuses', () => {
   });
 });
 
+describe('a key that cannot list', () => {
+  it('does not keep the journal from being shortened', async () => {
+    const cluster = await BucketCluster.start({ limits: { bucketJournalSegments: 2 } });
+    cluster.bucket.beforeRequest = ({ method }) => {
+      if (method === 'list') throw new Rejection('forbidden', 'AccessDenied');
+    };
+    for (const blob of BLOBS) await cluster.store([blob]);
+    await cluster.leadUntil(() => cluster.log.view.checkpoint !== null);
+    expect(cluster.log.view.segments).toEqual([]);
+  });
+});
+
 describe('a copy of the cluster', () => {
   it('deletes nothing of the original, and lists its blobs once it has taken over', async () => {
     const cluster = await BucketCluster.start();
-    const [earlier, later] = [blobsOf(1, KIB), blobsOf(1, KIB, 1)];
+    const earlier = blobsOf(1, KIB);
+    const later = blobsOf(1, KIB, 1);
     await cluster.store(earlier);
     const image = cluster.log.view;
     await cluster.store(later);
@@ -123,6 +136,7 @@ describe('a copy of the cluster', () => {
 
     expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
     await expectReadable(cluster.a, later);
+    await cluster.loseDisks();
     await cluster.collect(BLOB_LIMITS.bucketIdleMs + DAY_MS);
     expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: 0 });
   });

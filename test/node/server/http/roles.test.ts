@@ -109,6 +109,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'PUT /v1/projects/:name': () => ({ json: { weight: 2 } }),
   'PUT /v1/cluster/settings': () => ({ json: { voters: 3 } }),
   'PUT /v1/cluster/backup-schedule': () => ({ json: { cron: '@daily', target: '/backups' } }),
+  'POST /v1/storage/bucket/verify': () => ({ json: {} }),
   'PUT /v1/storage/bucket': () => ({ json: { address: 's3://bucket/prefix' } }),
   'POST /v1/cluster/backup-results': () => ({ json: { scope: 'state', target: '/backup' } }),
   'POST /v1/cluster/transfer': () => ({ json: { to: 'node-2' } }),

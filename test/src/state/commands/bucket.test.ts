@@ -162,7 +162,8 @@ describe('the outputs of a deleted job', () => {
       { ok: false },
     ]);
     expect(replica.system({ kind: 'beginBucketRelease', jobs: [job], round })).toMatchObject(OK);
-    expect([replica.state.deletedOutputs.size, recordOf(replica).releasedIn]).toEqual([0, round]);
+    expect(replica.state.deletedOutputs.size).toBe(0);
+    expect(recordOf(replica).releasedIn).toBe(round);
     expect(replica.system({ kind: 'endBucketRelease', round: round - 1 })).toMatchObject([{ ok: false }]);
     expect(replica.system({ kind: 'endBucketRelease', round })).toMatchObject(OK);
     expect(recordOf(replica)).not.toHaveProperty('releasedIn');

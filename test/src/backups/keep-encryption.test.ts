@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keepEncryption } from '../../../../../node/server/service/storage/keep-encryption.ts';
+import { keepEncryption } from '../../../src/backups/keep-encryption.ts';
 
 const KMS = 'sse=aws:kms&sse-kms-key-id=alias/a';
 

@@ -1,4 +1,4 @@
-import { parseS3Address, withOptions } from '../../../../src/backups/s3-address.ts';
+import { parseS3Address, withOptions } from './s3-address.ts';
 
 /** The value of `sse` that turns encryption off. It is never stored. */
 const NONE = 'none';
