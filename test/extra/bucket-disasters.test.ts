@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectBucket } from '../../node/blobs/bucket/connect-bucket.ts';
 import { forEachAtOnce } from '../../src/async/for-each-at-once.ts';
-import type { QuorateClient } from '../../src/client/client.ts';
+import { QuorateClient } from '../../src/client/client.ts';
 import { BUCKET, type S3Server, startMinio, startS3Server } from '../support/backups/s3-server.ts';
 import { startHere } from '../support/command-line/command-here.ts';
 import { digestOf } from '../support/digest-of.ts';
@@ -85,7 +85,10 @@ describe.each([
       restored.token = QUORATE_TOKEN;
       await quorate(null, ['restore', backup, '--data', restored.dataDir, '--adopt-bucket'], second.env);
       await restored.start('up', [...ANY_PORT, ...FLAGS]);
-      await expectIntact(await cluster.client(restored), hashes);
+      await expectIntact(
+        new QuorateClient({ url: `http://${(await restored.requireFile()).http}`, token: QUORATE_TOKEN }),
+        hashes,
+      );
       expect(await quorate(restored, ['storage', 'verify', '--read'])).toMatch(/^lost +0 blobs$/m);
     },
   );

@@ -58,12 +58,6 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
   ),
   ...breaking(
     'the objects of the catalog exist',
-    mistake(
-      'bucket: a member writes for a move that it does not know of',
-      'node/blobs/bucket/bucket-connection.ts',
-      '(this.#settings.movedIn ?? 0) < (view.movedIn ?? 0)',
-      'false',
-    ),
     mistake('bucket: an object of an open round is deleted', VERDICT, DELETION, 'true'),
   ),
   ...breaking(

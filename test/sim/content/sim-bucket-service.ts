@@ -130,6 +130,8 @@ export class SimBucketService {
   #damage(intact: Uint8Array): AsyncIterable<Uint8Array> {
     const { chance } = this.#world;
     const at = chance.below(intact.length);
-    return singleChunk(chance.happens(0.5) ? intact.slice(0, at) : intact.with(at, (intact[at] ?? 0) ^ 1));
+    return singleChunk(
+      intact.length === 0 || chance.happens(0.5) ? intact.slice(0, at) : intact.with(at, (intact[at] ?? 0) ^ 1),
+    );
   }
 }
