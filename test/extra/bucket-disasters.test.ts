@@ -86,7 +86,7 @@ describe.each([
       await quorate(null, ['restore', backup, '--data', restored.dataDir, '--adopt-bucket'], second.env);
       await restored.start('up', [...ANY_PORT, ...FLAGS]);
       await expectIntact(
-        new QuorateClient({ url: `http://${(await restored.requireFile()).http}`, token: QUORATE_TOKEN }),
+        new QuorateClient({ urls: [(await restored.requireFile()).http], token: QUORATE_TOKEN }),
         hashes,
       );
       expect(await quorate(restored, ['storage', 'verify', '--read'])).toMatch(/^lost +0 blobs$/m);

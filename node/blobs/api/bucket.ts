@@ -56,7 +56,7 @@ export interface BucketLog {
   /** Clears `JournalView.releasedIn`, if it is still this round. */
   endRelease(round: Timestamp): Promise<void>;
   /**
-   * Returns a page of the jobs or of the names, with their content.
+   * Returns a page of the jobs, or of the names and schedules, with their content.
    * @param after the `next` of the previous page, or null for the first one
    */
   owners(kind: 'jobs' | 'names', after: string | null): Promise<OwnerPage>;
@@ -74,7 +74,7 @@ export interface BucketLog {
 
 /** A part of what a job or a name refers to. */
 export interface OwnedContent {
-  /** `job`, or the space of a name, such as `image` or `cache`. */
+  /** `job`, `schedule`, or the space of a name, such as `image` or `cache`. */
   readonly kind: string;
   readonly project: string;
   /** The id of the job, or the name. */
@@ -104,8 +104,8 @@ export interface VerifyOptions {
   readonly readsAll: boolean;
   /** Whether the operator has declared that a second writer is gone for good. */
   readonly takesOver: boolean;
-  /** Whether to end a move without the rest of its content, if the previous bucket fails. */
-  readonly isPreviousGone: boolean;
+  /** Whether to give up what is missing: the rest of a move whose previous bucket fails, or what a rebuild has not found. */
+  readonly acceptsLoss: boolean;
 }
 
 /** The result of comparing the catalog with the bucket. */
@@ -123,6 +123,8 @@ export interface VerifyReport {
   readonly affectedCount: number;
   /** Whether the bucket still has the journal of a second writer, so that nothing is deleted. */
   readonly hasSecondWriter: boolean;
+  /** Whether a rebuilt catalog lacks content, so that nothing is deleted until that is back or given up. */
+  readonly awaitsContent: boolean;
 }
 
 export interface BucketFailure {

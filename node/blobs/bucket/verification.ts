@@ -57,30 +57,32 @@ export class Verification {
     }
   }
 
-  async #verify({ readsAll, takesOver, isPreviousGone }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
+  async #verify({ readsAll, takesOver, acceptsLoss }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
     const { objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
     await objects.expectOwner();
-    if (isPreviousGone) await move.abandonIfFailing();
-    const ended = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
-    let recoveredBlobs = ended.length > 0 ? await this.#addUnlisted(signal) : 0;
+    if (acceptsLoss) await move.abandonIfFailing();
+    const ending = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
+    let recoveredBlobs = ending.length > 0 ? await this.#addUnlisted(signal) : 0;
 
     const inventory = await takeInventory(this.#dependencies);
     let toRead: readonly string[] = [];
     if (readsAll) toRead = [...inventory.used.keys()];
     // A rebuild cannot know which of two copies is intact, and the unused one will be deleted.
-    else if (ended.length > 0) toRead = await repair.withUnusedCopies(inventory);
+    else if (ending.length > 0) toRead = await repair.withUnusedCopies(inventory);
     recoveredBlobs += await repair.read(inventory, toRead, signal);
     recoveredBlobs += await repair.repair(inventory);
     const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
-    if (ended.length > 0) await jobs.renew(signal);
+    if (ending.length > 0) await jobs.renew(signal);
 
-    const affected = await this.#findAffected(ended.length > 0, signal);
+    const affected = await this.#findAffected(ending.length > 0, signal);
     const damage = await this.#countDamage(inventory.view);
     signal.throwIfAborted();
-    for (const hold of ended) await marks.release(hold);
+    // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
+    const awaitsContent = ending.includes('rebuilt') && affected.affectedCount > 0 && !acceptsLoss;
+    for (const hold of ending) if (hold !== 'rebuilt' || !awaitsContent) await marks.release(hold);
     const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs };
-    return { ...totals, ...damage, ...affected, hasSecondWriter: marks.holds.includes('secondWriter') };
+    return { ...totals, ...damage, ...affected, awaitsContent, hasSecondWriter: marks.holds.includes('secondWriter') };
   }
 
   /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */

@@ -1,6 +1,7 @@
 // Lists the content of jobs and names in small pages, so that the blob thread can walk it without delaying consensus.
 import { isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
+import { nameOfSchedule } from '../../../src/schedules/schedule.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import { contentOf, copiedLogKey, inputsOf, logKey } from '../../../src/state/member.ts';
 import type { OwnedContent, OwnerPage } from '../../blobs/index.ts';
@@ -23,15 +24,31 @@ export async function ownersAmongJobs(
   return { owned, next: null };
 }
 
-/** Names have no order, so a page is an offset. A name may be skipped if others are deleted between two pages. */
-export function ownersAmongNames({ names }: Pick<ClusterState, 'names'>, after: string | null): OwnerPage {
+/**
+ * Names have no order, so a page is an offset. A name may be skipped if others are deleted between two pages. The last
+ * page also has the schedules.
+ */
+export function ownersAmongNames(
+  { names, schedules }: Pick<ClusterState, 'names' | 'schedules'>,
+  after: string | null,
+): OwnerPage {
   const from = Number(after ?? 0);
   const page = Iterator.from(names.values()).drop(from).take(NAMES_PER_PAGE);
   const owned = Array.from(page, (value): OwnedContent => {
     const roots = contentOf([], { table: 'contentName', key: value.name, value });
     return { kind: value.space, project: value.project, name: value.name, part: 'content', roots, keepUntil: null };
   });
-  return { owned, next: owned.length < NAMES_PER_PAGE ? null : String(from + owned.length) };
+  if (owned.length === NAMES_PER_PAGE) return { owned, next: String(from + owned.length) };
+  const ofSchedules = Array.from(schedules.values(), (schedule): OwnedContent => {
+    return {
+      kind: 'schedule',
+      ...nameOfSchedule(schedule),
+      part: 'inputs',
+      roots: inputsOf(schedule.spec),
+      keepUntil: null,
+    };
+  });
+  return { owned: [...owned, ...ofSchedules], next: null };
 }
 
 async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<readonly OwnedContent[]> {

@@ -80,10 +80,12 @@ export const verifyBucket = endpoint({
         .boolean()
         .optional()
         .describe('Declare that a second cluster which has written to the bucket is gone. Default: false.'),
-      previousIsGone: z
+      acceptLoss: z
         .boolean()
         .optional()
-        .describe('End a move without the rest of its content, if the previous bucket fails. Default: false.'),
+        .describe(
+          'Give up what is missing: the rest of a move whose previous bucket fails, or what a rebuilt catalog lacks. Default: false.',
+        ),
     }),
   ),
   responses: {

@@ -5,10 +5,14 @@ import type { Wire } from '../fields/wire.ts';
 import { problemSchema } from './problem.ts';
 
 const affectedView = z.object({
-  kind: z.string().describe('`job`, or the space of a name, such as `image` or `cache`.'),
+  kind: z.string().describe('`job`, `schedule`, or the space of a name, such as `image` or `cache`.'),
   project: z.string(),
   name: z.string().describe('The id of the job, or the name.'),
-  part: z.string().describe('What is incomplete: `inputs`, `outputs` or `log` of a job, or the `content` of a name.'),
+  part: z
+    .string()
+    .describe(
+      'What is incomplete: `inputs`, `outputs` or `log` of a job, the `inputs` of a schedule, or the `content` of a name.',
+    ),
 });
 
 export const verificationView = z
@@ -27,6 +31,9 @@ export const verificationView = z
     hasSecondWriter: z
       .boolean()
       .describe('Whether the bucket has a journal that this cluster did not write, so that nothing is deleted.'),
+    awaitsContent: z
+      .boolean()
+      .describe('Whether a rebuilt catalog lacks content, so that nothing is deleted until that is back or given up.'),
   })
   .meta({ id: 'BucketVerification' });
 export type VerificationView = Wire<typeof verificationView>;

@@ -30,7 +30,7 @@ export class StorageClient {
 
   /** Compares the catalog with the bucket and repairs it, which can take hours. It needs the scope `admin`. */
   async verify(
-    request: { readonly read?: boolean; readonly takeOver?: boolean; readonly previousIsGone?: boolean } = {},
+    request: { readonly read?: boolean; readonly takeOver?: boolean; readonly acceptLoss?: boolean } = {},
     { signal, ...others }: Pick<ReadOptions, 'signal'> = {},
   ): Promise<VerificationView> {
     refuseUnknownOptions(others);

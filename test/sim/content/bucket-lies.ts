@@ -49,6 +49,7 @@ export class BucketLies {
         this.#harmOne((key, bytes) =>
           this.#objects.set(key, bytes.slice(0, this.#cluster.world.chance.below(bytes.length))),
         ),
+      'bucket: lost content': () => this.#loseContent(),
       'bucket: emptied': () => this.#empty(),
       'bucket: older copy': () => this.#restoreOlderCopy(),
       'bucket: second writer': () => this.#addSecondWriter(),
@@ -141,6 +142,17 @@ export class BucketLies {
     if (stored.length === 0) return false;
     this.#harm(() => change(...this.#cluster.world.chance.pick(stored)));
     return true;
+  }
+
+  /** The journal stays, so only a look at the objects shows the loss. The disks need room once old evidence is void. */
+  #loseContent(): void {
+    const cluster = this.#cluster;
+    this.#harm(() => {
+      for (const key of this.#objects.keys()) if (key.includes('/content/')) this.#objects.delete(key);
+    });
+    cluster.world.loop.in(EVIDENCE_MS + 1, null, () => {
+      if (cluster.world.phase === 'storm') for (const member of cluster.members) cluster.watch(member.evict(Infinity));
+    });
   }
 
   #empty(): void {

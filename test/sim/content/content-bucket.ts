@@ -98,7 +98,7 @@ export class ContentBucket {
         roots: [{ content: 'blob', digest: formatName(name) }],
         keepUntil: null,
       }));
-    const options = { readsAll: this.#cluster.world.chance.happens(0.5), takesOver: true, isPreviousGone: false };
+    const options = { readsAll: this.#cluster.world.chance.happens(0.5), takesOver: true, acceptsLoss: true };
     const report = await member.call(async ({ bucket }) => await bucket?.verify(options, new AbortController().signal));
     if (report === undefined) throw new Violation('the cluster heals', `${member.id} knows no bucket`);
     return report;

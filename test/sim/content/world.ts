@@ -59,12 +59,22 @@ export function profileOf(seed: number, chance: Chance): Profile {
   const bucket = {
     givenAfterMs: chance.happens(0.5) ? null : chance.between(0, 25_000),
     spaceBytes: chance.pick([Infinity, Infinity, 200]),
-    evictionMs: chance.pick([300, 3000]),
+    // Copies must stay on the disks for a while, or the bucket would rarely lose a blob of which one is left.
+    evictionMs: chance.pick(lies ? [3000, 20_000] : [300, 3000]),
     lies,
   };
   // Slow disks would stretch the time between the evidence and a removal, during which a loss is excused.
   const slowPart = lies ? 0 : profile.slowPart;
-  return { ...profile, bucket, slowPart, limits: { ...profile.limits, ...bucketLimitsOf(chance) } };
+  return {
+    ...profile,
+    bucket,
+    slowPart,
+    limits: {
+      ...profile.limits,
+      ...bucketLimitsOf(chance),
+      ...(lies && { bucketRoundMs: chance.pick([3000, 25_000]) }),
+    },
+  };
 }
 
 /** Days become seconds, so that a blob can be uploaded, condemned, saved and deleted during one storm. */

@@ -21,13 +21,13 @@ export function storageRoutes(core: Pick<CoreServices, 'storageUse' | 'bucket'>)
       return json(await core.bucket.set(identity, { address, credentials, spaceBytes, move }));
     }),
     handle(verifyBucket, async ({ body, requestId, signal }) => {
-      const { read: readsAll = false, takeOver: takesOver = false, previousIsGone: isPreviousGone = false } = body;
+      const { read: readsAll = false, takeOver: takesOver = false, acceptLoss: acceptsLoss = false } = body;
       await core.bucket.expectBucket();
       return {
         kind: 'stream',
         status: 200,
         headers: { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' },
-        pieces: linesUntil(() => core.bucket.verify({ readsAll, takesOver, isPreviousGone }, signal())),
+        pieces: linesUntil(() => core.bucket.verify({ readsAll, takesOver, acceptsLoss }, signal())),
         onError: (error) => toLine({ error: problemOf(error, requestId) }),
       };
     }),

@@ -85,7 +85,24 @@ describe('a lost journal', () => {
     await rebuild(cluster);
     await expectReadable(cluster.a, SMALL);
     cluster.log.owned = [image('lost', LARGE)];
-    expect(await cluster.verify()).toMatchObject({ affected: [{ kind: 'image', name: 'lost' }] });
+    const affected = [{ kind: 'image', name: 'lost' }];
+    expect(await cluster.verify()).toMatchObject({ affected, awaitsContent: true });
+    expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ affected, awaitsContent: false });
+    expect((await statusOf(cluster.a)).holds).toEqual([]);
+  });
+
+  it('stays held while a job lacks content, so that its objects can be brought back', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf([LARGE]);
+    await cluster.store([folder, LARGE]);
+    const saved = new Map(cluster.bucket.objects);
+    for (const part of ['/catalog/', '/content/']) lose(cluster, part);
+    await rebuild(cluster);
+    cluster.log.owned = [outputs('job', folder, Date.now() + DAY_MS)];
+    for (let runs = 0; runs < 2; runs += 1)
+      expect(await cluster.verify()).toMatchObject({ affectedCount: 1, awaitsContent: true });
+    for (const [key, bytes] of saved) if (key.includes('/content/')) cluster.bucket.objects.set(key, bytes);
+    expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });
 
   it('is rebuilt from its own remains where an index is damaged, which a verification that reads repairs', async () => {
@@ -267,7 +284,7 @@ describe('a move', () => {
     );
     expect(cluster.isMoving).toBe(true);
     cluster.log.owned = [image('lost', LARGE)];
-    expect(await cluster.verify({ isPreviousGone: true })).toMatchObject({
+    expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({
       lostBlobs: 1,
       affected: [{ name: 'lost' }],
     });

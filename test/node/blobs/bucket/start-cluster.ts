@@ -183,7 +183,7 @@ export class BucketCluster {
 
   async verify(options: Partial<VerifyOptions> = {}): Promise<VerifyReport> {
     return await this.a.bucket.verifyBucket(
-      { readsAll: false, takesOver: false, isPreviousGone: false, ...options },
+      { readsAll: false, takesOver: false, acceptsLoss: false, ...options },
       new AbortController().signal,
     );
   }

@@ -146,6 +146,7 @@ export class FakeCore implements CoreServices {
       affected: [],
       affectedCount: 0,
       hasSecondWriter: false,
+      awaitsContent: false,
     }),
   };
 
