@@ -68,7 +68,12 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
   ),
   ...breaking(
     'no last copy is removed without evidence',
-    mistake("bucket: a copy is removed on the catalog's word", VERDICT, "evidence === 'none' ? stays", 'false ? stays'),
+    mistake(
+      "bucket: a copy is removed on the catalog's word",
+      'node/blobs/bucket/disk-cache.ts',
+      "found[at] ?? 'none'",
+      "'seen'",
+    ),
   ),
   ...breaking(
     'every loss is reported',
