@@ -94,7 +94,8 @@ export interface OwnerPage {
 /**
  * Why nothing is deleted from the bucket until an operator has verified it.
  * - `secondWriter`: the bucket has a journal that this cluster did not write.
- * - `rebuilt`: the catalog was rebuilt from the objects, so it may lack blobs and retentions.
+ * - `rebuilt`: the catalog was rebuilt from the objects, so it may lack blobs and retentions. A move from a bucket
+ *   whose holds could not be read counts as that too.
  */
 export const BUCKET_HOLDS = ['secondWriter', 'rebuilt'] as const;
 export type BucketHold = (typeof BUCKET_HOLDS)[number];
@@ -104,7 +105,7 @@ export interface VerifyOptions {
   readonly readsAll: boolean;
   /** Whether the operator has declared that a second writer is gone for good. */
   readonly takesOver: boolean;
-  /** Whether to give up what is missing: the rest of a move whose previous bucket fails, or what a rebuild has not found. */
+  /** Whether to give up what is missing: what a move cannot copy, or what a rebuild has not found. */
   readonly acceptsLoss: boolean;
 }
 
@@ -125,6 +126,8 @@ export interface VerifyReport {
   readonly hasSecondWriter: boolean;
   /** Whether a rebuilt catalog lacks content, so that nothing is deleted until that is back or given up. */
   readonly awaitsContent: boolean;
+  /** Whether some of the content may have been only in the previous bucket of a move. */
+  readonly isMoving: boolean;
 }
 
 export interface BucketFailure {

@@ -1,7 +1,8 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import type { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
+import { isBucketFault, nullIfBucketFails } from '../../platform/object-storage/await-bucket.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -12,6 +13,7 @@ import { entriesOfObjects, idsOf, type BucketInventory, isLacking, takeInventory
 import type { Journal } from './journal.ts';
 import { intactAmong, intactBlocks, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
+import { writeChanges } from './write-objects.ts';
 
 export interface BucketMoveDependencies {
   readonly log: Pick<BucketLog, 'read' | 'endMove'>;
@@ -19,6 +21,14 @@ export interface BucketMoveDependencies {
   readonly journal: Journal;
   readonly housekeeping: Pick<Housekeeping, 'rewriteJournal'>;
   readonly logger: Logger;
+}
+
+/** What one pass over the objects has left in the previous bucket. */
+interface Pass {
+  /** The number of blobs that are missing or damaged there. */
+  lost: number;
+  /** The last error with which an object could not be read or written. */
+  failure: Fault | null;
 }
 
 /**
@@ -29,8 +39,8 @@ export interface BucketMoveDependencies {
 export class BucketMove {
   readonly #dependencies: BucketMoveDependencies;
   readonly #limits: BlobLimits;
-  /** The number of blobs that the last pass could not copy. */
-  #leftBefore = 0;
+  /** The number of blobs that the last pass has found lost. */
+  #lostBefore = 0;
 
   constructor(dependencies: BucketMoveDependencies, limits: BlobLimits) {
     this.#dependencies = dependencies;
@@ -40,72 +50,100 @@ export class BucketMove {
   /**
    * Copies what is left, and ends the move if the current bucket then has everything. Nothing is deleted in either.
    * @param mayContinue is asked after each batch, and the call returns if it is false
+   * @throws Fault `bucketUnavailable`. If only some objects fail, all others have been copied by then
    */
   async run(mayContinue: () => Promise<boolean>): Promise<void> {
-    const { log, journal, housekeeping, logger } = this.#dependencies;
-    const inventory = await takeInventory(this.#dependencies);
-    const { view } = inventory;
-    if (!inventory.isJournalWhole) await housekeeping.rewriteJournal();
-    // Damaged blobs are tried too, because this is the last time that their objects can be read.
-    const ids = idsOf(inventory, (object) => isLacking(object) || object.size === null);
-    let left = 0;
-    for await (const all of entriesOfObjects(journal, view, ids, this.#limits)) {
-      const limits = { batchBytes: this.#limits.bucketBatchBytes, batchBlobs: this.#limits.bucketSegmentChanges };
-      for (const batch of inBatches(all, bytesOf, limits)) {
-        left += await this.#copyBatch(batch);
-        if (!(await mayContinue())) return;
-      }
-    }
+    const { log, logger } = this.#dependencies;
+    const { movedIn } = await log.read(0);
+    const pass = await this.#copyAll(mayContinue);
+    if (pass === null) return;
+    if (pass.failure !== null) throw pass.failure;
     // A blob is left behind only if a later pass cannot read it either, because the connection may have been at fault.
-    const isFinal = left === 0 || left === this.#leftBefore;
-    this.#leftBefore = left;
-    if (view.movedIn === undefined || !isFinal || !isComplete(await takeInventory(this.#dependencies))) return;
-    await log.endMove(view.movedIn);
-    this.#leftBefore = 0;
-    logger.info({ lostBlobs: left }, 'the content has moved, and the previous bucket is no longer used');
+    const isFinal = pass.lost === 0 || pass.lost === this.#lostBefore;
+    this.#lostBefore = pass.lost;
+    if (movedIn === undefined || !isFinal || !isComplete(await takeInventory(this.#dependencies))) return;
+    await log.endMove(movedIn);
+    this.#lostBefore = 0;
+    logger.info({ lostBlobs: pass.lost }, 'the content has moved, and the previous bucket is no longer used');
   }
 
-  /** Ends the move although the previous bucket fails. The next comparison reports what only that bucket had. */
-  async abandonIfFailing(): Promise<void> {
+  /**
+   * Copies what can still be copied, and ends the move without the rest. The next comparison reports what only the
+   * previous bucket had.
+   */
+  async endWithLoss(signal: AbortSignal): Promise<void> {
     const { log, objects, logger } = this.#dependencies;
     const { movedIn } = await log.read(0);
     if (movedIn === undefined || !objects.isMoving) return;
-    try {
-      await objects.expectPrevious();
-    } catch (err) {
-      if (!isBucketFault(err)) throw err;
-      logger.warn({ err }, 'the previous bucket is given up');
-      await log.endMove(movedIn);
-    }
+    const isReadable = (await objects.expectPrevious().catch(nullIfBucketFails)) !== null;
+    if (isReadable) await this.#copyAll(async () => !signal.aborted);
+    signal.throwIfAborted();
+    logger.warn('the rest of the previous bucket is given up');
+    await log.endMove(movedIn);
   }
 
-  /** Returns the number of blobs that could not be copied. */
-  async #copyBatch(batch: readonly (readonly CatalogEntry[])[]): Promise<number> {
-    const { objects, journal, logger } = this.#dependencies;
+  /** Tries once to copy each object that the current bucket lacks. Returns null if it was stopped. */
+  async #copyAll(mayContinue: () => Promise<boolean>): Promise<Pass | null> {
+    const { journal, housekeeping } = this.#dependencies;
+    const inventory = await takeInventory(this.#dependencies);
+    if (!inventory.isJournalWhole) await housekeeping.rewriteJournal();
+    // Damaged blobs are tried too, because this is the last time that their objects can be read.
+    const ids = idsOf(inventory, (object) => isLacking(object) || object.size === null);
+    const limits = { batchBytes: this.#limits.bucketBatchBytes, batchBlobs: this.#limits.bucketSegmentChanges };
+    const pass: Pass = { lost: 0, failure: null };
+    for await (const all of entriesOfObjects(journal, inventory.view, ids, this.#limits)) {
+      for (const batch of inBatches(all, bytesOf, limits)) {
+        await this.#copyBatch(batch, pass);
+        if (!(await mayContinue())) return null;
+      }
+    }
+    return pass;
+  }
+
+  async #copyBatch(batch: readonly (readonly CatalogEntry[])[], pass: Pass): Promise<void> {
+    const { objects, journal } = this.#dependencies;
     const { round } = await journal.catchUp();
     const changes: CatalogChange[] = [];
-    let uncopied = 0;
     await forEachAtOnce(batch, this.#limits.bucketUploadsAtOnce, async (entries) => {
-      let left = entries;
-      // A single wrong answer may be the fault of the connection.
-      for (let tries = 0; tries < 2 && left.length > 0; tries += 1) {
-        const moves = await this.#copy(left, round);
-        const moved = new Set(moves.map(({ name }) => name));
+      try {
+        const { moves, lost } = await this.#copyOrGiveUp(entries, round);
+        pass.lost += lost.length;
         changes.push(...moves);
-        left = left.filter(({ name }) => !moved.has(name));
+        for (const { name, object, isDamaged } of lost)
+          if (!isDamaged) changes.push({ kind: 'check', name, object, isDamaged: true });
+      } catch (error) {
+        if (!isBucketFault(error)) throw error;
+        // The pass goes on if the failure concerns only this object, because both buckets work otherwise.
+        await objects.expectPrevious();
+        await writeChanges(objects, round, []);
+        pass.failure = error;
       }
-      // The current bucket may have an object that its list does not show yet.
-      const intact = new Set(await intactAmong(objects, left, 'current'));
-      if (intact.size === left.length) return;
-      await objects.expectPrevious();
-      uncopied += left.length - intact.size;
-      const lost = left.filter((entry) => !entry.isDamaged && !intact.has(entry));
-      if (lost.length === 0) return;
-      logger.error({ blobs: lost.length, object: lost[0]?.object }, 'objects in the bucket are missing or damaged');
-      for (const { name, object } of lost) changes.push({ kind: 'check', name, object, isDamaged: true });
     });
     await journal.append(changes, round);
-    return uncopied;
+  }
+
+  /** Returns the moves of one object's blobs, and the blobs that neither bucket has intact. */
+  async #copyOrGiveUp(
+    entries: readonly CatalogEntry[],
+    round: Timestamp,
+  ): Promise<{ readonly moves: readonly CatalogChange[]; readonly lost: readonly CatalogEntry[] }> {
+    const { objects, logger } = this.#dependencies;
+    const moves: CatalogChange[] = [];
+    let left = entries;
+    // A single wrong answer may be the fault of the connection.
+    for (let tries = 0; tries < 2 && left.length > 0; tries += 1) {
+      moves.push(...(await this.#copy(left, round)));
+      const moved = new Set(moves.map(({ name }) => name));
+      left = left.filter(({ name }) => !moved.has(name));
+    }
+    // The current bucket may have an object that its list does not show yet.
+    const intact = new Set(await intactAmong(objects, left, 'current'));
+    const lost = left.filter((entry) => !intact.has(entry));
+    if (lost.length > 0) {
+      await objects.expectPrevious();
+      logger.error({ blobs: lost.length, object: lost[0]?.object }, 'objects in the bucket are missing or damaged');
+    }
+    return { moves, lost };
   }
 
   /** Copies those blobs of one object that are intact in the previous bucket, and returns their moves. */

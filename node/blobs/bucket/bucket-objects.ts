@@ -126,8 +126,7 @@ export class BucketObjects {
     range?: ObjectRange,
     source: ObjectSource = 'either',
   ): Promise<AsyncIterable<Uint8Array> | null> {
-    if (source === 'either')
-      return (await this.get(folder, id, range, 'current')) ?? (await this.get(folder, id, range, 'previous'));
+    if (source === 'either') return await this.#getFromEither(folder, id, range);
     if (source === 'previous' && !this.isMoving) return null;
     const request = new AbortController();
     const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), source, request);
@@ -230,6 +229,18 @@ export class BucketObjects {
       if ((await readOwner(target))?.origin === this.#dependencies.owner().origin) return;
       throw new Rejection('notFound', `${target.name} no longer has the content of this cluster`);
     }, 'previous');
+  }
+
+  async #getFromEither(
+    folder: ObjectFolder,
+    id: string,
+    range?: ObjectRange,
+  ): Promise<AsyncIterable<Uint8Array> | null> {
+    const [current] = await Promise.allSettled([this.get(folder, id, range, 'current')]);
+    const stream =
+      (current.status === 'fulfilled' ? current.value : null) ?? (await this.get(folder, id, range, 'previous'));
+    if (stream === null && current.status === 'rejected') throw current.reason;
+    return stream;
   }
 
   async #putAt(key: string, bytes: Uint8Array): Promise<void> {
@@ -372,6 +383,12 @@ function roundOf(id: string): Timestamp {
 /** Returns whether the service has answered and refused a request, as opposed to being unreachable or overloaded. */
 export function isRefusal(error: unknown): boolean {
   return isBucketFault(error) && error.cause instanceof Rejection;
+}
+
+/** Turns a refusal into an empty list, and rethrows other errors. Pass it to `catch` where one object must not stop the rest. */
+export function noneIfRefused(error: unknown): readonly never[] {
+  if (isRefusal(error)) return [];
+  throw error;
 }
 
 /** Returns the failure after another error. Its `since` remains the time of the first error after the last success. */

@@ -1,7 +1,7 @@
 // What the main thread asks of a prefix before it makes the cluster use it, or leave it.
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BUCKET_HOLDS } from '../api/bucket.ts';
-import { objectKey } from './bucket-objects.ts';
+import { objectKey, randomDigits } from './bucket-objects.ts';
 import { holdName } from './journal-marks.ts';
 
 export async function hasJournalObject(target: StorageTarget, origin: string, id: string): Promise<boolean> {
@@ -13,6 +13,30 @@ export async function hasHold(target: StorageTarget, origin: string): Promise<bo
     BUCKET_HOLDS.map((hold) => exists(target, objectKey(origin, 'marks', holdName(hold)))),
   );
   return found.includes(true);
+}
+
+/** Keeps the cluster from deleting in a prefix until it is verified. */
+export async function holdUntilVerified(target: StorageTarget, origin: string): Promise<void> {
+  await target.put(objectKey(origin, 'marks', holdName('rebuilt')), new Uint8Array());
+}
+
+/**
+ * Returns whether the objects of `inner` lie below those of `outer`, as when two host names lead to one service.
+ * @param path what the prefix of `inner` adds to that of `outer`
+ */
+export async function liesWithin(
+  inner: StorageTarget,
+  outer: StorageTarget,
+  { origin, path }: { readonly origin: string; readonly path: string },
+): Promise<boolean> {
+  const key = `${origin}/trial/${randomDigits()}`;
+  await inner.put(key, Uint8Array.of(0));
+  try {
+    return await exists(outer, path + key);
+  } finally {
+    // A key that cannot delete has already caused a warning.
+    await inner.delete(key).catch(() => {});
+  }
 }
 
 async function exists(target: StorageTarget, key: string): Promise<boolean> {

@@ -14,7 +14,18 @@ export interface Mark {
   readonly segment: string;
 }
 
+interface Comparison {
+  /** The names of all marks. */
+  readonly names: readonly string[];
+  readonly foreign: readonly Mark[];
+  /** The segments of this cluster that another one has declared gone. */
+  readonly ownGone: readonly Mark[];
+  readonly view: JournalView;
+}
+
 const MARK = /^([0-9]{1,15})-([0-9a-f]{32})$/;
+/** Precedes the name of the last mark of a cluster that an operator has declared gone. */
+const GONE = 'gone-';
 const REQUESTS_AT_ONCE = 8;
 
 /**
@@ -41,9 +52,9 @@ export class JournalMarks {
    */
   async compare(): Promise<readonly BucketHold[]> {
     const { objects } = this.#dependencies;
-    const { names, foreign, view } = await this.#read();
+    const { names, foreign, ownGone, view } = await this.#read();
     const holds = new Set(BUCKET_HOLDS.filter((hold) => names.includes(holdName(hold))));
-    const isNews = foreign.length > 0 && !holds.has('secondWriter');
+    const isNews = foreign.length + ownGone.length > 0 && !holds.has('secondWriter');
     this.#holds = [...(isNews ? holds.add('secondWriter') : holds)];
     if (isNews) await objects.putMark(holdName('secondWriter'));
     // The member that committed the last segment may have died before its mark, or may run an earlier version.
@@ -52,10 +63,19 @@ export class JournalMarks {
     return this.#holds;
   }
 
-  /** Ends a hold. That of a second writer returns by itself if the writer is still at work. */
+  /**
+   * Ends a hold. That of a second writer returns by itself if the writer is still at work, or starts again: it then
+   * finds one of its own segments declared gone.
+   */
   async release(hold: BucketHold): Promise<void> {
     const { objects } = this.#dependencies;
-    if (hold === 'secondWriter') await this.#deleteAll((await this.#read()).foreign);
+    if (hold === 'secondWriter') {
+      const { foreign, ownGone } = await this.#read();
+      const last = foreign.toSorted((one, other) => one.position - other.position).at(-1);
+      if (last !== undefined) await objects.putMark(GONE + markName(last));
+      await this.#deleteAll(foreign);
+      for (const mark of ownGone) await objects.deleteMark(GONE + markName(mark));
+    }
     await objects.deleteMark(holdName(hold));
     await this.compare();
   }
@@ -67,7 +87,7 @@ export class JournalMarks {
     await this.#deleteAll(marks.filter(({ position }) => position < checkpoint.position));
   }
 
-  async #read(): Promise<{ names: readonly string[]; foreign: readonly Mark[]; view: JournalView }> {
+  async #read(): Promise<Comparison> {
     const { objects, log } = this.#dependencies;
     const names = await objects.listMarks();
     // A mark is written after its commit, so a journal that is read after the list has all marks of this cluster.
@@ -77,7 +97,9 @@ export class JournalMarks {
     if (checkpoint !== null) own.set(checkpoint.position, checkpoint.segment);
     const isForeign = ({ position, segment }: Mark): boolean =>
       position >= (checkpoint?.position ?? 0) && own.get(position) !== segment;
-    return { names, foreign: parseMarks(names).filter(isForeign), view };
+    const gone = parseMarks(names.filter((name) => name.startsWith(GONE)).map((name) => name.slice(GONE.length)));
+    const ownGone = gone.filter(({ position, segment }) => own.get(position) === segment);
+    return { names, foreign: parseMarks(names).filter(isForeign), ownGone, view };
   }
 
   async #deleteAll(marks: readonly Mark[]): Promise<void> {

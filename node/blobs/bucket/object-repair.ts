@@ -3,7 +3,7 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
-import type { BucketObjects } from './bucket-objects.ts';
+import { type BucketObjects, noneIfRefused } from './bucket-objects.ts';
 import { type CatalogChange, type CatalogedBlob, type CatalogEntry, endOf } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
 import { entriesOfObjects, idsOf, type BucketInventory, isLacking } from './inventory.ts';
@@ -59,16 +59,15 @@ export class ObjectRepair {
    */
   async read(inventory: BucketInventory, ids: readonly string[], signal?: AbortSignal): Promise<number> {
     const { objects } = this.#dependencies;
+    // An object that the bucket refuses to show, such as an archived one, is of no more use than a damaged one.
+    const read = (entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> =>
+      intactAmong(objects, entries).catch(noneIfRefused);
     let healed = 0;
     await this.#check(inventory, ids, async (entries) => {
       signal?.throwIfAborted();
-      const intact = new Set(await intactAmong(objects, entries));
+      const intact = new Set(await read(entries));
       // A single wrong answer may be the fault of the connection.
-      for (const entry of await intactAmong(
-        objects,
-        entries.filter((one) => !intact.has(one)),
-      ))
-        intact.add(entry);
+      for (const entry of await read(entries.filter((one) => !intact.has(one)))) intact.add(entry);
       healed += entries.filter((entry) => entry.isDamaged && intact.has(entry)).length;
       return entries.filter((entry) => entry.isDamaged === intact.has(entry));
     });
@@ -132,7 +131,7 @@ export class ObjectRepair {
       const moves = await this.#copyOut(
         copies.filter(({ entry }) => entry.isDamaged),
         round,
-      );
+      ).catch(noneIfRefused);
       await journal.append(moves, round);
       for (const { name } of moves) recovered.add(name.hash);
     });
@@ -166,7 +165,7 @@ export class ObjectRepair {
     const { objects, journal } = this.#dependencies;
     const withContent = unused.filter(({ folder }) => folder === 'content');
     await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
-      const blobs = (await readIndex(objects, id)) ?? [];
+      const blobs = (await readIndex(objects, id).catch(noneIfRefused)) ?? [];
       const entries = await journal.findLatest(blobs.map(({ name }) => name));
       await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
     });

@@ -26,7 +26,7 @@ export interface VerificationDependencies {
   readonly marks: JournalMarks;
   readonly repair: ObjectRepair;
   readonly housekeeping: Pick<Housekeeping, 'writeIndexes'>;
-  readonly move: Pick<BucketMove, 'abandonIfFailing'>;
+  readonly move: Pick<BucketMove, 'endWithLoss'>;
   readonly jobs: Pick<JobRetention, 'renew'>;
   readonly readFolder: ReadFolder;
   /** Returns whether a member or the bucket has an intact copy of a blob. */
@@ -60,7 +60,8 @@ export class Verification {
   async #verify({ readsAll, takesOver, acceptsLoss }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
     const { objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
     await objects.expectOwner();
-    if (acceptsLoss) await move.abandonIfFailing();
+    if (acceptsLoss) await move.endWithLoss(signal);
+    const { isMoving } = objects;
     const ending = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
     let recoveredBlobs = ending.length > 0 ? await this.#addUnlisted(signal) : 0;
 
@@ -82,7 +83,14 @@ export class Verification {
     const awaitsContent = ending.includes('rebuilt') && affected.affectedCount > 0 && !acceptsLoss;
     for (const hold of ending) if (hold !== 'rebuilt' || !awaitsContent) await marks.release(hold);
     const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs };
-    return { ...totals, ...damage, ...affected, awaitsContent, hasSecondWriter: marks.holds.includes('secondWriter') };
+    return {
+      ...totals,
+      ...damage,
+      ...affected,
+      awaitsContent,
+      isMoving,
+      hasSecondWriter: marks.holds.includes('secondWriter'),
+    };
   }
 
   /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */

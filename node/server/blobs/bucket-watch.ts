@@ -13,7 +13,7 @@ const DAMAGED =
 
 const HOLDS: Readonly<Record<BucketHold, string>> = {
   secondWriter: 'the bucket has a journal that this cluster did not write, as from a copy of its disks',
-  rebuilt: 'the catalog of the bucket was rebuilt from its objects, and content may be lost',
+  rebuilt: 'the catalog of the bucket may lack content, as after it was rebuilt from the objects',
 };
 
 /** Polls the blob thread for the status of the bucket, and warns while the bucket fails or has damaged objects. */

@@ -83,9 +83,7 @@ export const verifyBucket = endpoint({
       acceptLoss: z
         .boolean()
         .optional()
-        .describe(
-          'Give up what is missing: the rest of a move whose previous bucket fails, or what a rebuilt catalog lacks. Default: false.',
-        ),
+        .describe('Give up what is missing: what a move cannot copy, or what a rebuilt catalog lacks. Default: false.'),
     }),
   ),
   responses: {

@@ -28,6 +28,7 @@ export const verificationView = z
       .array(affectedView)
       .describe(`The jobs and names that lack a blob; at most ${LIMITS.bucketAffectedOwners}.`),
     affectedCount: count,
+    isMoving: z.boolean().describe('Whether a move had not ended, so that the previous bucket is still needed.'),
     hasSecondWriter: z
       .boolean()
       .describe('Whether the bucket has a journal that this cluster did not write, so that nothing is deleted.'),

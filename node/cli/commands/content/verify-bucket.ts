@@ -12,6 +12,8 @@ const SECOND_WRITER = `The bucket has a journal that this cluster did not write,
 A copy of the members' disks has probably been started. Stop it for good. Then, in the cluster that stays, run:
   quorate storage verify --take-over`;
 
+const MOVING = 'The move has not ended, so the previous bucket is still needed: see quorate storage show.';
+
 const AWAITS_CONTENT = `The rebuilt catalog lacks content, so nothing is deleted in the bucket.
 Bring the missing objects back if you can, and verify again. To go on without them, run:
   quorate storage verify --accept-loss`;
@@ -22,7 +24,7 @@ export const verifyBucket: Action<typeof STORAGE>['verify'] = async (
   { read, takeOver, acceptLoss, ...options },
 ) => {
   const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver, acceptLoss }));
-  const isSound = result.lostBlobs === 0 && result.affectedCount === 0 && !result.hasSecondWriter;
+  const isSound = result.lostBlobs === 0 && result.affectedCount === 0 && !result.hasSecondWriter && !result.isMoving;
   return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
 };
 
@@ -40,6 +42,7 @@ function describe(view: VerificationView, columns: number | null): string {
     summary,
     ...(rows.length === 0 ? [] : [table(['AFFECTED', 'PROJECT', 'NAME', 'INCOMPLETE'], rows, columns)]),
     ...(unnamed === 0 ? [] : [`${formatNumber(unnamed)} more are affected.`]),
+    ...(view.isMoving ? [MOVING] : []),
     ...(view.awaitsContent ? [AWAITS_CONTENT] : []),
     ...(hasSecondWriter ? [SECOND_WRITER] : []),
   ].join('\n\n');

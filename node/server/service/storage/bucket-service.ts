@@ -12,7 +12,7 @@ import type { BucketRecord } from '../../../../src/space/bucket.ts';
 import { bucketOf, journalOf, previousBucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
 import { STILL_MOVING } from '../../../../src/state/member.ts';
 import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
-import { hasHold, hasJournalObject } from '../../../blobs/bucket/inspect-prefix.ts';
+import { hasHold, hasJournalObject, holdUntilVerified, liesWithin } from '../../../blobs/bucket/inspect-prefix.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
 import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
@@ -38,8 +38,8 @@ type Change =
   | { readonly kind: 'setBucket' }
   | { readonly kind: 'moveBucket'; readonly after: Timestamp; readonly isReturn: boolean };
 
-/** The present bucket may be gone for good, so a move waits only this long to learn of its holds. */
-const HOLD_CHECK_MS = 5000;
+/** The present bucket may be gone for good, so a move waits only this long for each of its answers. */
+const PRESENT_BUCKET_MS = 5000;
 
 export interface BucketServiceDependencies {
   readonly credentials: BucketCredentials;
@@ -107,11 +107,11 @@ export class BucketService {
     if (refusal !== null) throw toRejection(refusal);
     try {
       const target = await this.#dependencies.connect(access);
-      let change: Change = { kind: 'setBucket' };
-      if (bucket !== null && !(await this.#leadsTo(bucket, access)))
-        change = move ? await this.#planMove(bucket, access) : await this.#planSwitch(bucket, target);
       const origin = bucket?.origin ?? clusterId;
       const warnings = await tryBucket(target, origin);
+      let change: Change = { kind: 'setBucket' };
+      if (bucket !== null && !(await this.#leadsTo(bucket, access)))
+        change = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);
       await claimPrefix(limited(target), { origin, clusterId });
       return { change, warnings };
     } catch (error) {
@@ -120,12 +120,18 @@ export class BucketService {
   }
 
   /** @throws Rejection `conflict` */
-  async #planMove(bucket: BucketRecord, access: BucketAccess): Promise<Change> {
+  async #planMove(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Change> {
     const previous = previousBucketOf(this.#member.replica.state);
     const isReturn = previous !== null && (await this.#leadsTo(previous, access));
     if (previous !== null && !isReturn) throw toRejection(STILL_MOVING);
-    if (await this.#isHeld(bucket))
+    if (await this.#liesWithin(bucket, access, target)) {
+      const why = 'so deleting that after the move would delete everything';
+      throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}`);
+    }
+    const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
+    if (isHeld === true)
       throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
+    if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
     return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn };
   }
 
@@ -134,14 +140,16 @@ export class BucketService {
    * which copies what the cluster has written since. Otherwise the copy must be up to date.
    * @throws Rejection `conflict`
    */
-  async #planSwitch(bucket: BucketRecord, target: StorageTarget): Promise<Change> {
+  async #planSwitch(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Change> {
     const { state } = this.#member.replica;
     const lacking = (next: string): Rejection =>
       new Rejection('conflict', `${target.name} at this endpoint lacks the content of the cluster: ${next}`);
     if ((await readOwner(limited(target))) === null)
       throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
-    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && !(await this.#isHeld(bucket)))
+    if (await this.#liesWithin(bucket, access, target)) return { kind: 'setBucket' };
+    const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
+    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true)
       return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
     const { segments, checkpoint } = journalOf(state, bucket, bucket.position);
     const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
@@ -150,16 +158,27 @@ export class BucketService {
     return { kind: 'setBucket' };
   }
 
-  /** Returns whether the bucket has a hold, which a move would leave behind. A bucket that fails counts as having none. */
-  async #isHeld({ address, sealed, origin }: BucketRecord): Promise<boolean> {
+  /** Returns whether a target is known to be the present prefix under another name, or to lie below it. */
+  async #liesWithin(bucket: BucketRecord, { address }: BucketAccess, target: StorageTarget): Promise<boolean> {
+    const outer = parseS3Address(bucket.address)?.prefix ?? '';
+    const inner = parseS3Address(address)?.prefix ?? '';
+    if (!inner.startsWith(outer)) return false;
+    const place = { origin: bucket.origin, path: inner.slice(outer.length) };
+    return (await this.#askPresent(bucket, (present) => liesWithin(limited(target), present, place))) === true;
+  }
+
+  /** Returns null if the present bucket fails. That may be the reason for leaving it. */
+  async #askPresent(
+    { address, sealed }: BucketRecord,
+    ask: (present: StorageTarget) => Promise<boolean>,
+  ): Promise<boolean | null> {
     const { credentials, connect } = this.#dependencies;
     const env = credentials.open(sealed);
-    if (env === null) return false;
+    if (env === null) return null;
     try {
-      const target = (await connect({ address, env })).until(AbortSignal.timeout(HOLD_CHECK_MS));
-      return await hasHold(target, origin);
+      return await ask((await connect({ address, env })).until(AbortSignal.timeout(PRESENT_BUCKET_MS)));
     } catch (error) {
-      if (isOfBucket(error)) return false;
+      if (isOfBucket(error)) return null;
       throw error;
     }
   }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { OwnedContent } from '../../../../node/blobs/api/bucket.ts';
 import { adoptBucket } from '../../../../node/blobs/bucket/adopt-bucket.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
 import {
@@ -172,6 +173,18 @@ describe('a verification', () => {
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 1, lostBlobs: 0, affected: [] });
   });
 
+  it('counts an object that the bucket refuses to show as damaged', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const [archived] = cluster.objects;
+    await cluster.store(SMALL);
+    await cluster.loseDisks();
+    cluster.bucket.beforeRequest = ({ key }) => {
+      if (key === archived) throw new Rejection('forbidden', 'InvalidObjectState');
+    };
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ lostBlobs: 1 });
+  });
+
   it('loses only the blobs that a truncated pack lacks', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(SMALL);
@@ -271,6 +284,30 @@ describe('a move', () => {
     await cluster.store(blobsOf(1, KIB, 31));
     await cluster.leadUntil(() => cluster.log.view.segments.length < 2);
     await expectReadable(cluster.a, SMALL);
+  });
+
+  it('copies all other objects if one is refused, and ends without it only if that loss is accepted', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    await cluster.loseDisks();
+    const next = new MemoryBucket();
+    next.maxObjectBytes = MIB;
+    await cluster.moveTo(next);
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).failure?.message.includes('too large') === true);
+    expect(await cluster.verify()).toMatchObject({ isMoving: true, lostBlobs: 0 });
+    expect(cluster.objects).toHaveLength(1);
+    expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ isMoving: false, lostBlobs: 1 });
+    await expectReadable(cluster.a, SMALL);
+  });
+
+  it('reads from the previous bucket while the new one fails', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    await cluster.loseDisks();
+    await cluster.uploaded();
+    await cluster.moveTo();
+    cluster.bucket.isDown = true;
+    await expectReadable(cluster.a, BLOBS);
   });
 
   it('waits for a previous bucket that fails, until the operator gives it up', async () => {

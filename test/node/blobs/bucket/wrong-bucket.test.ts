@@ -114,6 +114,23 @@ describe('a key that cannot list', () => {
 });
 
 describe('a copy of the cluster', () => {
+  it('that has taken over stops the original when that starts again, although its journal is shorter', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(blobsOf(1, KIB));
+    const image = cluster.log.view;
+    for (const blob of blobsOf(5, KIB, 1)) await cluster.store([blob]);
+    await cluster.collect();
+    const original = cluster.log.view;
+    cluster.log.resetTo(image);
+    await cluster.loseDisks();
+    expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false });
+
+    cluster.log.resetTo(original);
+    await cluster.loseDisks();
+    expect(await cluster.verify()).toMatchObject({ hasSecondWriter: true });
+    expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false });
+  });
+
   it('deletes nothing of the original, and lists its blobs once it has taken over', async () => {
     const cluster = await BucketCluster.start();
     const earlier = blobsOf(1, KIB);

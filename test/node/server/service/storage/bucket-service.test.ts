@@ -147,6 +147,23 @@ describe('setting the bucket', () => {
     await expect(set({ address: 's3://other', move: true })).rejects.toThrow('storage verify');
   });
 
+  it('takes a hold along if the present bucket does not answer', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    buckets.first.isDown = true;
+    await set({ address: 's3://other', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
+  });
+
+  it('does not move to another name of the same objects', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    const alias = { credentials: { ...KEY, endpoint: 'http://localhost:1' } };
+    await expect(set({ ...alias, move: true })).rejects.toThrow('is the present prefix');
+    expect(await set(alias)).not.toHaveProperty('movingFrom');
+    expect(buckets.first.keys()).toEqual(['quorate-storage.json']);
+  });
+
   it('takes the prefix over after a recovery', async () => {
     const { log, buckets, set } = setUp();
     await set();
