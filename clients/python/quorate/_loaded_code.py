@@ -6,7 +6,8 @@ The file of a module may be edited at any time, so it is read at the moment at w
   module has loaded whichever version belongs to its `__spec__`. That also holds if a failed reload was undone.
 - Since version 9, the autoreload of IPython can replace single definitions without an import. It does so between two
   events that precede each cell, where the program itself does not run. A module has loaded its edited file if its
-  definitions differ between these events.
+  definitions differ between these events. A plain `%autoreload` acts inside a cell, where only the replaced code of a
+  function shows it.
 
 Nothing here takes a lock, because a finder runs while its thread holds the lock of the import system.
 """
@@ -15,12 +16,13 @@ from __future__ import annotations
 
 import os
 import sys
+import threading
 import weakref
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
-from types import FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 MODULE_BYTES = 16 * 1024 * 1024
@@ -48,6 +50,8 @@ class Version(NamedTuple):
     content: bytes
     is_assumed: bool = False
     """Whether the module was loaded before the file was read, so that it may have had another content."""
+    is_for_result: bool = False
+    """Whether the executor has imported the module to unpickle a result, so that the program has not asked for it."""
 
     @classmethod
     def read(cls, module: str, path: Path) -> Version:
@@ -76,6 +80,9 @@ class LoadedCode:
         self._shell: Any = None
         self._edits: dict[str, tuple[Version, list[object]]] = {}
         """The edited files before a cell of IPython, with the definitions that their modules had then."""
+        self._unapplied: dict[str, tuple[Version, list[tuple[FunctionType, CodeType]]]] = {}
+        """The edits that the cell has begun without, with the code that the functions of their modules had then."""
+        self._thread = threading.local()
 
     def watch(self, folder: Path) -> None:
         """Records the modules that are loaded from a folder from now on."""
@@ -88,6 +95,25 @@ class LoadedCode:
             self._shell = shell
             shell.events.register("pre_execute", self._before_autoreload)
             shell.events.register("pre_run_cell", self._after_autoreload)
+            shell.events.register("post_run_cell", self.notice_replaced_code)
+
+    @contextmanager
+    def loading_result(self) -> Iterator[None]:
+        """Marks the modules that this thread imports meanwhile."""
+        self._thread.is_loading_result = True
+        try:
+            yield
+        finally:
+            self._thread.is_loading_result = False
+
+    def notice_replaced_code(self, *_: object) -> None:
+        """Records the edits that `%autoreload` has applied during the present cell."""
+        for module, (edit, functions) in self._unapplied.copy().items():
+            spec = spec_of(module)
+            is_replaced = any(function.__code__ is not code for function, code in functions)
+            if spec is not None and is_replaced and not edit.was_edited:
+                self._unapplied.pop(module, None)
+                self.note(spec, edit)
 
     def version_of(self, module: str, path: Path) -> Version | None:
         """Returns None if the module is not loaded, or if nothing is known about its version."""
@@ -112,12 +138,14 @@ class LoadedCode:
             self._finding.discard(name)
         # If IPython reloads the whole module, the spec shows whether it has succeeded.
         self._edits.pop(name, None)
+        self._unapplied.pop(name, None)
         if spec is None or spec.origin is None:
             return spec
         for file in files:
             with suppress(OSError):
                 if file.samefile(spec.origin):
-                    version = Version.read(name, file)
+                    is_for_result = getattr(self._thread, "is_loading_result", False)
+                    version = Version.read(name, file)._replace(is_for_result=is_for_result)
                     is_loaded = target is None or _loader_provides(spec, version.content)
                     self.note(spec, version if is_loaded else self.version_of(name, file) or version)
         return spec
@@ -136,11 +164,15 @@ class LoadedCode:
 
     def _after_autoreload(self, *_: object) -> None:
         edits, self._edits = self._edits, {}
+        self._unapplied = {}
         for module, (edit, earlier) in edits.items():
             spec = spec_of(module)
             is_replaced = list(map(id, _definitions_of(module))) != list(map(id, earlier))
             if spec is not None and is_replaced and not edit.was_edited:
                 self.note(spec, edit)
+            elif not is_replaced:
+                functions = [(value, value.__code__) for value in earlier if type(value) is FunctionType]
+                self._unapplied[module] = (edit, functions)
 
 
 LOADED_CODE = LoadedCode()

@@ -47,9 +47,10 @@ class Source(NamedTuple):
     def is_outdated(self) -> bool:
         """Whether the program has executed the module since."""
         module, path = self.version.module, self.version.path
-        return spec_of(module) is not None and (
-            self.loaded is None or LOADED_CODE.version_of(module, path) is not self.loaded
-        )
+        current = LOADED_CODE.version_of(module, path)
+        if spec_of(module) is None or (current is not None and current.is_for_result):
+            return False
+        return self.loaded is None or current is not self.loaded
 
 
 class LocalModules:
@@ -76,6 +77,7 @@ class LocalModules:
 
     def sources(self) -> Mapping[str, bytes]:
         """Returns the sources by their relative paths. The result is the same object if nothing has changed."""
+        LOADED_CODE.notice_replaced_code()
         imported = list(sys.modules.copy())
         outdated = [path for path, source in self._files.items() if source.is_outdated]
         if self._folder is not None and (outdated or imported != self._imported):

@@ -16,6 +16,7 @@ from ._client import Client
 from ._errors import ApiError, JobError, QuorateError, RemoteError
 from ._files import SMALL_BLOB_BYTES, store
 from ._future import Call
+from ._loaded_code import LOADED_CODE
 from ._runtime import Runtime, bare_runtime
 from ._task import CALL_FOLDER, RESULT_FILE, RUNTIME_FILE, Result, Sharing
 from ._transport import json_bytes
@@ -190,15 +191,20 @@ def read_result(client: Client, id: str, state: str) -> Result | None:
 def load_result(id: str, result: Result) -> tuple[Any, BaseException | None]:
     """Returns the value or the exception of a call. The result is unpickled, so `id` must be a job of this executor."""
     if result.failure is None:
-        return pickle.loads(result.data), None
+        return _unpickle(result), None
     text = f"in job {id}\n{result.failure.rstrip()}"
     with suppress(Exception):
-        error = pickle.loads(result.data)
+        error = _unpickle(result)
         # `Future.result` returns None instead of raising an exception that is false.
         if isinstance(error, BaseException) and error:
             error.__cause__ = RemoteError(text)
             return None, error
     return None, RemoteError(f"the exception cannot be transferred; it was raised {text}")
+
+
+def _unpickle(result: Result) -> Any:
+    with LOADED_CODE.loading_result():
+        return pickle.loads(result.data)
 
 
 def job_error(client: Client, job: Job) -> JobError:

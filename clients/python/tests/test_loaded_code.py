@@ -132,3 +132,28 @@ def test_follows_each_kind_of_definition_that_autoreload_replaces(tmp_path: Path
         "LocalModules().sources()",
     )
     assert "has changed" not in warnings
+
+
+def test_follows_an_autoreload_inside_a_cell(tmp_path: Path) -> None:
+    run(
+        tmp_path,
+        NOTEBOOK,
+        IMPORTED,
+        "cell('%load_ext autoreload')",
+        "put(22); cell('%autoreload'); cell('check(22)')",
+        "put(333); cell('%autoreload\\ncheck(333)')",
+        "put(4444); cell('%autoreload'); put(55555); cell('check(4444)')",
+    )
+
+
+def test_an_import_for_a_result_does_not_replace_what_was_sent(tmp_path: Path) -> None:
+    warnings = run(
+        tmp_path,
+        "from quorate._packing import load_result; from quorate._task import Result",
+        "put(1); write('app', 'def later():\\n import model'); import app",
+        "modules = LocalModules(); modules.sources(); put(2)",
+        "load_result('job', Result(number=0, failure=None, data=b'cmodel\\nf\\n.'))",
+        "assert b'1' in modules.sources()['model.py']",
+        "importlib.reload(sys.modules['model']); check(2)",
+    )
+    assert WARNING in warnings

@@ -35,6 +35,12 @@ To trust another server, a hook can run \`git config --global http.sslCAInfo FIL
 
 The order is: hooks, checkout, caches and artifacts, services, entrypoint. So a hook cannot use a service or the variables that the entrypoint sets, and its background processes end with the checkout. Put such commands into \`before_script\`.
 
+A hook that prepares the image for the script has these limits, which \`before_script\` does not:
+
+- \`command -v git || apt-get install git\` installs nothing, because the hook finds the helper's program. The same holds for curl and ssh.
+- \`HOME\` exists before the hook runs, so \`adduser\` does not give that folder to a new user.
+- A user other than root may see a copy of \`/etc/passwd\`. The script does not get changes to it, and \`sudo useradd\` fails.
+
 If the image has no \`/bin/sh\`, and on workers of version 0.5, hooks run in the helper, as they do with gitlab-runner.
 
 ### Earlier paths

@@ -43,8 +43,11 @@ export const CHOOSE_HOME_OF_CHECKOUT = `if [ "$_borrowed" ]; then
   if [ -e "$_home/.ssh" ]; then _move_account "$_own_home" "$_home"; else _move_account "$_home" "$_own_home"; fi
 fi`;
 
-/** The commands that follow the stage with the hooks, so that the script finds only what the hooks have changed. */
+/**
+ * The commands that follow the stage with the hooks, so that the script finds only what the hooks have changed. If a
+ * hook has put anything into /etc/ssl, as a package does, the folders there stay.
+ */
 export const CLEAN_UP_AFTER_HOOKS = `if [ "$_borrowed" ]; then
   _move_account "$_home" "$_own_home"
-  [ -z "$_new_folders" ] || rmdir $_new_folders 2>/dev/null
+  [ -z "$_new_folders" ] || rmdir $_new_folders 2>/dev/null || mkdir -p $_new_folders
 fi`;
