@@ -77,6 +77,8 @@ export const nameSpace = identifier.refine((space) => !space.includes('/'), 'mus
 const RENEWED_EVERY = 0.1;
 /** How often the use of a name that never expires is recorded. If space runs out, the most recently used names stay. */
 const RECORDED_EVERY_MS = 24 * 60 * 60 * 1000;
+/** The use of a cache is recorded more often, because only caches of the last ten minutes outlast replaced images. */
+const CACHE_RECORDED_EVERY_MS = 5 * 60 * 1000;
 
 /** The spaces whose content jobs execute. */
 const RUN_BY_JOBS: readonly string[] = [CACHE_SPACE, IMAGE_SPACE];
@@ -97,7 +99,11 @@ export function expiryOfName({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'use
 }
 
 /** Whether a use of the name has to be recorded. */
-export function needsRenewal({ ttlMs, usedAt }: Pick<ContentName, 'ttlMs' | 'usedAt'>, now: Timestamp): boolean {
+export function needsRenewal(
+  { space, ttlMs, usedAt }: Pick<ContentName, 'space' | 'ttlMs' | 'usedAt'>,
+  now: Timestamp,
+): boolean {
+  if (space === CACHE_SPACE && now - usedAt > CACHE_RECORDED_EVERY_MS) return true;
   return now - usedAt > (ttlMs === null ? RECORDED_EVERY_MS : ttlMs * RENEWED_EVERY);
 }
 

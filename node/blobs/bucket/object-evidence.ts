@@ -11,7 +11,7 @@ import type { Observations } from './observations.ts';
 import { hasEnd, hasRightEnd } from './read-objects.ts';
 
 export interface EvidenceDependencies {
-  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost' | 'isMoving'>;
+  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost' | 'isMoving' | 'readFailure'>;
   readonly observations: Pick<Observations, 'recordCheck'>;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
@@ -101,8 +101,8 @@ export class ObjectEvidence {
     };
     const probing = this.#probe(blobs, { test, verifies: true, onMissing: 'report' });
     const isSilent = await withTimeout(probing, bucketProbeMs).then(
-      // Slow reads continue, and the next eviction has their results.
-      (result) => result === TIMED_OUT && answers === 0,
+      // Slow reads continue, and the next eviction has their results. Only a read that has failed shows an outage.
+      (result) => result === TIMED_OUT && answers === 0 && this.#dependencies.objects.readFailure !== null,
       (error: unknown) => {
         if (error instanceof Fault) return true;
         throw error;

@@ -245,7 +245,7 @@ export const BLOB_LIMITS = {
   /** The number of objects for which a member remembers its evidence, and how many it reads concurrently. */
   bucketEvidenceObjects: 200_000,
   bucketProbesAtOnce: 32,
-  /** An eviction waits this long for evidence. If the bucket does not answer, it is not asked again for `retryMs`. */
+  /** An eviction waits this long for evidence. If the reads fail, the bucket is not asked again for `retryMs`. */
   bucketProbeMs: 2000,
   /** An eviction that has to ask the bucket ends after about this time, because puts are waiting for it. */
   bucketEvictionMs: 500,

@@ -59,6 +59,18 @@ describe('the last copy on a disk', () => {
     await expectReadable(cluster.a, BLOBS);
   });
 
+  it('stays while the bucket is only slow to say that it has lost the object', async () => {
+    const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { bucketProbeMs: 1, bucketRoomMs: 200 } });
+    const blobs = blobsOf(7, MIB / 2);
+    await cluster.store(blobs);
+    changeContent(cluster.bucket, () => null);
+    const answered = Promise.withResolvers<void>();
+    cluster.bucket.beforeAnswer = ({ key }) => (key.includes('/content/') ? answered.promise : undefined);
+    await expect(put(cluster.a, blobOf(10, MIB))).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    answered.resolve();
+    await expectReadable(cluster.a, blobs);
+  });
+
   it('makes room during an outage only if this member has seen its object', async () => {
     const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { retryMs: DAY_MS } });
     await cluster.store(blobsOf(7, MIB / 2));
@@ -93,7 +105,8 @@ describe('an object that the bucket refuses', () => {
       uploadedUntil: null,
       failure: { message: expect.stringContaining('too large') },
     });
-    expect(cluster.objects).toHaveLength(2);
+    const stored = cluster.objects.reduce((sum, key) => sum + (cluster.bucket.objects.get(key)?.length ?? 0), 0);
+    expect(stored, 'each blob is written once').toBe(4 * MIB);
 
     cluster.bucket.maxObjectBytes = Infinity;
     await cluster.uploaded();

@@ -79,10 +79,12 @@ describe('names for content', () => {
     replica.at = START + 1.5 * DAY;
     replica.system({ kind: 'clock' }, used);
     expect(names(replica)).toEqual([]);
-    expect(needsRenewal({ ttlMs: DAY, usedAt: START }, START + DAY / 20)).toBe(false);
-    expect(needsRenewal({ ttlMs: DAY, usedAt: START }, START + DAY / 5)).toBe(true);
-    expect(needsRenewal({ ttlMs: null, usedAt: START }, START + DAY)).toBe(false);
-    expect(needsRenewal({ ttlMs: null, usedAt: START }, START + 2 * DAY)).toBe(true);
+    expect(needsRenewal({ space: 'tool', ttlMs: DAY, usedAt: START }, START + DAY / 20)).toBe(false);
+    expect(needsRenewal({ space: 'tool', ttlMs: DAY, usedAt: START }, START + DAY / 5)).toBe(true);
+    expect(needsRenewal({ space: 'tool', ttlMs: null, usedAt: START }, START + DAY)).toBe(false);
+    expect(needsRenewal({ space: 'tool', ttlMs: null, usedAt: START }, START + 2 * DAY)).toBe(true);
+    expect(needsRenewal({ space: 'cache', ttlMs: 30 * DAY, usedAt: START }, START + 4 * 60_000)).toBe(false);
+    expect(needsRenewal({ space: 'cache', ttlMs: 30 * DAY, usedAt: START }, START + 6 * 60_000)).toBe(true);
   });
 
   it('of caches leave room for newer ones of their project', () => {
