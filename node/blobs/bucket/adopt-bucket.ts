@@ -3,7 +3,7 @@ import type { BucketRecord } from '../../../src/space/bucket.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { objectsWithoutMember } from './bucket-objects.ts';
-import { holdName, markName, parseMarks } from './journal-marks.ts';
+import { fenceName, holdName, markName, parseMarks } from './journal-marks.ts';
 import { claimPrefix, readOwner } from './prefix-owner.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 import { writeChanges, writeParts } from './write-objects.ts';
@@ -24,7 +24,8 @@ export async function adoptBucket(
   clusterId: string,
 ): Promise<AdoptedContent> {
   const { origin } = earlier;
-  if ((await readOwner(target))?.origin !== origin) {
+  const found = await readOwner(target);
+  if (found?.origin !== origin) {
     const next = 'check AWS_ENDPOINT_URL, or name its present address with --storage';
     throw new Rejection('conflict', `${target.name} does not have the content of the cluster in this backup: ${next}`);
   }
@@ -32,6 +33,7 @@ export async function adoptBucket(
   const objects = objectsWithoutMember(target, owner, BLOB_LIMITS);
   // The earlier owner checks both before each deletion. The hold also binds the new cluster, until it is verified.
   await objects.putMark(holdName('rebuilt'));
+  await objects.putMark(fenceName(found.clusterId));
   await claimPrefix(target, owner);
   const round = Math.max(earlier.round, Date.now());
   const parts = await writeParts(objects, round, rebuildCatalog(objects, Date.now()), BLOB_LIMITS);

@@ -2,7 +2,8 @@
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BUCKET_HOLDS } from '../api/bucket.ts';
 import { objectKey, randomDigits } from './bucket-objects.ts';
-import { holdName } from './journal-marks.ts';
+import { fenceName, holdName } from './journal-marks.ts';
+import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 export async function hasJournalObject(target: StorageTarget, origin: string, id: string): Promise<boolean> {
   return await exists(target, objectKey(origin, 'catalog', id));
@@ -13,6 +14,13 @@ export async function hasHold(target: StorageTarget, origin: string): Promise<bo
     BUCKET_HOLDS.map((hold) => exists(target, objectKey(origin, 'marks', holdName(hold)))),
   );
   return found.includes(true);
+}
+
+/** Returns whether another cluster has adopted the prefix from this one. */
+export async function isFenced(target: StorageTarget, { origin, clusterId }: PrefixOwner): Promise<boolean> {
+  const owner = await readOwner(target);
+  if (owner === null || owner.clusterId === clusterId) return false;
+  return await exists(target, objectKey(origin, 'marks', fenceName(clusterId)));
 }
 
 /** Keeps the cluster from deleting in a prefix until it is verified. */

@@ -115,6 +115,11 @@ export function holdName(hold: BucketHold): string {
   return `hold-${hold}`;
 }
 
+/** Returns the name of the mark that keeps a cluster from claiming the prefix again, because another one has adopted it. */
+export function fenceName(clusterId: string): string {
+  return `fenced-${clusterId}`;
+}
+
 export function parseMarks(names: readonly string[]): readonly Mark[] {
   return names.flatMap((name) => {
     const [, position, segment] = MARK.exec(name) ?? [];

@@ -12,7 +12,13 @@ import type { BucketRecord } from '../../../../src/space/bucket.ts';
 import { bucketOf, journalOf, previousBucketOf, refuseOtherBucket } from '../../../../src/state/index.ts';
 import { STILL_MOVING } from '../../../../src/state/member.ts';
 import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
-import { hasHold, hasJournalObject, holdUntilVerified, liesWithin } from '../../../blobs/bucket/inspect-prefix.ts';
+import {
+  hasHold,
+  hasJournalObject,
+  holdUntilVerified,
+  isFenced,
+  liesWithin,
+} from '../../../blobs/bucket/inspect-prefix.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
 import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
@@ -109,6 +115,10 @@ export class BucketService {
       const target = await this.#dependencies.connect(access);
       const origin = bucket?.origin ?? clusterId;
       const warnings = await tryBucket(target, origin);
+      if (await isFenced(limited(target), { origin, clusterId })) {
+        const next = 'to take it back, restore a backup of this cluster with --adopt-bucket';
+        throw new Rejection('conflict', `a restored cluster has adopted ${target.name}: ${next}`);
+      }
       let change: Change = { kind: 'setBucket' };
       if (bucket !== null && !(await this.#leadsTo(bucket, access)))
         change = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { adoptBucket } from '../../../../../node/blobs/bucket/adopt-bucket.ts';
 import { BucketCredentials } from '../../../../../node/server/blobs/bucket-credentials.ts';
 import { SecretSealer } from '../../../../../node/server/secrets/sealer.ts';
 import { type BucketRequest, BucketService } from '../../../../../node/server/service/storage/bucket-service.ts';
@@ -162,6 +163,14 @@ describe('setting the bucket', () => {
     await expect(set({ ...alias, move: true })).rejects.toThrow('is the present prefix');
     expect(await set(alias)).not.toHaveProperty('movingFrom');
     expect(buckets.first.keys()).toEqual(['quorate-storage.json']);
+  });
+
+  it('does not take back a bucket that a restored cluster has adopted', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    await adoptBucket(buckets.first.target(), bucketOf(log.state) ?? expect.unreachable(), 'restored');
+    await expect(set()).rejects.toThrow('has adopted');
+    expect(ownerIn(buckets.first)).toMatchObject({ clusterId: 'restored' });
   });
 
   it('takes the prefix over after a recovery', async () => {
