@@ -16,8 +16,8 @@ const READER = String.raw`(?:ls|cat|sh|bash|source|\.)[ \t]+`;
 const PARENT = String.raw`\.\.|\$CI_BUILDS_DIR|\$\{CI_BUILDS_DIR\}|\$CI_PROJECT_DIR/\.\.`;
 /** Matches a path without variables, wildcards and `..`. */
 const FILE = String.raw`(?:/(?!\.\.)[\w.+@-]+)+`;
-/** Matches further arguments, but nothing that would let the job continue after a failure of the command. */
-const ARGUMENTS = String.raw`(?:[ \t][^;&|\n]*)?`;
+/** Matches further arguments and redirections, but nothing that would let the job continue after a failure of the command. */
+const ARGUMENTS = String.raw`(?:[ \t](?:[^;&|\n]|(?<=>)&)*)?`;
 /** Matches a single command that runs or reads a file below `../build` or `$CI_BUILDS_DIR/build`. */
 const READS_FILE = new RegExp(
   `^(?:${READER})?(?<quote>"?)(?<parent>${PARENT})/${NAME}(?<file>${FILE})\\k<quote>${ARGUMENTS}$`,

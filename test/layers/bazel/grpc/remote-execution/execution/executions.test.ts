@@ -67,7 +67,7 @@ async function responseWith(more: Partial<FollowedJob>, put: (place: CachePartit
   const dependencies = {
     core,
     store,
-    cache: { put },
+    cache: { putExecuted: put },
     sections,
     logger: { warn: () => {} },
   } as unknown as ExecutionsDependencies;

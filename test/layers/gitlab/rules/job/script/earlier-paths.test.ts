@@ -28,6 +28,7 @@ describe('the paths of version 0.4', () => {
 
   it.each([
     'cat "../build/file" file',
+    'cat ../build/file >log 2>&1',
     'sh ${CI_BUILDS_DIR}/build/ci/script argument',
     '. $CI_PROJECT_DIR/../build/ci/script',
   ])('work in %s', async (command) => void (await run([command])));
