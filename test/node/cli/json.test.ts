@@ -218,6 +218,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'cache list': listed(CACHE),
   'storage show': changed({ bytes: 0, keptBytes: 0, projects: [], uncountedMembers: 0, members: [], limits: [] }),
   'storage set': changed({ address: 's3://b/p', spaceBytes: 1 }, 's3://b/p', '--member-credentials'),
+  'storage verify': changed({ lostBlobs: 0, affectedCount: 0, affected: [] }),
   'cache delete': {
     args: ['deps'],
     answer: (_request, response) => response.writeHead(204).end(),

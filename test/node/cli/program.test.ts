@@ -78,7 +78,7 @@ describe('the commands', () => {
         ),
         ['explain', 'group create', 'group list', 'group show', 'group close', 'group cancel', 'group wait'],
         ['list', 'show', 'set', 'pause', 'resume', 'delete'].map((name) => `queue ${name}`),
-        ['list', 'show', 'set', 'delete'].map((name) => `project ${name}`),
+        ['list', 'show', 'set', 'delete', 'discard-build-cache'].map((name) => `project ${name}`),
         ['set', 'list', 'show', 'pause', 'resume', 'delete'].map((name) => `pool ${name}`),
         ['create', 'list', 'show', 'set', 'pause', 'resume', 'trigger', 'delete'].map((name) => `schedule ${name}`),
         [
@@ -113,6 +113,7 @@ describe('the commands', () => {
           'blob show',
           'storage show',
           'storage set',
+          'storage verify',
           'completion',
           'version',
         ],
