@@ -60,6 +60,7 @@ const PROJECT = {
   share: 0,
   index: 7,
 };
+const VERIFIED = { objects: 1, blobs: 2, lostBlobs: 0, affected: [], affectedCount: 0 };
 const NAMED = { name: 'x', id: 'x' };
 const POOL = { name: 'x', state: 'active' };
 
@@ -218,7 +219,7 @@ const CASES: Readonly<Record<string, Case>> = {
   'cache list': listed(CACHE),
   'storage show': changed({ bytes: 0, keptBytes: 0, projects: [], uncountedMembers: 0, members: [], limits: [] }),
   'storage set': changed({ address: 's3://b/p', spaceBytes: 1 }, 's3://b/p', '--member-credentials'),
-  'storage verify': changed({ lostBlobs: 0, affectedCount: 0, affected: [] }),
+  'storage verify': { answer: always({ result: VERIFIED }), printed: [VERIFIED] },
   'cache delete': {
     args: ['deps'],
     answer: (_request, response) => response.writeHead(204).end(),
