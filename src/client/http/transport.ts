@@ -89,6 +89,10 @@ const TRIES_MIN = 5;
 const SHORT_TRY_MS = 1_500;
 /** The factor by which `sendsMs` grows after each timeout. */
 const SENDS_GROWTH = 4;
+/** A request counts as stalled after this time without an answer, in addition to its `waitsMs` and `sendsMs`. */
+const STALL_MS = 2_000;
+/** That time is counted in steps, so that a program which blocks its thread does not make its requests look stalled. */
+const STALL_STEP_MS = 500;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
 /** The longest body of an error that is read. */
@@ -102,6 +106,7 @@ export class Transport {
   readonly #options: Required<Pick<ClientTransportOptions, 'answerTimeoutMs' | 'busyMs' | 'unreachableMs'>>;
   #current = 0;
   #wasServed = false;
+  #stalled = new AbortController();
   #onQuorumWait: (() => void) | undefined;
 
   /** @throws TypeError when there is no address or one is not a URL */
@@ -129,6 +134,11 @@ export class Transport {
    */
   get followsUntil(): number | undefined {
     return this.#wasServed ? Infinity : undefined;
+  }
+
+  /** Aborts the next time that a request is stalled. That request may be waiting for a connection of a limited pool. */
+  get nextStall(): AbortSignal {
+    return this.#stalled.signal;
   }
 
   /**
@@ -218,6 +228,7 @@ export class Transport {
       if (!isOver) timer = setTimeout(expire, Math.max(timeoutMs, this.#options.answerTimeoutMs));
     };
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
+    const stallWatch = this.#watchForStall(request);
     try {
       const response = await this.#fetch(url + request.path, {
         method: request.method,
@@ -226,6 +237,7 @@ export class Transport {
         redirect: 'error',
         ...(request.body === undefined ? {} : { body: request.body(progressed), duplex: 'half' }),
       });
+      clearInterval(stallWatch);
       if (timeoutMs < this.#options.answerTimeoutMs) progressed();
       if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
         await response.body?.getReader().cancel();
@@ -242,7 +254,19 @@ export class Transport {
     } finally {
       isOver = true;
       clearTimeout(timer);
+      clearInterval(stallWatch);
     }
+  }
+
+  #watchForStall({ waitsMs = 0, sendsMs = 0 }: ApiRequest): ReturnType<typeof setInterval> {
+    let leftMs = waitsMs + sendsMs + STALL_MS;
+    return setInterval(() => {
+      leftMs -= STALL_STEP_MS;
+      if (leftMs > 0) return;
+      leftMs = STALL_MS;
+      this.#stalled.abort();
+      this.#stalled = new AbortController();
+    }, STALL_STEP_MS);
   }
 
   #headers(request: ApiRequest): Record<string, string> {

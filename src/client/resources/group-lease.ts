@@ -1,5 +1,6 @@
 import type { GroupView } from '../../api/views/views.ts';
 import { sleepOrAbort } from '../../async/sleep.ts';
+import { backoffMs } from '../../base/backoff.ts';
 import { renewalIntervalMs } from '../../jobs/group.ts';
 import type { BodyOf, Calls } from '../http/calls.ts';
 import { ApiError } from '../http/client-error.ts';
@@ -13,7 +14,7 @@ type GroupRequest = BodyOf<'POST /v1/groups'>;
 const DEFAULT_LEASE = '5m';
 const RETRY_MS = 1000;
 /** The pause before a `keep-alive` request is opened again. The ordinary renewals keep the lease meanwhile. */
-const RECONNECT_MS = 2000;
+const RECONNECT_PAUSE = { minMs: 2000, maxMs: 30_000 } as const;
 
 /** Creates a group with the default lease, or without a lease in a cluster that is too old for one. */
 export async function createWithDefaultLease(
@@ -64,18 +65,24 @@ export async function keepAlive(calls: Calls, group: GroupView, stop: AbortSigna
   }
 }
 
-/** Keeps a `keep-alive` request open until the signal aborts or a node refuses it. It never rejects. */
+/**
+ * Keeps a `keep-alive` request open until the signal aborts or a node refuses it. It never rejects. The program may
+ * limit its connections, so this one is closed for a while when another request is stalled.
+ */
 async function holdConnection(calls: Calls, id: string, signal: AbortSignal): Promise<void> {
+  let stalls = 0;
   while (!signal.aborted) {
+    const { nextStall } = calls.transport;
     try {
-      const request = { params: { id }, repeat: 'always', signal } as const;
+      const request = { params: { id }, repeat: 'always', signal: AbortSignal.any([signal, nextStall]) } as const;
       // The lines are read only to notice the end of the connection.
       for await (const _ of await calls.bytes('POST /v1/groups/:id/keep-alive', request));
     } catch (error) {
       // Either the node is too old to know the route, or the ordinary renewals report the same refusal.
       if (isRefusal(error)) return;
     }
-    await sleepOrAbort(RECONNECT_MS, { signal });
+    await sleepOrAbort(backoffMs(stalls, RECONNECT_PAUSE), { signal });
+    stalls = nextStall.aborted ? stalls + 1 : 0;
   }
 }
 

@@ -52,6 +52,23 @@ describe('keeping a lease alive', () => {
     expect(connections).toBe(2);
   });
 
+  it('gives up its connection for a request that is stalled', async () => {
+    const opened = Promise.withResolvers<void>();
+    const closed = Promise.withResolvers<void>();
+    const client = await clientOf(async ({ path }, response) => {
+      if (path.endsWith('/keep-alive'))
+        return response.on('close', closed.resolve).write('{}\n', () => opened.resolve());
+      if (!path.endsWith('/renew')) await closed.promise;
+      return answerJson(response, withLease('held'));
+    });
+    const stop = new AbortController();
+    const keeping = client.groups.keepAlive(withLease('held'), { signal: stop.signal });
+    await opened.promise;
+    await expect(client.groups.get('group')).resolves.toMatchObject({ id: 'group' });
+    stop.abort();
+    await keeping;
+  });
+
   it('closes the connection when the lease is released', async () => {
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();
