@@ -18,6 +18,9 @@ import cloudpickle
 
 CACHED = type(functools.cache(len))
 NAMED_TYPES = [getattr(typing, name, None) for name in ("NewType", "ParamSpec", "TypeVarTuple")]
+# The functions of these modules are methods of one generator, which pickle would copy with its state.
+RANDOM_MODULES = ("random", "numpy.random")
+METHOD_TYPES = ("method", "builtin_function_or_method", "cython_function_or_method")
 
 
 class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
@@ -40,6 +43,9 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             return kind, (), None, None, iter(list(value.items()))
         if kind in NAMED_TYPES and not is_importable(value):
             return kind, (value.__name__, value.__supertype__) if kind is typing.NewType else (value.__name__,)
+        # A field without a default is recognized by the identity of this value.
+        if kind.__name__ == "_MISSING_TYPE" and kind.__module__ == "dataclasses":
+            return getattr, (sys.modules["dataclasses"], "MISSING")
         return super().reducer_override(value)
 
 
@@ -68,13 +74,18 @@ def dumps(value: object) -> bytes:
 
 
 class _CallPickler(Pickler):
-    """Notes the functions that it sends with their code."""
+    """Lets each call draw its own random numbers, and notes the functions that it sends with their code."""
 
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
         self.functions: list[FunctionType] = []
 
     def reducer_override(self, value: Any) -> Any:
+        if type(value).__name__ in METHOD_TYPES:
+            name = getattr(value, "__name__", "")
+            for module in filter(None, map(sys.modules.get, RANDOM_MODULES)):
+                if vars(module).get(name) is value:
+                    return getattr, (module, name)
         reduced = super().reducer_override(value)
         if reduced is not NotImplemented and isinstance(value, FunctionType):
             self.functions.append(value)
