@@ -77,7 +77,7 @@ export class BucketService {
     throwIfRefused(await replica.propose(principal, [{ ...change, address, sealed, spaceBytes }]));
     const view = toBucketView(replica.state);
     assert(view !== null, 'a cluster keeps its bucket');
-    return { ...view, warnings: [...warnings] };
+    return warnings.length === 0 ? view : { ...view, warnings: [...warnings] };
   }
 
   /** @throws Rejection `wrongState` if the cluster has no bucket; as `barrier` */
@@ -122,6 +122,7 @@ export class BucketService {
       let change: Change = { kind: 'setBucket' };
       if (bucket !== null && !(await this.#leadsTo(bucket, access)))
         change = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);
+      else if (bucket !== null && move) await expectContent(target);
       await claimPrefix(limited(target), { origin, clusterId });
       return { change, warnings };
     } catch (error) {
@@ -204,6 +205,16 @@ export class BucketService {
     const stored = await endpointOf({ address, env }).catch(() => undefined);
     return stored === (await endpointOf(access));
   }
+}
+
+/**
+ * Checks a move to the present bucket, which is in order if it repeats an earlier request.
+ * @throws Rejection `conflict` if the prefix is empty, as when the members' profile has got another endpoint
+ */
+async function expectContent(target: StorageTarget): Promise<void> {
+  if ((await readOwner(limited(target))) !== null) return;
+  const next = "if you have changed the members' endpoint, change it back, and move with a key and AWS_ENDPOINT_URL";
+  throw new Rejection('conflict', `the present settings already lead to ${target.name}, which is empty: ${next}`);
 }
 
 function limited(target: StorageTarget): StorageTarget {
