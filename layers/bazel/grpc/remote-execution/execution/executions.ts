@@ -63,6 +63,8 @@ interface Followed extends SharedJob {
 
 type Asked = Pick<Followed, 'action' | 'arrival'>;
 
+/** A client that follows an operation this soon after its end counts as having waited, and lost its connection. */
+const RECONNECT_MS = 15 * 60_000;
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
 /** Runs actions as jobs. Concurrent requests for the same action share one job, which is followed until it is final. */
@@ -103,7 +105,8 @@ export class Executions {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
-    const arrival = isFinalView(job) ? 'late' : 'waiting';
+    const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
+    const arrival = !isFinalView(job) || endedMsAgo < RECONNECT_MS ? 'waiting' : 'late';
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
 
