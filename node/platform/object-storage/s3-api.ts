@@ -223,6 +223,11 @@ export class S3Api {
       const error = this.#errorOf(request, answer, await readDocument(answer), scope);
       if (!(error instanceof S3Refusal) || error.status > 403 || corrections === CORRECTIONS_MAX) throw error;
       if (Math.abs(this.#signer.clockOffsetMs - signedOffsetMs) >= CLOCK_SKEW_MS) continue;
+      // The service refuses the time of its own answers, so a proxy has written that.
+      if (error.reason === 'RequestTimeTooSkewed' && Math.abs(signedOffsetMs) >= CLOCK_SKEW_MS) {
+        this.#signer.resetClock();
+        continue;
+      }
       const blamesCredentials = error.code === 'forbidden' || BAD_TOKEN.test(error.reason);
       if (!blamesCredentials || !(await credentials.replace(scope.credentials))) throw error;
     }

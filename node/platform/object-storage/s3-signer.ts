@@ -7,6 +7,8 @@ import type { S3Credentials } from './s3-credentials.ts';
  * of a signature.
  */
 const SIGNING_KEYS_MAX = 8;
+/** By how much the time of a signature may differ from that of S3. */
+const TOLERANCE_MS = 15 * 60_000;
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -25,10 +27,17 @@ export class S3Signer {
     return this.#clockOffsetMs;
   }
 
-  adjustClock({ headers }: Pick<HttpAnswer, 'headers'>): void {
-    const serviceTime = Date.parse(headers['date'] ?? '');
+  adjustClock({ status, headers }: Pick<HttpAnswer, 'status' | 'headers'>): void {
+    const offsetMs = Date.parse(headers['date'] ?? '') - Date.now();
     // An answer with `Age` comes from a cache, and has the time of an earlier request.
-    if (!Number.isNaN(serviceTime) && headers['age'] === undefined) this.#clockOffsetMs = serviceTime - Date.now();
+    if (Number.isNaN(offsetMs) || headers['age'] !== undefined) return;
+    // If the service has accepted our time, a very different one is that of a proxy.
+    const mayRefuseTime = status >= 400 && status <= 403;
+    if (mayRefuseTime || Math.abs(offsetMs - this.#clockOffsetMs) < TOLERANCE_MS) this.#clockOffsetMs = offsetMs;
+  }
+
+  resetClock(): void {
+    this.#clockOffsetMs = 0;
   }
 
   /** Returns the headers of a request together with those of its signature. */

@@ -80,6 +80,21 @@ describe('the clock of a signature', () => {
     expect(signatures).toHaveLength(1);
   });
 
+  it('does not keep the wrong time of a proxy', async () => {
+    let isDenied = false;
+    const { send, signatures } = await serve(KEY, (signature) => ({
+      ...(isDenied ? { status: 403, code: 'AccessDenied' } : serviceAhead(0)(signature)),
+      headers: { date: new Date(Date.now() - HOUR_MS).toUTCString() },
+    }));
+    await send();
+    await send();
+    expect(signatures).toHaveLength(2);
+    isDenied = true;
+    await expect(send()).rejects.toThrow('AccessDenied');
+    isDenied = false;
+    await send();
+  });
+
   it('gives up on a service whose time keeps jumping', async () => {
     let jumps = 0;
     const { send, signatures } = await serve(KEY, (signature) => serviceAhead((jumps += 1) * HOUR_MS)(signature));
