@@ -173,9 +173,15 @@ export class BucketObjects {
   /**
    * Lists the objects of a folder. An object whose name is not an id was written by another program, and is left out.
    */
-  async *list(folder: ObjectFolder): AsyncGenerator<ListedObject, void> {
-    for await (const { name: id, size } of this.#listNames(folder))
+  async *list(folder: ObjectFolder, source: 'current' | 'previous' = 'current'): AsyncGenerator<ListedObject, void> {
+    for await (const { name: id, size } of this.#listNames(folder, source))
       if (ID.test(id)) yield { folder, id, size, round: roundOf(id) };
+  }
+
+  /** Lists the objects that `get` can read. During a move these are in either bucket, and some are listed twice. */
+  async *listEither(folder: ObjectFolder): AsyncGenerator<ListedObject, void> {
+    if (this.isMoving) yield* this.list(folder, 'previous');
+    yield* this.list(folder);
   }
 
   /** Deletes an object. The verdict must be that on this object. */
@@ -223,6 +229,18 @@ export class BucketObjects {
     );
   }
 
+  /** Returns the result of a read, or null if the bucket refuses only this object, as when its key is disabled. */
+  async unlessRefused<Result>(reading: Promise<Result>): Promise<Result | null> {
+    try {
+      return await reading;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      await this.expectOwner();
+      if (this.isMoving) await this.expectPrevious();
+      return null;
+    }
+  }
+
   /** @throws Fault `bucketUnavailable` unless the previous bucket still has content of this cluster's origin */
   async expectPrevious(): Promise<void> {
     await this.#read(async (target) => {
@@ -254,11 +272,14 @@ export class BucketObjects {
     await this.#call((target) => target.delete(key));
   }
 
-  async *#listNames(folder: ObjectFolder | typeof MARKS): AsyncGenerator<{ name: string; size: number }, void> {
+  async *#listNames(
+    folder: ObjectFolder | typeof MARKS,
+    source: 'current' | 'previous' = 'current',
+  ): AsyncGenerator<{ name: string; size: number }, void> {
     const prefix = this.#folderOf(folder);
     this.requests.list += 1;
     try {
-      for await (const { key, size } of await this.#call(async (target) => target.list(prefix)))
+      for await (const { key, size } of await this.#call(async (target) => target.list(prefix), source))
         yield { name: key.slice(prefix.length), size };
     } catch (error) {
       throw asBucketFault(error);

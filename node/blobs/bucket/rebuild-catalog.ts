@@ -26,26 +26,30 @@ const JOURNAL_READS_AT_ONCE = 4;
  * @param known further blobs, such as those of an outdated catalog
  */
 export async function* rebuildCatalog(
-  objects: Pick<BucketObjects, 'list' | 'get'>,
+  objects: Pick<BucketObjects, 'listEither' | 'get' | 'unlessRefused'>,
   now: Timestamp,
   known: AsyncIterable<readonly CatalogedBlob[]> | readonly never[] = [],
 ): AsyncGenerator<readonly CatalogChange[], void> {
-  const sizes = new Map(await Array.fromAsync(objects.list('content'), ({ id, size }) => [id, size] as const));
+  const sizes = new Map(await Array.fromAsync(objects.listEither('content'), ({ id, size }) => [id, size] as const));
   const isStored = (blob: CatalogedBlob): boolean => (sizes.get(blob.object) ?? -1) >= endOf(blob);
-  const journal = newestFirst(await Array.fromAsync(objects.list('catalog'), ({ id }) => id));
-  const indexed = newestFirst(await Array.fromAsync(objects.list('index'), ({ id }) => id)).filter((id) =>
+  const journal = newestFirst(await Array.fromAsync(objects.listEither('catalog'), ({ id }) => id));
+  const indexed = newestFirst(await Array.fromAsync(objects.listEither('index'), ({ id }) => id)).filter((id) =>
     sizes.has(id),
   );
 
   const hasIndex = new Set<string>();
   // The first addition of a blob counts. A later object is preferred, because it may replace a damaged one.
-  for await (const blobs of readEach(indexed, (id) => readIndex(objects, id), INDEX_READS_AT_ONCE)) {
+  for await (const blobs of readEach(
+    indexed,
+    (id) => objects.unlessRefused(readIndex(objects, id)),
+    INDEX_READS_AT_ONCE,
+  )) {
     for (const { object } of blobs) hasIndex.add(object);
     yield blobs.filter(isStored).map(additionOf);
   }
 
   const readJournal = (): AsyncIterable<readonly CatalogChange[]> =>
-    readEach(journal, (id) => readChanges(objects, id), JOURNAL_READS_AT_ONCE);
+    readEach(journal, (id) => objects.unlessRefused(readChanges(objects, id)), JOURNAL_READS_AT_ONCE);
   const moves = new Map<string, ObjectLocation>();
   for await (const changes of readJournal()) {
     for (const change of changes) {
@@ -76,7 +80,7 @@ function retentionOfLog(change: CatalogChange, now: Timestamp): readonly Catalog
 }
 
 function newestFirst(ids: readonly string[]): readonly string[] {
-  return ids.toSorted().toReversed();
+  return [...new Set(ids)].toSorted().toReversed();
 }
 
 /** Reads objects concurrently, and yields their items in order. An object that cannot be decoded has none. */

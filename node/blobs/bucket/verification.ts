@@ -114,13 +114,14 @@ export class Verification {
   }
 
   async #findDamagedIndexes(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
+    const { objects } = this.#dependencies;
     const damaged: string[] = [];
     await forEachAtOnce(
       idsOf(inventory, ({ hasIndex }) => hasIndex),
       QUESTIONS_AT_ONCE,
       async (id) => {
         signal.throwIfAborted();
-        if ((await readIndex(this.#dependencies.objects, id)) === null) damaged.push(id);
+        if ((await objects.unlessRefused(readIndex(objects, id))) === null) damaged.push(id);
       },
     );
     return damaged;

@@ -106,6 +106,28 @@ describe('a lost journal', () => {
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });
 
+  it('is rebuilt although the bucket refuses to show an index', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const [refused] = cluster.bucket.keys('/index/');
+    await cluster.store(SMALL);
+    cluster.bucket.beforeRequest = ({ key }) => {
+      if (key === refused) throw new Rejection('forbidden', 'KMS.DisabledException');
+    };
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await expectReadable(cluster.a, SMALL);
+  });
+
+  it('is rebuilt from both buckets during a move', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    lose(cluster, '/catalog/');
+    await cluster.moveTo();
+    await rebuild(cluster);
+    await expectReadable(cluster.a, BLOBS);
+  });
+
   it('is rebuilt from its own remains where an index is damaged, which a verification that reads repairs', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([LARGE]);
