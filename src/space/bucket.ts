@@ -16,7 +16,7 @@ export const TOO_LITTLE_BUCKET_SPACE = 'must be at least 1GiB; write it with its
 /** During a move, the table of buckets has the earlier record under this key. Only its way of access is used. */
 export const PREVIOUS_BUCKET_KEY = 'previous';
 
-export interface BucketRecord extends Pick<JournalView, 'movedIn' | 'releasedIn'> {
+export interface BucketRecord extends Pick<JournalView, 'movedIn' | 'releasedIn' | 'isHeld'> {
   /** `s3://BUCKET/PREFIX?OPTIONS`. Only a move changes the bucket and the prefix. */
   readonly address: string;
   /** The encrypted JSON of `StoredCredentials`, or null if each member uses the credentials of its machine. */
@@ -80,6 +80,8 @@ export interface JournalView {
    * so none is dropped until the leader has recorded the retention of all jobs again, which removes this field.
    */
   readonly releasedIn?: Timestamp;
+  /** Set while a rebuilt catalog awaits its verification. The bucket has a mark for that too, but may be rolled back. */
+  readonly isHeld?: true;
   readonly checkpoint: Checkpoint | null;
   /** The segments after the checkpoint, in order, without those before the position that was asked for. */
   readonly segments: readonly Segment[];

@@ -53,6 +53,8 @@ export interface BucketLog {
    * @throws Rejection unless `round` is the current round
    */
   beginRelease(round: Timestamp): Promise<readonly DeletedOutputs[]>;
+  /** Changes `JournalView.isHeld`, if the level of the cluster has it. */
+  setHold(isHeld: boolean): Promise<void>;
   /** Clears `JournalView.releasedIn`, if it is still this round. */
   endRelease(round: Timestamp): Promise<void>;
   /**

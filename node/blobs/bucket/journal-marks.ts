@@ -4,7 +4,7 @@ import { BUCKET_HOLDS, type BucketHold, type BucketLog } from '../api/bucket.ts'
 import type { BucketObjects } from './bucket-objects.ts';
 
 export interface JournalMarksDependencies {
-  readonly log: Pick<BucketLog, 'read'>;
+  readonly log: Pick<BucketLog, 'read' | 'setHold'>;
   readonly objects: Pick<BucketObjects, 'listMarks' | 'putMark' | 'deleteMark'>;
 }
 
@@ -51,9 +51,12 @@ export class JournalMarks {
    * because the marks of the positions that a checkpoint has replaced can no longer be compared.
    */
   async compare(): Promise<readonly BucketHold[]> {
-    const { objects } = this.#dependencies;
+    const { objects, log } = this.#dependencies;
     const { names, foreign, ownGone, view } = await this.#read();
     const holds = new Set(BUCKET_HOLDS.filter((hold) => names.includes(holdName(hold))));
+    if (view.isHeld) holds.add('rebuilt');
+    // A verification may have ended the hold since the marks were listed.
+    else if (holds.has('rebuilt') && (await objects.listMarks()).includes(holdName('rebuilt'))) await log.setHold(true);
     const isNews = foreign.length + ownGone.length > 0 && !holds.has('secondWriter');
     this.#holds = [...(isNews ? holds.add('secondWriter') : holds)];
     if (isNews) await objects.putMark(holdName('secondWriter'));
@@ -68,7 +71,7 @@ export class JournalMarks {
    * finds one of its own segments declared gone.
    */
   async release(hold: BucketHold): Promise<void> {
-    const { objects } = this.#dependencies;
+    const { objects, log } = this.#dependencies;
     if (hold === 'secondWriter') {
       const { foreign, ownGone } = await this.#read();
       const last = foreign.toSorted((one, other) => one.position - other.position).at(-1);
@@ -77,6 +80,7 @@ export class JournalMarks {
       for (const mark of ownGone) await objects.deleteMark(GONE + markName(mark));
     }
     await objects.deleteMark(holdName(hold));
+    if (hold === 'rebuilt') await log.setHold(false);
     await this.compare();
   }
 

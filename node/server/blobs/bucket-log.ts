@@ -1,7 +1,9 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { levelHas } from '../../../src/base/features.ts';
 import { bucketOf, type Command, journalOf } from '../../../src/state/index.ts';
 import { RELEASES_PER_COMMAND } from '../../../src/state/member.ts';
+import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { BucketLog } from '../../blobs/index.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
@@ -36,6 +38,9 @@ export function createBucketLog(
       return taken;
     },
     endRelease: (round) => propose({ kind: 'endBucketRelease', round }),
+    async setHold(isHeld) {
+      if (levelHas(levelOf(replica.state), 'bucketReleases')) await propose({ kind: 'setBucketHold', isHeld });
+    },
     async owners(kind, after) {
       if (after === null) await replica.barrier();
       if (kind === 'names') return ownersAmongNames(replica.state, after);

@@ -36,7 +36,7 @@ export function refuseOtherBucket(state: Pick<ClusterState, 'buckets'>, address:
  */
 export function journalOf(
   { bucketSegments }: Pick<ClusterState, 'bucketSegments'>,
-  { round, checkpoint, position: last, movedIn, releasedIn }: BucketRecord,
+  { round, checkpoint, position: last, movedIn, releasedIn, isHeld }: BucketRecord,
   from: number,
 ): JournalView {
   const segments: Segment[] = [];
@@ -50,5 +50,6 @@ export function journalOf(
     segments,
     ...(movedIn !== undefined && { movedIn }),
     ...(releasedIn !== undefined && { releasedIn }),
+    ...(isHeld && { isHeld }),
   };
 }

@@ -167,6 +167,27 @@ export const endBucketRelease = defineLogCommand({
 });
 
 /**
+ * Begins or ends the hold of a rebuilt catalog. Its end counts as a release, because the blobs that the disks are still
+ * uploading lack their retention.
+ */
+export const setBucketHold = defineLogCommand({
+  kind: 'setBucketHold',
+  fields: { isHeld: isBoolean },
+  feature: 'bucketReleases',
+  scope: null,
+  system: 'may',
+  apply(changes, { isHeld }) {
+    const { state, now } = changes;
+    const bucket = bucketOf(state);
+    if (bucket === null) return refuse('wrongState', 'the cluster has no bucket');
+    const { isHeld: _, ...rest } = bucket;
+    const fields = isHeld ? { isHeld } : { releasedIn: nextRound(bucket, now.at) };
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...rest, ...fields });
+    return DONE;
+  },
+});
+
+/**
  * Appends a segment to the bucket's journal. Any member proposes this after it has written the segment and the objects
  * that the segment adds.
  */

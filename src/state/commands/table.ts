@@ -33,6 +33,7 @@ export {
   endBucketRelease,
   moveBucket,
   setBucket,
+  setBucketHold,
   storeBucketCheckpoint,
 } from './bucket.ts';
 export { noteAccess } from './audit.ts';

@@ -89,6 +89,7 @@ describe('the audit log', () => {
         "replaceGitlabToken",
         "reseal",
         "restartWaits",
+        "setBucketHold",
         "setClock",
         "setPoolManager",
         "sizeName",

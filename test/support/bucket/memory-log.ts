@@ -88,6 +88,11 @@ export class MemoryLog {
           if (this.deletedOutputs.length > 0) this.#view = { ...this.#view, releasedIn: round };
           return this.deletedOutputs.splice(0);
         }),
+      setHold: (isHeld) =>
+        call('setHold', () => {
+          const { isHeld: _, ...view } = this.#view;
+          this.#view = isHeld ? { ...view, isHeld } : { ...view, releasedIn: view.round };
+        }),
       endRelease: () =>
         call('endRelease', () => {
           const { releasedIn: _, ...view } = this.#view;

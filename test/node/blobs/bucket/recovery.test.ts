@@ -102,6 +102,8 @@ describe('a lost journal', () => {
     cluster.log.owned = [outputs('job', folder, Date.now() + DAY_MS)];
     for (let runs = 0; runs < 2; runs += 1)
       expect(await cluster.verify()).toMatchObject({ affectedCount: 1, awaitsContent: true });
+    // A snapshot of the bucket does not have the mark of the hold.
+    lose(cluster, '/marks/hold-');
     for (const [key, bytes] of saved) if (key.includes('/content/')) cluster.bucket.objects.set(key, bytes);
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });

@@ -168,4 +168,13 @@ describe('the outputs of a deleted job', () => {
     expect(replica.system({ kind: 'endBucketRelease', round })).toMatchObject(OK);
     expect(recordOf(replica)).not.toHaveProperty('releasedIn');
   });
+
+  it('are kept in the same way after the hold of a rebuilt catalog', () => {
+    const replica = replicaWithBucket();
+    expect(replica.system({ kind: 'setBucketHold', isHeld: true })).toMatchObject(OK);
+    expect(recordOf(replica).isHeld).toBe(true);
+    expect(replica.system({ kind: 'setBucketHold', isHeld: false })).toMatchObject(OK);
+    expect(recordOf(replica)).not.toHaveProperty('isHeld');
+    expect(recordOf(replica).releasedIn).toBeGreaterThanOrEqual(recordOf(replica).round);
+  });
 });
