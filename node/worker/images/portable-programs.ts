@@ -94,7 +94,11 @@ function starterOf({ path, loader }: CopiedProgram, variables: VariablesByProgra
   const exports = Object.entries(variables[name] ?? {}).flatMap(([key, value]) =>
     value === undefined ? [] : `[ "$${key}" ] || export ${key}=${quote(value)}`,
   );
-  return ['#!/bin/sh', ...exports, `exec ${loaderCommand(loader)}${NAMED}/${name} "$@"`, ''].join('\n');
+  const start = `${loaderCommand(loader)}${NAMED}`;
+  // A library that the image preloads may need a newer C library than the machine has.
+  const preload = `[ -z "$LD_PRELOAD" ] || ${start}/bash --version >/dev/null 2>&1 || unset LD_PRELOAD`;
+  const checks = loader === undefined ? [] : [preload];
+  return ['#!/bin/sh', ...exports, ...checks, `exec ${start}/${name} "$@"`, ''].join('\n');
 }
 
 /** Returns the beginning of a command that runs the rest with the libraries of the machine. */
