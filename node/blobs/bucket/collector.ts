@@ -6,7 +6,8 @@ import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { BucketRetention } from './bucket-retention.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { compareJournal, idsOf, lacksIndex, takeInventory } from './inventory.ts';
+import { type BucketInventory, compareJournal, idsOf, lacksIndex, takeInventory } from './inventory.ts';
+import type { JobRetention } from './job-retention.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import { hasObject } from './journal-rescue.ts';
 import type { Journal } from './journal.ts';
@@ -20,6 +21,7 @@ export interface CollectorDependencies {
   readonly marks: JournalMarks;
   readonly retention: Pick<BucketRetention, 'collect'>;
   readonly housekeeping: Housekeeping;
+  readonly jobs: Pick<JobRetention, 'renew'>;
   readonly repair: Pick<ObjectRepair, 'repair'>;
   readonly move: Pick<BucketMove, 'run'>;
   /** A monotonic clock in milliseconds. */
@@ -69,7 +71,7 @@ export class BucketCollector {
     await this.#watchIfDue();
     if (objects.isMoving) return await move.run(() => this.#shortenIfLong().then(() => log.leads()));
     if (this.#isCollecting || this.#isRoundOver(round)) return await this.#collect();
-    if (this.#isRepairDue) await this.#repair();
+    if (this.#isRepairDue) await this.#repair(await takeInventory(this.#dependencies));
   }
 
   /** Comes before all that may fail or take long, because uploads stop once the journal is full. */
@@ -100,15 +102,16 @@ export class BucketCollector {
     this.#began.watch = began;
   }
 
-  async #repair(): Promise<void> {
-    const { repair } = this.#dependencies;
-    await repair.repair(await takeInventory(this.#dependencies));
+  async #repair(inventory: BucketInventory): Promise<void> {
+    const { repair, jobs } = this.#dependencies;
+    // A recovered folder may have files whose retention could not be recorded while it was lost.
+    if ((await repair.repair(inventory)) > 0) await jobs.renew();
     // The damage that the repair has recorded is no reason for another one.
     this.#isRepairDue = false;
   }
 
   async #collect(): Promise<void> {
-    const { log, objects, journal, marks, retention, housekeeping, repair, clock } = this.#dependencies;
+    const { log, objects, journal, marks, retention, housekeeping, clock } = this.#dependencies;
     await objects.expectOwner();
     const isHeld = (await marks.compare()).length > 0;
     await log.beginRound();
@@ -118,8 +121,7 @@ export class BucketCollector {
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
     // The repair comes first, because an unused object may have the last copy of a blob.
-    await repair.repair(inventory);
-    this.#isRepairDue = false;
+    await this.#repair(inventory);
     if (!isHeld) await housekeeping.repack(inventory);
     await housekeeping.writeIndexes(
       inventory,

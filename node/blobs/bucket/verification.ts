@@ -74,7 +74,7 @@ export class Verification {
     recoveredBlobs += await repair.repair(inventory);
     const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
-    if (ending.length > 0) await jobs.renew(signal);
+    if (ending.length > 0 || recoveredBlobs > 0) await jobs.renew(signal);
 
     const affected = await this.#findAffected(ending.length > 0, signal);
     const damage = await this.#countDamage(inventory.view);

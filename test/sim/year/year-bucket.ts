@@ -81,7 +81,7 @@ export class YearBucket {
     const marks = new JournalMarks(parts);
     const housekeeping = new Housekeeping({ ...parts, marks, reader: { readFromPacks } }, limits);
     // The company deletes no jobs, and its bucket loses nothing and never moves.
-    const jobs = { beginRelease: async () => {}, endRelease: async () => true };
+    const jobs = { beginRelease: async () => {}, endRelease: async () => true, renew: async () => {} };
     const retention = new BucketRetention({ ...parts, ...space, jobs }, limits);
     const repair = new ObjectRepair({ ...parts, housekeeping }, limits);
     const move = { run: async () => {} };
@@ -91,7 +91,7 @@ export class YearBucket {
         ...parts,
         rescue: { catchUp: async () => void (await journal.catchUp()) },
         uploader: { sweep },
-        collector: new BucketCollector({ ...parts, marks, retention, housekeeping, repair, move }, limits),
+        collector: new BucketCollector({ ...parts, marks, retention, housekeeping, repair, move, jobs }, limits),
         addedBytes: () => 0,
         capacityBytes: () => disk.capacityBytes,
       },

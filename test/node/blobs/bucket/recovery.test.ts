@@ -263,6 +263,28 @@ describe('a round of collection', () => {
     await cluster.loseDisks();
     await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
   });
+
+  it('keeps the files of a folder that was away while the retentions were recorded again', async () => {
+    const cluster = await BucketCluster.start();
+    const deleted = folderOf(SMALL);
+    const other = folderOf(SMALL.slice(0, 1));
+    const keeping = { keepUntil: Date.now() + YEAR_MS, project: 'team' };
+    await cluster.a.store.putMany([other], keeping);
+    await cluster.uploaded();
+    const saved = [...cluster.bucket.objects].filter(([key]) => key.includes('/content/'));
+    await cluster.a.store.putMany([...SMALL, deleted], keeping);
+    await cluster.uploaded();
+    cluster.log.owned = [outputs('other', other, keeping.keepUntil)];
+    cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
+    await cluster.loseDisks();
+    await cluster.collect();
+    for (const [key] of saved) cluster.bucket.objects.delete(key);
+    await cluster.collect(2 * DAY_MS);
+    for (const [key, bytes] of saved) cluster.bucket.objects.set(key, bytes);
+    for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
+  });
 });
 
 describe('a move', () => {
