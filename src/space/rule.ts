@@ -45,7 +45,7 @@ export interface Pressure {
 }
 
 /** The fraction of a store up to which recent content is protected. Without a cap, uploads could displace all else. */
-const RECENT_PART = 1 / 2;
+export const RECENT_PART = 1 / 2;
 
 /**
  * Chooses what gives way next. The losses may add up to less than the pressure asks for: the caller then subtracts them

@@ -7,6 +7,7 @@ import { type ContentName, nameKey } from '../../../src/content/content-name.ts'
 import type { ChargeTally } from '../../../src/projects/named-bytes.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
 import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
+import { RECENT_PART } from '../../../src/space/rule.ts';
 import { type Command, limitOf, type NewName, storageOf } from '../../../src/state/index.ts';
 import { findUnusedImage, hooksOf } from '../../../src/state/member.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
@@ -94,9 +95,11 @@ export class NameRelease {
   async releaseBytes(project: string, bytes: number, wanted: readonly NewName[] = []): Promise<boolean> {
     const spared = new Set(wanted.map(nameKey));
     const candidates = (await this.#candidatesIn(project)).filter(({ name }) => !spared.has(nameKey(name)));
-    const tally = this.#member.replica.state.names.bytes.tally(project);
+    const { names, projects } = this.#member.replica.state;
+    const tally = names.bytes.tally(project);
     for (const name of wanted) tally.add(name);
-    const chosen = firstThatFree(candidates, bytes, tally);
+    const protectedBytes = (projects.get(project)?.limits.storageBytes ?? Infinity) * RECENT_PART;
+    const chosen = firstThatFree(withFloodBeforeImages(candidates, protectedBytes), bytes, tally);
     return chosen !== null && (await this.#delete(chosen));
   }
 
@@ -255,6 +258,17 @@ function divide(candidates: readonly Candidate[]): Record<'images' | 'others', r
     kindOfName(name) === 'replacedImages' ? 'images' : 'others',
   );
   return { images, others };
+}
+
+/** Lets only the newest names outlast the replaced images, up to `protectedBytes`. The very newest always does. */
+function withFloodBeforeImages(candidates: readonly Candidate[], protectedBytes: number): readonly Candidate[] {
+  const { images, others } = divide(candidates);
+  const lastImage = images.at(-1);
+  const recent = lastImage === undefined ? [] : candidates.slice(candidates.indexOf(lastImage) + 1);
+  const excess = bytesOf(recent) - protectedBytes;
+  if (excess <= 0) return candidates;
+  const before = others.length - recent.length + firstWithBytes(recent.slice(0, -1), excess).length;
+  return [...others.slice(0, before), ...images, ...others.slice(before)];
 }
 
 /** Leaves out the replaced images, unless there are no other candidates. */

@@ -102,6 +102,15 @@ describe('a replaced image, at a limit,', () => {
     expect(left()).toEqual(['2', 'deps']);
   });
 
+  it('outlasts the older ones of recent caches that take more than half of the limit', async () => {
+    const { applied, names, change, limitTo, left } = await withCache(1000);
+    applied.at += 1;
+    change(changeNames(['cache', 'team', 'newer'], { bytes: 50 }));
+    limitTo(130);
+    await names.releaseBytes('team', 20);
+    expect(left()).toEqual(['1', '2', 'newer']);
+  });
+
   it('stays until the limit on storage refuses jobs', async () => {
     const { names, limitTo, left } = await withCache();
     limitTo(81);
