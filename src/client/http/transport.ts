@@ -89,9 +89,11 @@ const TRIES_MIN = 5;
 const SHORT_TRY_MS = 1_500;
 /** The factor by which `sendsMs` grows after each timeout. */
 const SENDS_GROWTH = 4;
-/** A request counts as stalled after this time without an answer, in addition to its `waitsMs` and `sendsMs`. */
-const STALL_MS = 2_000;
-/** That time is counted in steps, so that a program which blocks its thread does not make its requests look stalled. */
+/**
+ * A request counts as stalled after this many steps without an answer, in addition to its `waitsMs` and `sendsMs`. The
+ * time in which the program blocks its thread counts as only one step.
+ */
+const STALL_STEPS = 4;
 const STALL_STEP_MS = 500;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
@@ -228,7 +230,7 @@ export class Transport {
       if (!isOver) timer = setTimeout(expire, Math.max(timeoutMs, this.#options.answerTimeoutMs));
     };
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
-    const stallWatch = this.#watchForStall(request);
+    const endWatch = this.#watchForStall(request);
     try {
       const response = await this.#fetch(url + request.path, {
         method: request.method,
@@ -237,7 +239,7 @@ export class Transport {
         redirect: 'error',
         ...(request.body === undefined ? {} : { body: request.body(progressed), duplex: 'half' }),
       });
-      clearInterval(stallWatch);
+      endWatch();
       if (timeoutMs < this.#options.answerTimeoutMs) progressed();
       if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
         await response.body?.getReader().cancel();
@@ -254,19 +256,22 @@ export class Transport {
     } finally {
       isOver = true;
       clearTimeout(timer);
-      clearInterval(stallWatch);
+      endWatch();
     }
   }
 
-  #watchForStall({ waitsMs = 0, sendsMs = 0 }: ApiRequest): ReturnType<typeof setInterval> {
-    let leftMs = waitsMs + sendsMs + STALL_MS;
-    return setInterval(() => {
-      leftMs -= STALL_STEP_MS;
-      if (leftMs > 0) return;
-      leftMs = STALL_MS;
+  /** Returns the function that ends the watch. */
+  #watchForStall({ waitsMs = 0, sendsMs = 0 }: ApiRequest): () => void {
+    let steps = 0;
+    const step = (): void => {
+      timer = setTimeout(step, STALL_STEP_MS);
+      steps += 1;
+      if (steps % STALL_STEPS !== 0) return;
       this.#stalled.abort();
       this.#stalled = new AbortController();
-    }, STALL_STEP_MS);
+    };
+    let timer = setTimeout(step, waitsMs + sendsMs + STALL_STEP_MS);
+    return () => clearTimeout(timer);
   }
 
   #headers(request: ApiRequest): Record<string, string> {

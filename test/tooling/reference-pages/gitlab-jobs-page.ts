@@ -39,6 +39,7 @@ A hook that prepares the image for the script has these limits, which \`before_s
 
 - \`command -v git || apt-get install git\` installs nothing, because the hook finds the helper's program. The same holds for curl and ssh.
 - \`HOME\` exists before the hook runs, so \`adduser\` does not give that folder to a new user.
+- If the image's \`LD_PRELOAD\` needs a newer C library than the runner has, hooks run without that variable.
 - The script does not get the hook's \`/dev/shm\`, and a hook does not find the files of a \`HOME\` that it cannot write under \`~\`.
 - A user other than root may see a copy of \`/etc/passwd\`. The script does not get changes to it, and \`sudo useradd\` fails.
 

@@ -97,17 +97,28 @@ describe('content names', () => {
   it('expire later when they are used, which is recorded for a tenth of their lifetime', async () => {
     const { client, core } = await serveNames();
     core.replica.local(
-      changeNames(['cache', 'default', 'old'], { ttlMs: DAY }),
-      changeNames(['cache', 'default', 'ever'], { ttlMs: null }),
+      changeNames(['tools', 'default', 'old'], { ttlMs: DAY }),
+      changeNames(['tools', 'default', 'ever'], { ttlMs: null }),
     );
     const uses = () => core.proposed.filter(({ kind }) => kind === 'useName');
     useTime(START + DAY / 20);
-    for (const name of ['old', 'ever']) await client.names.find({ space: 'cache', name });
+    for (const name of ['old', 'ever']) await client.names.find({ space: 'tools', name });
     expect(uses()).toEqual([]);
     useTime(START + DAY / 5);
-    await client.names.find({ space: 'cache', name: 'ever' });
-    await client.names.find({ space: 'cache', name: 'old' });
-    expect(uses()).toEqual([{ kind: 'useName', space: 'cache', project: 'default', name: 'old' }]);
+    await client.names.find({ space: 'tools', name: 'ever' });
+    await client.names.find({ space: 'tools', name: 'old' });
+    expect(uses()).toEqual([{ kind: 'useName', space: 'tools', project: 'default', name: 'old' }]);
+  });
+
+  it('are recorded as used after five minutes if they are caches', async () => {
+    const { client, core } = await serveNames();
+    core.replica.local(changeNames(['cache', 'default', 'deps'], { ttlMs: null }));
+    const usesAfter = async (minutes: number) => {
+      useTime(START + minutes * 60_000);
+      await client.names.find({ space: 'cache', name: 'deps' });
+      return core.proposed.filter(({ kind }) => kind === 'useName').length;
+    };
+    expect([await usesAfter(4), await usesAfter(6)]).toEqual([0, 1]);
   });
 
   it('are found although their use cannot be recorded', async () => {
