@@ -47,8 +47,11 @@ export const storage: Action<typeof STORAGE> = {
     const level = (): Promise<number> => levelOfCluster(connect(context, options));
     const credentials = await credentialsToStore(context, { ...options, address, level });
     const body = { address, ...omitUndefined({ space: options.space, credentials, move: options.move }) };
-    const view = await connect(context, options).call('PUT /v1/storage/bucket', { body });
-    const warnings = [...(view.warnings ?? []), ...(view.isBackupTarget ? [SHARED_WITH_BACKUPS] : [])];
+    // Programs rely on the output being the same as the bucket in `storage show`.
+    const { warnings: ofTrial = [], ...view } = await connect(context, options).call('PUT /v1/storage/bucket', {
+      body,
+    });
+    const warnings = [...ofTrial, ...(view.isBackupTarget ? [SHARED_WITH_BACKUPS] : [])];
     const note = warnings.map((warning) => `warning: ${plain(warning)}`).join('\n');
     return { value: view, text: describeBucket(view), note: note === '' ? undefined : note };
   },
