@@ -118,7 +118,8 @@ describe('content names', () => {
       await client.names.find({ space: 'cache', name: 'deps' });
       return core.proposed.filter(({ kind }) => kind === 'useName').length;
     };
-    expect([await usesAfter(4), await usesAfter(6)]).toEqual([0, 1]);
+    expect(await usesAfter(4)).toBe(0);
+    expect(await usesAfter(6)).toBe(1);
   });
 
   it('are found although their use cannot be recorded', async () => {
