@@ -268,7 +268,7 @@ export const FEATURES = {
   testRunsStayWithPipeline: 5,
   /** The results of actions are written to more members than blobs are, usually to all. */
   localBuildLookups: 5,
-  /** Members tell each other when the write of a result has missed one of them. */
+  /** Members notify each other when the write of a result has missed one of them. */
   missedResults: 6,
   /** The results of a project's builds can be discarded. */
   cacheDiscards: 6,

@@ -41,7 +41,7 @@ interface Eviction {
   readonly need: Need;
   /** Whether each other member that should have a copy has one, or is nearly full too. */
   readonly areOtherCopiesPlaced: boolean;
-  /** Whether a client has stored the blob, or was told of it, since it was chosen. */
+  /** Whether a client has stored or found the blob since it was chosen for removal. */
   readonly wasJustUsed: boolean;
 }
 

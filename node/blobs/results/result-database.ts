@@ -67,7 +67,7 @@ const GATHERED = { ms: 100, bytes: 1024 * 1024 } as const;
  * written shortly after they are accepted and are not synced, a damaged result counts as missing, and a damaged
  * database is discarded (docs/internals/formats.md#the-action-cache).
  *
- * The time of a result's last use also tells whether it is confirmed. A doubt raises `#confirmedFrom` above every time
+ * The time of a result's last use also shows whether it is confirmed. A doubt raises `#confirmedFrom` above every time
  * in the database, and the database's clock never returns an earlier one. So a doubt writes nothing, and a wrong wall
  * clock confirms nothing.
  */

@@ -23,7 +23,7 @@ export function provenResult({ holders, requiredCopies, votes }: ResultBallot): 
 }
 
 /**
- * Returns the result that no member contradicts, or null if members disagree or too few of them can tell. A write goes
+ * Returns the result that no member contradicts, or null if members disagree or too few of them know it. A write goes
  * to every reachable holder, so a majority of holders that are silent or have dropped results may hide a later one.
  */
 export function undisputedResult({ holders, votes }: ResultBallot): Uint8Array | null {

@@ -15,7 +15,7 @@ export interface S3Credentials {
 export interface CredentialSource {
   /** @throws Rejection `unauthenticated` */
   find(): Promise<S3Credentials>;
-  /** Looks for other credentials after the service has refused these, and returns whether `find` now has any. */
+  /** Reloads the credentials after the service has refused them. Returns whether `find` returns different ones. */
   replace(refused: S3Credentials): Promise<boolean>;
 }
 
