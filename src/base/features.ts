@@ -276,7 +276,10 @@ export const FEATURES = {
   bucket: 5,
   /** The cluster can move its content to another bucket or endpoint. */
   bucketMoves: 6,
-  /** The deletion of a job ends the retention of its outputs in the bucket. The state records a rebuilt catalog. */
+  /**
+   * The deletion of a job ends the retention of its outputs in the bucket. The state records a rebuilt catalog, and
+   * since when no outputs have given way.
+   */
   bucketReleases: 6,
 
   // The cluster

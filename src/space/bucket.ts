@@ -16,7 +16,7 @@ export const TOO_LITTLE_BUCKET_SPACE = 'must be at least 1GiB; write it with its
 /** During a move, the table of buckets has the earlier record under this key. Only its way of access is used. */
 export const PREVIOUS_BUCKET_KEY = 'previous';
 
-export interface BucketRecord extends Pick<JournalView, 'movedIn' | 'releasedIn' | 'isHeld'> {
+export interface BucketRecord extends Pick<JournalView, 'movedIn' | 'releasedIn' | 'isHeld' | 'completeSince'> {
   /** `s3://BUCKET/PREFIX?OPTIONS`. Only a move changes the bucket and the prefix. */
   readonly address: string;
   /** The encrypted JSON of `StoredCredentials`, or null if each member uses the credentials of its machine. */
@@ -82,6 +82,11 @@ export interface JournalView {
   readonly releasedIn?: Timestamp;
   /** Set while a rebuilt catalog awaits its verification. The bucket has a mark for that too, but may be rolled back. */
   readonly isHeld?: true;
+  /**
+   * Outputs and logs of attempts that ended before this time may have given way, or their loss was accepted. Later ones
+   * are lost if they are absent during their retention. Absent below level 6.
+   */
+  readonly completeSince?: Timestamp;
   readonly checkpoint: Checkpoint | null;
   /** The segments after the checkpoint, in order, without those before the position that was asked for. */
   readonly segments: readonly Segment[];

@@ -55,6 +55,8 @@ export interface BucketLog {
   beginRelease(round: Timestamp): Promise<readonly DeletedOutputs[]>;
   /** Changes `JournalView.isHeld`, if the level of the cluster has it. */
   setHold(isHeld: boolean): Promise<void>;
+  /** Advances `JournalView.completeSince` to the present, if the level of the cluster has it. */
+  acceptGaps(): Promise<void>;
   /** Clears `JournalView.releasedIn`, if it is still this round. */
   endRelease(round: Timestamp): Promise<void>;
   /**
@@ -85,6 +87,8 @@ export interface OwnedContent {
   readonly roots: readonly ContentRoot[];
   /** The end of the retention, or null for content that is needed for as long as it is listed here. */
   readonly keepUntil: Timestamp | null;
+  /** For outputs and logs, when their attempt ended. */
+  readonly endedAt?: Timestamp;
 }
 
 export interface OwnerPage {
@@ -107,7 +111,7 @@ export interface VerifyOptions {
   readonly readsAll: boolean;
   /** Whether the operator has declared that a second writer is gone for good. */
   readonly takesOver: boolean;
-  /** Whether to give up what is missing: what a move cannot copy, or what a rebuild has not found. */
+  /** Whether to give up what is missing: what a move cannot copy, and what the catalog lacks. */
   readonly acceptsLoss: boolean;
 }
 

@@ -60,6 +60,7 @@ export class BucketConnection {
       replaceJournal: (segment, checkpoint, round) => call(() => log.replaceJournal(segment, checkpoint, round)),
       endMove: (movedIn) => call(() => log.endMove(movedIn)),
       beginRelease: (round) => call(() => log.beginRelease(round)),
+      acceptGaps: () => call(() => log.acceptGaps()),
       setHold: (isHeld) => call(() => log.setHold(isHeld)),
       endRelease: (round) => call(() => log.endRelease(round)),
       owners: (kind, after) => call(() => log.owners(kind, after)),

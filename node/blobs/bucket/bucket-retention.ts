@@ -5,6 +5,7 @@ import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import { type Need, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
+import type { BucketLog } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BlobUse, UsedBlob } from '../local/blob-index.ts';
@@ -18,6 +19,7 @@ import type { Journal } from './journal.ts';
 
 export interface RetentionDependencies extends Pick<EvictionDependencies, 'quotas' | 'releaseNames' | 'now'> {
   readonly needed: EvictionDependencies['needed'] & Pick<NeededBlobs, 'isReferenced' | 'unknownContent'>;
+  readonly log: Pick<BucketLog, 'acceptGaps'>;
   readonly catalog: BucketCatalog;
   readonly journal: Pick<Journal, 'append' | 'round'>;
   readonly jobs: Pick<JobRetention, 'beginRelease' | 'endRelease'>;
@@ -164,9 +166,10 @@ export class BucketRetention {
   }
 
   async #condemnExcess(): Promise<void> {
-    const { catalog, spaceBytes } = this.#dependencies;
+    const { log, catalog, spaceBytes } = this.#dependencies;
     const excess = catalog.head.bytes - spaceBytes();
     if (excess <= 0) return;
+    await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
     await this.#eviction.free({ bytes: excess, least: excess });

@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { continuedFailure } from './bucket-objects.ts';
+import { continuedFailure } from './bucket-failures.ts';
 
 interface Refusal {
   readonly count: number;

@@ -1,6 +1,7 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
 import type { BucketLog, OwnedContent, VerifyOptions, VerifyReport } from '../api/bucket.ts';
@@ -19,7 +20,7 @@ import { readIndex } from './read-objects.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 
 export interface VerificationDependencies {
-  readonly log: Pick<BucketLog, 'read' | 'owners' | 'beginRound'>;
+  readonly log: Pick<BucketLog, 'read' | 'owners' | 'beginRound' | 'acceptGaps'>;
   readonly objects: BucketObjects;
   readonly catalog: Pick<BucketCatalog, 'head'>;
   readonly journal: Journal;
@@ -58,7 +59,7 @@ export class Verification {
   }
 
   async #verify({ readsAll, takesOver, acceptsLoss }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
-    const { objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
+    const { log, objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
     await objects.expectOwner();
     if (acceptsLoss) await move.endWithLoss(signal);
     const { isMoving } = objects;
@@ -76,9 +77,12 @@ export class Verification {
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
     if (ending.length > 0 || recoveredBlobs > 0) await jobs.renew(signal);
 
-    const affected = await this.#findAffected(ending.length > 0, signal);
+    // After a rebuild, any blob may have been lost.
+    const completeSince = ending.length > 0 ? -Infinity : (inventory.view.completeSince ?? Infinity);
+    const affected = await this.#findAffected(completeSince, signal);
     const damage = await this.#countDamage(inventory.view);
     signal.throwIfAborted();
+    if (acceptsLoss) await log.acceptGaps();
     // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
     const awaitsContent = ending.includes('rebuilt') && affected.affectedCount > 0 && !acceptsLoss;
     for (const hold of ending) if (hold !== 'rebuilt' || !awaitsContent) await marks.release(hold);
@@ -140,9 +144,9 @@ export class Verification {
     return counts;
   }
 
-  /** @param wasRebuilt whether a blob that the catalog does not list may have been lost, instead of having given way */
+  /** @param completeSince outputs and logs of earlier attempts may have given way, so only their damage counts */
   async #findAffected(
-    wasRebuilt: boolean,
+    completeSince: Timestamp,
     signal: AbortSignal,
   ): Promise<Pick<VerifyReport, 'affected' | 'affectedCount'>> {
     const { log, catalog, now } = this.#dependencies;
@@ -151,8 +155,8 @@ export class Verification {
     for (const owners of ['names', 'jobs'] as const) {
       for await (const owned of ownedContent(log, owners)) {
         signal.throwIfAborted();
-        const { kind, project, name, part, keepUntil } = owned;
-        const mustBeListed = keepUntil === null || wasRebuilt;
+        const { kind, project, name, part, keepUntil, endedAt = 0 } = owned;
+        const mustBeListed = keepUntil === null || endedAt > completeSince;
         if ((keepUntil ?? Infinity) <= now() || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
         if (!(await this.#lacksBlob(owned, mustBeListed))) continue;
         affectedCount += 1;

@@ -41,6 +41,9 @@ export function createBucketLog(
     async setHold(isHeld) {
       if (levelHas(levelOf(replica.state), 'bucketReleases')) await propose({ kind: 'setBucketHold', isHeld });
     },
+    async acceptGaps() {
+      if (levelHas(levelOf(replica.state), 'bucketReleases')) await propose({ kind: 'acceptBucketGaps' });
+    },
     async owners(kind, after) {
       if (after === null) await replica.barrier();
       if (kind === 'names') return ownersAmongNames(replica.state, after);

@@ -61,11 +61,11 @@ async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<r
   for (const { attempt, outputs, outputsLost, endedAt } of job.past) {
     if (outputs !== undefined && outputsLost !== true) {
       const roots = [{ content: 'tree', digest: outputs.rootDigest } as const];
-      owned.push({ ...owner, part: 'outputs', roots, keepUntil: keepOutputsUntil(job, endedAt) });
+      owned.push({ ...owner, part: 'outputs', roots, keepUntil: keepOutputsUntil(job, endedAt), endedAt });
     }
     for (const key of [logKey(job.id, attempt), copiedLogKey(job.id, attempt)]) {
       const roots = contentOf([], { table: 'log', key, value: await store.get('log', key) });
-      owned.push({ ...owner, part: 'log', roots, keepUntil: logsUntil });
+      owned.push({ ...owner, part: 'log', roots, keepUntil: logsUntil, endedAt });
     }
   }
   return owned;

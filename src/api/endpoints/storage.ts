@@ -83,7 +83,7 @@ export const verifyBucket = endpoint({
       acceptLoss: z
         .boolean()
         .optional()
-        .describe('Give up what is missing: what a move cannot copy, or what a rebuilt catalog lacks. Default: false.'),
+        .describe('Give up what is missing: what a move cannot copy, and what the catalog lacks. Default: false.'),
     }),
   ),
   responses: {

@@ -36,7 +36,7 @@ export function refuseOtherBucket(state: Pick<ClusterState, 'buckets'>, address:
  */
 export function journalOf(
   { bucketSegments }: Pick<ClusterState, 'bucketSegments'>,
-  { round, checkpoint, position: last, movedIn, releasedIn, isHeld }: BucketRecord,
+  { round, checkpoint, position: last, movedIn, releasedIn, isHeld, completeSince }: BucketRecord,
   from: number,
 ): JournalView {
   const segments: Segment[] = [];
@@ -51,5 +51,6 @@ export function journalOf(
     ...(movedIn !== undefined && { movedIn }),
     ...(releasedIn !== undefined && { releasedIn }),
     ...(isHeld && { isHeld }),
+    ...(completeSince !== undefined && { completeSince }),
   };
 }

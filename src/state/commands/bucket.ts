@@ -11,6 +11,7 @@ import {
   shape,
   textUpTo,
 } from '../../base/checks.ts';
+import { levelHas } from '../../base/features.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { refuse, refuseOver } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -21,7 +22,8 @@ import {
   PREVIOUS_BUCKET_KEY,
 } from '../../space/bucket.ts';
 import { bucketOf, previousBucketOf, refuseOtherBucket, writableBucket } from '../cluster/bucket.ts';
-import { DONE } from '../tables/change-set.ts';
+import { type ChangeSet, DONE } from '../tables/change-set.ts';
+import { levelOf } from '../tables/cluster-level.ts';
 import { defineLogCommand } from './definition.ts';
 
 /** The maximum length of the encrypted credentials, which are four texts with the escapes of JSON, in base64. */
@@ -73,7 +75,7 @@ export const setBucket = defineLogCommand({
       checkpoint: null,
     };
     const settings = { address, sealed, spaceBytes: spaceBytes ?? before.spaceBytes, clusterId };
-    changes.put(state.buckets, ONLY_RECORD_KEY, { ...before, ...settings });
+    changes.put(state.buckets, ONLY_RECORD_KEY, { ...completeFromNow(changes), ...before, ...settings });
     return DONE;
   },
 });
@@ -187,6 +189,21 @@ export const setBucketHold = defineLogCommand({
   },
 });
 
+/** Records that earlier outputs and logs may be absent. A member proposes this before they give way, or are given up. */
+export const acceptBucketGaps = defineLogCommand({
+  kind: 'acceptBucketGaps',
+  fields: {},
+  feature: 'bucketReleases',
+  scope: null,
+  system: 'may',
+  apply(changes) {
+    const bucket = writableBucket(changes.state);
+    if (bucket === null) return NOT_WRITABLE;
+    changes.put(changes.state.buckets, ONLY_RECORD_KEY, { ...bucket, ...completeFromNow(changes) });
+    return DONE;
+  },
+});
+
 /**
  * Appends a segment to the bucket's journal. Any member proposes this after it has written the segment and the objects
  * that the segment adds.
@@ -256,7 +273,11 @@ export const beginBucketRound = defineLogCommand({
     const { state, now } = changes;
     const bucket = writableBucket(state);
     if (bucket === null) return NOT_WRITABLE;
-    changes.put(state.buckets, ONLY_RECORD_KEY, { ...bucket, round: nextRound(bucket, now.at) });
+    changes.put(state.buckets, ONLY_RECORD_KEY, {
+      ...completeFromNow(changes),
+      ...bucket,
+      round: nextRound(bucket, now.at),
+    });
     return DONE;
   },
 });
@@ -267,6 +288,10 @@ export const beginBucketRound = defineLogCommand({
  */
 function nextRound({ round }: BucketRecord, now: Timestamp): Timestamp {
   return round > now + LIMITS.bucketUploadMs ? round + FUTURE_ROUND_STEP_MS : Math.max(round, now);
+}
+
+function completeFromNow({ state, now }: ChangeSet): Pick<BucketRecord, 'completeSince'> {
+  return levelHas(levelOf(state), 'bucketReleases') ? { completeSince: now.at } : {};
 }
 
 function isClosed(bucket: BucketRecord, round: Timestamp): boolean {

@@ -26,6 +26,7 @@ export { createToken, recoverToken, revokeToken, rotateToken } from './tokens.ts
 export { deleteIdentityProvider, exchangeToken, setIdentityProvider, setIssuerUrl } from './identities.ts';
 export { deleteBackupSchedule, endBackup, noteBackup, setBackupSchedule, startBackup } from './backups.ts';
 export {
+  acceptBucketGaps,
   appendBucketSegment,
   beginBucketRelease,
   beginBucketRound,

@@ -46,6 +46,7 @@ describe('the audit log', () => {
     const silent = Object.values(COMMANDS).filter(({ audit }) => audit === undefined);
     expect(silent.map(({ kind }) => kind).toSorted()).toMatchInlineSnapshot(`
       [
+        "acceptBucketGaps",
         "addWaiter",
         "advanceKeyRotation",
         "announceNode",

@@ -31,7 +31,7 @@ export class MemoryLog {
   constructor(now: () => Timestamp, uploadMs: number = LIMITS.bucketUploadMs) {
     this.#now = now;
     this.#uploadMs = uploadMs;
-    this.#view = { round: now(), checkpoint: null, segments: [] };
+    this.#view = { round: now(), completeSince: now(), checkpoint: null, segments: [] };
   }
 
   get view(): JournalView {
@@ -87,6 +87,10 @@ export class MemoryLog {
         call('beginRelease', () => {
           if (this.deletedOutputs.length > 0) this.#view = { ...this.#view, releasedIn: round };
           return this.deletedOutputs.splice(0);
+        }),
+      acceptGaps: () =>
+        call('acceptGaps', () => {
+          this.#view = { ...this.#view, completeSince: this.#now() };
         }),
       setHold: (isHeld) =>
         call('setHold', () => {

@@ -46,6 +46,33 @@ async function rebuild(cluster: BucketCluster): Promise<void> {
   await cluster.uploaded();
 }
 
+describe('outputs that have never reached the bucket', () => {
+  async function startWithLostOutputs(): Promise<BucketCluster> {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    const lost = outputs('job', folderOf([blobOf(9, KIB)]), Date.now() + YEAR_MS);
+    cluster.log.owned = [{ ...lost, endedAt: cluster.log.view.completeSince! + 1 }];
+    cluster.pass(60_000);
+    return cluster;
+  }
+
+  it('are named by each verification, until their loss is accepted', async () => {
+    const cluster = await startWithLostOutputs();
+    const affected = [{ name: 'job', part: 'outputs' }];
+    await cluster.collect();
+    expect(await cluster.verify()).toMatchObject({ affected });
+    expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ affected });
+    expect(await cluster.verify()).toMatchObject({ affectedCount: 0 });
+  });
+
+  it('are not named if they may have given way', async () => {
+    const cluster = await startWithLostOutputs();
+    await cluster.setBucket({ spaceBytes: MIB });
+    await cluster.collect();
+    expect(await cluster.verify()).toMatchObject({ affectedCount: 0 });
+  });
+});
+
 describe('a lost journal', () => {
   it('is written again by a member that has the catalog, although it does not lead', async () => {
     const cluster = await BucketCluster.start({ members: ['a', 'b'], limits: { bucketSegmentCacheBytes: 1 } });

@@ -180,6 +180,7 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   moveBucket: { kind: 'moveBucket', address: 's3://other', sealed: null, spaceBytes: null, after: 0, isReturn: false },
   endBucketMove: { kind: 'endBucketMove', movedIn: 0 },
   beginBucketRelease: { kind: 'beginBucketRelease', jobs: [], round: 0 },
+  acceptBucketGaps: { kind: 'acceptBucketGaps' },
   setBucketHold: { kind: 'setBucketHold', isHeld: true },
   endBucketRelease: { kind: 'endBucketRelease', round: 0 },
   beginBucketRound: { kind: 'beginBucketRound' },

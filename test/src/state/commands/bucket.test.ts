@@ -34,6 +34,24 @@ describe('setting the bucket', () => {
     expect(replicaAtLevel(4).local(setBucket())).toMatchObject([{ code: 'needsUpgrade' }]);
   });
 
+  it('counts outputs as complete from then on, until gaps are accepted', () => {
+    const replica = replicaAtLevel();
+    replica.local(setBucket());
+    const { round } = recordOf(replica);
+    replica.at += 1000;
+    replica.system(BEGIN_ROUND);
+    expect(recordOf(replica).completeSince).toBe(round);
+    replica.system({ kind: 'acceptBucketGaps' });
+    expect(recordOf(replica).completeSince).toBeGreaterThanOrEqual(round + 1000);
+  });
+
+  it('stores the record of 0.5.0 at level 5', () => {
+    const replica = replicaAtLevel(5);
+    replica.local(setBucket());
+    replica.system(BEGIN_ROUND);
+    expect(recordOf(replica)).not.toHaveProperty('completeSince');
+  });
+
   it('keeps the journal, and the space unless it names one', () => {
     const replica = replicaWithBucket();
     expect(recordOf(replica).spaceBytes).toBe(DEFAULT_BUCKET_SPACE_BYTES);
