@@ -24,6 +24,7 @@ export type {
   InputSharing,
   JobTreeStore,
   KeepOptions,
+  LoanTerms,
   OutputLocations,
   OverlayFolders,
   TreeBlob,

@@ -123,7 +123,7 @@ async function startRunner(
   logger.info({ launcher: launcher.name, recovered: store.unconfirmed.length }, 'jobs can be started');
   const lease = createLease({ clockMs: bootClockMs });
   const tryEnclosure = createTryEnclosure({ logger, launcher, processes, makePipe, remover }, layout.root);
-  const { enclosures, missing, overlays, complete } = detectEnclosures(
+  const { enclosures, missing, complete } = detectEnclosures(
     { logger, launcher, remover, root, tryEnclosure },
     { folder: layout.attempts, dataDir: dirname(layout.root) },
   );
@@ -134,7 +134,6 @@ async function startRunner(
       launcher: groups === null ? await demoteJobs(logger, launcher) : launcher,
       enclosures,
       missing,
-      overlays,
       unenforced,
       detection: Promise.all([complete, serving.promise]).then(() => {}),
       processes,

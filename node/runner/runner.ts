@@ -44,8 +44,6 @@ export interface RunnerDependencies {
   readonly enclosures: Enclosures;
   /** What is missing for each unavailable isolation. */
   readonly missing: ReadonlyMap<Isolation, string>;
-  /** For each isolation, true if it can use overlays, or the reason why not. See `OfferedIsolations`. */
-  readonly overlays: ReadonlyMap<Isolation, true | string>;
   /** Which limits of jobs do not hold and why, or null if all hold. */
   readonly unenforced: string | null;
   /** Resolves once each isolation is in `enclosures` or `missing`. */
@@ -244,11 +242,10 @@ export class Runner {
     const { incarnation } = this.#options;
     const { held } = this.#attempts;
     const { heldAndroid } = this.#devices;
-    const { enclosures, missing, overlays, unenforced } = this.#dependencies;
+    const { enclosures, missing, unenforced } = this.#dependencies;
     const offered = {
       isolations: [...enclosures.keys()],
       missing: Object.fromEntries(missing),
-      overlays: Object.fromEntries(overlays),
       ...(unenforced !== null && { unenforced }),
       ...(heldAndroid.length > 0 && { heldAndroid }),
     };

@@ -140,8 +140,6 @@ export const FEATURES = {
   leasesOfRemovedRunners: 4,
   /** A label of a runner keeps isolated jobs from its Android devices. */
   exposedDevices: 4,
-  /** The work folder of an attempt can be an overlay, whose outputs an earlier version would not find. */
-  inputOverlays: 5,
   /** The cluster assigns devices to attempts, and constraints can select them by their labels. */
   assignedDevices: 5,
 

@@ -28,6 +28,8 @@ export interface FileOwner {
 export interface LoanTerms {
   /** Identifies the loan until the folder is taken back. */
   readonly loan: string;
+  /** Names the jobs that trust each other. A folder passes only between jobs with the same value. */
+  readonly borrowers: string;
   readonly sharing: InputSharing;
   /**
    * The owner of the folders, and of the files that only their owner may read or change. Null means the user of this
@@ -36,7 +38,15 @@ export interface LoanTerms {
   readonly owner: FileOwner | null;
 }
 
-/** The layers of a work folder that was mounted as an overlay. */
+/** A borrowed folder after its job. The borrower removes what is left in both folders afterwards. */
+export interface ReturnedFolder {
+  /** The folder, which no process can change any more. */
+  readonly work: string;
+  /** Another folder on the same file system. */
+  readonly scratch: string;
+}
+
+/** The layers of a work folder that version 0.5 has mounted as an overlay. */
 export interface OverlayFolders {
   /** The upper layer, with what the job has created or changed. */
   readonly work: string;
@@ -83,22 +93,23 @@ export interface JobTreeStore {
   materialise(parts: readonly TreePart[], folder: string, signal: AbortSignal, sharing?: InputSharing): Promise<void>;
   /**
    * Creates the folder as `materialise` does, but reuses the folder of an earlier job and writes only the difference.
-   * @returns false if the inputs are too small for reuse. The folder is then an ordinary one, and is not taken back
+   * The file system must show all changes: see `showsAllChanges`.
+   * @returns false if the inputs are too small for reuse. The folder is then not taken back
    */
   lendInputs(parts: readonly TreePart[], folder: string, signal: AbortSignal, terms: LoanTerms): Promise<boolean>;
   /**
-   * Ends a loan, and keeps its folder for later jobs. The folder must be unchanged.
-   * @param places the paths at which the folder may be. If it is at none of them, the loan is abandoned
+   * Ends a loan, and keeps for later jobs what is unchanged in its folder.
+   * @param returned null abandons the folder
    * @throws Fault `diskFull`, `diskFailed`
    */
-  takeBackInputs(loan: string, places: readonly string[]): Promise<void>;
+  takeBackInputs(loan: string, returned: ReturnedFolder | null): Promise<void>;
   /**
    * Makes folders in the upper layer of an ended job independent of the lower layer, so that they can be moved
-   * elsewhere. If that moves files out of the lower layer, the loan of the lower layer is abandoned.
+   * elsewhere.
    * @param paths relative to the work folder
    * @throws Fault `diskFull`, `diskFailed`
    */
-  detachFolders(loan: string, overlay: OverlayFolders, paths: readonly string[]): Promise<void>;
+  detachFolders(overlay: OverlayFolders, paths: readonly string[]): Promise<void>;
   /**
    * Stores a job's outputs as blobs.
    * @returns null when there are none

@@ -2,6 +2,7 @@ import { mkdirSync, unlinkSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
+import type { FolderRecord } from './folder-record.ts';
 import { diskBytesOf, type KeptFolder, type KeptFolders } from './kept-folders.ts';
 import type { FolderSource } from './materialise.ts';
 import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
@@ -51,10 +52,11 @@ export class FolderUpdate {
 
   /**
    * Creates the wanted folder, except for the entries in `missing`.
+   * @returns its record, in which the folders that have changed have no stamps
    * @throws the errors of the source; a system error. The contents of the folder are unknown after a failure
    */
-  async assemble(wanted: Outline): Promise<void> {
-    await this.#provide('', undefined, wanted);
+  async assemble(wanted: Outline): Promise<FolderRecord> {
+    return await this.#provide('', undefined, wanted);
   }
 
   /**
@@ -62,29 +64,29 @@ export class FolderUpdate {
    * @param origin the path below the root, with a slash before each name
    * @param present what is at that path now
    */
-  async #provide(origin: string, present: Outline | undefined, wanted: Outline): Promise<void> {
-    if (present?.id === wanted.id) return;
+  async #provide(origin: string, present: FolderRecord | undefined, wanted: Outline): Promise<FolderRecord> {
+    if (present?.outline.id === wanted.id) return present;
     await this.#pause();
     const base = await this.#placeBase(origin, present, wanted);
-    if (base.id !== wanted.id) await this.#change(origin, base, wanted);
+    return base.outline.id === wanted.id ? base : await this.#change(origin, base, wanted);
   }
 
-  /** Moves or creates the folder that is cheapest to turn into the wanted one, and returns its outline. */
-  async #placeBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Outline> {
+  /** Moves or creates the folder that is cheapest to turn into the wanted one, and returns its record. */
+  async #placeBase(origin: string, present: FolderRecord | undefined, wanted: Outline): Promise<FolderRecord> {
     const { kept } = this.#dependencies;
     const path = this.#options.root + origin;
-    let base = await this.#chooseBase(origin, present, wanted);
+    let base = await this.#chooseBase(origin, present?.outline, wanted);
     // Another job may have taken the chosen folder meanwhile.
-    while (typeof base === 'object' && !kept.has(base)) base = await this.#chooseBase(origin, present, wanted);
+    while (typeof base === 'object' && !kept.has(base)) base = await this.#chooseBase(origin, present?.outline, wanted);
     if (base === 'present' && present !== undefined) return present;
     if (present !== undefined) this.#setAside(origin, present);
     if (typeof base === 'object') {
       kept.moveOut(base, path);
-      return base.outline;
+      return base.record;
     }
     mkdirSync(path);
     this.created.push(path);
-    return EMPTY_OUTLINE;
+    return { outline: EMPTY_OUTLINE, folders: new Map(), stamps: null };
   }
 
   async #chooseBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Base> {
@@ -97,7 +99,7 @@ export class FolderUpdate {
     let bestGain = -1;
     const earlier = kept.findByOrigin(style, origin).slice(-CANDIDATES_MAX).toReversed();
     for (const candidate of ['present' as const, ...earlier]) {
-      const outline = candidate === 'present' ? present : candidate.outline;
+      const outline = candidate === 'present' ? present : candidate.record.outline;
       const gain = outline === undefined ? -1 : await this.#gainOf(outline, wanted);
       if (gain <= bestGain) continue;
       best = candidate;
@@ -133,12 +135,12 @@ export class FolderUpdate {
    * Changes the base folder into the wanted one. Entries are removed before others are added, because a name may pass
    * from a file or link to a folder.
    */
-  async #change(origin: string, base: Outline, wanted: Outline): Promise<void> {
+  async #change(origin: string, base: FolderRecord, wanted: Outline): Promise<FolderRecord> {
     const path = this.#options.root + origin;
     // A worker can fetch a blob only after it has read, for this job, the folder that lists it, so the listings are
     // read although they are known.
     for (const { name } of wanted.listings) await this.#dependencies.source.read(name);
-    const before = this.#leavesOf(base);
+    const before = this.#leavesOf(base.outline);
     const after = this.#leavesOf(wanted);
 
     for (const [name, leaf] of before) {
@@ -155,13 +157,15 @@ export class FolderUpdate {
     for (const [name, leaf] of after) {
       if (!isSameLeaf(leaf, before.get(name))) this.missing.push(entryOf(leaf, `${path}/${name}`));
     }
+    const folders = new Map<string, FolderRecord>();
     for (const [name, folder] of wanted.folders)
-      await this.#provide(`${origin}/${name}`, base.folders.get(name), folder);
+      folders.set(name, await this.#provide(`${origin}/${name}`, base.folders.get(name), folder));
+    return { outline: wanted, folders, stamps: null };
   }
 
-  #setAside(origin: string, outline: Outline): void {
+  #setAside(origin: string, record: FolderRecord): void {
     const { root, style } = this.#options;
-    this.#dependencies.kept.add(root + origin, { outline, style, origin });
+    this.#dependencies.kept.add(root + origin, { record, style, origin });
   }
 
   #leavesOf(outline: Outline): ReadonlyMap<string, Leaf> {

@@ -1,13 +1,17 @@
-import { chownSync, existsSync, renameSync } from 'node:fs';
+import { chownSync, mkdirSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
+import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
+import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
 import { createLru } from '../../platform/lru.ts';
-import type { FileOwner, LoanTerms, TreePart } from '../api/job-trees.ts';
+import type { FileOwner, LoanTerms, ReturnedFolder, TreePart } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { kindOf, needsOwner } from './file-kinds.ts';
+import { FolderCheck } from './folder-check.ts';
+import { type FolderRecord, stampFolders } from './folder-record.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
-import type { KeptFolderContents, KeptFolders } from './kept-folders.ts';
+import type { KeptFolders } from './kept-folders.ts';
 import { createEntries, type TreeSource } from './materialise.ts';
 import { combineOutlines, type Outline, Outlines } from './outlines.ts';
 
@@ -16,22 +20,28 @@ export interface InputLoansDependencies {
   readonly files: Pick<InputFiles, 'settled' | 'trim'>;
 }
 
-/**
- * The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes less time than
- * mounting them.
- */
+interface Loan {
+  readonly record: FolderRecord;
+  readonly terms: LoanTerms;
+}
+
+/** The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes little time. */
 export const MIN_LENT_INPUTS = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
+const WORK_FOLDER_MODE = 0o755;
 
 /**
- * Lends input folders to attempts that cannot change them, and takes them back for the next ones. For an action with a
- * toolchain of 10,000 files, that saves nine tenths of the processor time.
+ * Lends input folders to attempts, and takes them back for the next ones. For an action with a toolchain of 10,000
+ * files, that saves most of the processor time.
  */
 export class InputLoans {
   readonly #dependencies: InputLoansDependencies;
   readonly #outlines = new Outlines();
-  readonly #lent = createLru<string, KeptFolderContents>(LOANS_MAX);
+  readonly #lent = createLru<string, Loan>(LOANS_MAX);
+  /** The checks of returned folders that are in progress, with the style of each. */
+  readonly #checks = new Map<Promise<void>, string>();
+  #attributes: Promise<ExtendedAttributes> | null = null;
 
   constructor(dependencies: InputLoansDependencies) {
     this.#dependencies = dependencies;
@@ -56,17 +66,20 @@ export class InputLoans {
     if (entries < MIN_LENT_INPUTS.entries && copiedBytes < MIN_LENT_INPUTS.copiedBytes) return false;
 
     const outline = combineOutlines(placed);
+    await this.#awaitReturned(styleOf(terms));
     // A copy that outlasts a failure must not reach the folder of the next try, so each try has a path of its own.
     const root = kept.newPath();
     try {
-      await this.#build(root, outline, { source, terms, signal });
+      const record = await this.#build(root, outline, { source, terms, signal });
+      await stampFolders(root, record, terms.owner);
+      await untilNextTick(clockAt(root));
       renameSync(root, folder);
+      this.#lent.set(terms.loan, { record, terms });
     } catch (error) {
       await files.settled();
       kept.discard(root);
       throw error;
     }
-    this.#lent.set(terms.loan, { outline, style: styleOf(terms), origin: '' });
     return true;
   }
 
@@ -74,44 +87,63 @@ export class InputLoans {
    * Ends a loan, and keeps its folder for later jobs: see `JobTreeStore.takeBackInputs`.
    * @throws a system error
    */
-  async takeBack(loan: string, places: readonly string[]): Promise<void> {
+  async takeBack(name: string, returned: ReturnedFolder | null): Promise<void> {
     const { kept, files } = this.#dependencies;
-    const contents = this.#lent.get(loan) ?? null;
-    this.forget(loan);
-    const folder = places.find((path) => existsSync(path));
-    if (folder === undefined) return;
-    kept.add(folder, contents);
+    const loan = this.#lent.get(name);
+    this.#lent.delete(name);
+    if (loan === undefined || returned === null) return;
+    const check = this.#keepUnchanged(loan, returned);
+    this.#checks.set(check, styleOf(loan.terms));
+    await check.finally(() => this.#checks.delete(check));
     kept.trim(Date.now());
     await files.trim();
   }
 
-  /** Abandons a loan whose folder will no longer have the contents with which it was lent. */
-  forget(loan: string): void {
-    this.#lent.delete(loan);
+  /**
+   * Checks a folder inside its attempt, and leaves the rejected entries in a new work folder. So the runner process
+   * removes all that a job has made, also after a crash during the check.
+   */
+  async #keepUnchanged({ record, terms }: Loan, { work, scratch }: ReturnedFolder): Promise<void> {
+    const attributes = await (this.#attributes ??= loadExtendedAttributes());
+    const folder = `${scratch}/returned`;
+    renameSync(work, folder);
+    mkdirSync(work, WORK_FOLDER_MODE);
+    const left = await new FolderCheck(attributes, { owner: terms.owner, rejects: work }).run(folder, record);
+    if (left !== null) this.#dependencies.kept.add(folder, { record: left, style: styleOf(terms), origin: '' });
+  }
+
+  /** Waits for a folder that is being checked while no other is free. Creating one takes many times as long. */
+  async #awaitReturned(style: string): Promise<void> {
+    for (const [check, ofCheck] of Array.from(this.#checks)) {
+      if (this.#dependencies.kept.findByOrigin(style, '').length > 0) return;
+      // `takeBack` reports the error.
+      if (ofCheck === style) await check.catch(() => undefined);
+    }
   }
 
   async #build(
     root: string,
     outline: Outline,
     { source, terms, signal }: Parameters<InputLoans['lend']>[2],
-  ): Promise<void> {
+  ): Promise<FolderRecord> {
     const { kept } = this.#dependencies;
     const update = new FolderUpdate({ kept, source }, { root, style: styleOf(terms), signal });
-    await update.assemble(outline);
+    const record = await update.assemble(outline);
 
     const files = update.missing.flatMap((entry) => (entry.kind === 'file' ? { ...entry, kind: kindOf(entry) } : []));
     const bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 
-    if (terms.owner === null) return;
+    if (terms.owner === null) return record;
     const owned = files.filter(({ kind }) => needsOwner(kind, terms.sharing)).map(({ path }) => path);
     await changeOwner([...update.created, ...owned], terms.owner);
+    return record;
   }
 }
 
-function styleOf({ sharing, owner }: LoanTerms): string {
-  return owner === null ? sharing : `${sharing}:${owner.uid}:${owner.gid}`;
+function styleOf({ borrowers, sharing, owner }: LoanTerms): string {
+  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid]);
 }
 
 async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {

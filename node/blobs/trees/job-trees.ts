@@ -15,6 +15,7 @@ import type {
   LoanTerms,
   OutputLocations,
   OverlayFolders,
+  ReturnedFolder,
   TreeBlobs,
   TreePart,
 } from '../api/job-trees.ts';
@@ -114,16 +115,16 @@ export class DiskJobTrees implements JobTreeStore {
     return this.#files.isCached(digest);
   }
 
-  async takeBackInputs(loan: string, places: readonly string[]): Promise<void> {
-    await withStorageErrors('keeping the inputs of a job', () => this.#loans.takeBack(loan, places));
+  async takeBackInputs(loan: string, returned: ReturnedFolder | null): Promise<void> {
+    await withStorageErrors('keeping the inputs of a job', () => this.#loans.takeBack(loan, returned));
   }
 
-  async detachFolders(loan: string, overlay: OverlayFolders, paths: readonly string[]): Promise<void> {
+  async detachFolders(overlay: OverlayFolders, paths: readonly string[]): Promise<void> {
     await withStorageErrors('completing the caches of a job', async () => {
       for (const path of paths) {
         // The layers are opened again for each path, because detaching the previous path may have changed them.
         const layers = await OverlayLayers.open(overlay);
-        await layers.detach(path, () => this.#loans.forget(loan));
+        await layers.detach(path);
       }
     });
   }
@@ -210,7 +211,7 @@ export class DiskJobTrees implements JobTreeStore {
     const written = ofUser ?? PLAIN_INSPECTOR;
     const inspector = inputs === undefined ? written : await OverlayLayers.open({ work, inputs }, written);
     // Files of the lower layer need no check, because the job could not replace them. They must not be linked into the
-    // store, because the next job gets them.
+    // store, because they may be links to cached files.
     const isInput = (source: string): boolean => inputs !== undefined && relativeTo(inputs, source) !== null;
     const expectAt = (file: number, source: string): void => {
       if (!isInput(source)) ofUser?.expectAt(file, source);

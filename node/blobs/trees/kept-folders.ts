@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode } from '../../../src/base/errors.ts';
 import { AMPLE_FREE_SPACE, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
+import type { FolderRecord } from './folder-record.ts';
 import type { Outline } from './outlines.ts';
 
 export interface KeptFoldersOptions {
@@ -15,10 +16,10 @@ export interface KeptFoldersOptions {
 
 /** What a folder on the disk contains. */
 export interface KeptFolderContents {
-  readonly outline: Outline;
+  readonly record: FolderRecord;
   /**
-   * Encodes the `InputSharing` and the owner with which the files were created. Only folders of the same style can
-   * replace each other.
+   * Encodes the borrowers, and the `InputSharing` and the owner with which the files were created. Only folders of the
+   * same style can replace each other.
    */
   readonly style: string;
   /** The path of the folder among the inputs of its last job. A later version of it is likely to be wanted there. */
@@ -32,7 +33,7 @@ export interface KeptFolder extends KeptFolderContents {
 
 /** The limits of `KeptFolders`. */
 export const KEPT_LIMITS = {
-  /** The maximum number of entries of all kept folders, whose outlines stay in memory. */
+  /** The maximum number of entries of all kept folders, whose records stay in memory. */
   entries: 2_000_000,
   folders: 50_000,
   unusedMs: 24 * 60 * 60_000,
@@ -112,21 +113,20 @@ export class KeptFolders {
     try {
       renameSync(folder.path, path);
     } catch (error) {
-      this.discard(folder.path, diskBytesOf(folder.outline));
+      this.discard(folder.path, diskBytesOf(folder.record.outline));
       throw error;
     }
   }
 
   /**
-   * Moves a folder here that is no longer used or changed. It is discarded if its `contents` are null, which means
-   * unknown.
+   * Moves a folder here that is no longer used or changed.
    * @throws a system error
    */
-  add(path: string, contents: KeptFolderContents | null): void {
+  add(path: string, contents: KeptFolderContents): void {
     const own = this.newPath();
     renameSync(path, own);
-    const bytes = contents === null ? 0 : diskBytesOf(contents.outline);
-    if (contents === null || bytes < KEPT_LIMITS.leastBytes || bytes > this.#options.maxBytes) this.discard(own, bytes);
+    const bytes = diskBytesOf(contents.record.outline);
+    if (bytes < KEPT_LIMITS.leastBytes || bytes > this.#options.maxBytes) this.discard(own, bytes);
     else this.#list({ ...contents, path: own, keptAt: Date.now() });
   }
 
@@ -167,11 +167,12 @@ export class KeptFolders {
 
   #evict(folder: KeptFolder): void {
     this.#unlist(folder);
-    this.discard(folder.path, diskBytesOf(folder.outline));
+    this.discard(folder.path, diskBytesOf(folder.record.outline));
   }
 
   #list(folder: KeptFolder): void {
-    const { style, outline, origin } = folder;
+    const { style, record, origin } = folder;
+    const { outline } = record;
     this.#all.add(folder);
     this.#byId.getOrInsert(keyOf(style, outline.id), new Set()).add(folder);
     this.#byOrigin.getOrInsert(keyOf(style, origin), new Set()).add(folder);
@@ -182,7 +183,8 @@ export class KeptFolders {
   }
 
   #unlist(folder: KeptFolder): void {
-    const { style, outline, origin } = folder;
+    const { style, record, origin } = folder;
+    const { outline } = record;
     this.#all.delete(folder);
     deleteFrom(this.#byId, keyOf(style, outline.id), folder);
     deleteFrom(this.#byOrigin, keyOf(style, origin), folder);

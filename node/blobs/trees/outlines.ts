@@ -21,6 +21,8 @@ export interface Outline extends TreeSize {
   readonly id: string;
   /** The blobs that list the folder's entries. A folder into which several inputs are placed has one for each input. */
   readonly listings: readonly Listing[];
+  /** The files and symbolic links that the listings have and the folder lacks. */
+  readonly absent?: ReadonlySet<string>;
   readonly folders: ReadonlyMap<string, Outline>;
   /** The number of files and symbolic links directly in the folder. */
   readonly leaves: number;
@@ -134,8 +136,25 @@ export function combineOutlines(parts: readonly PlacedOutline[], path = ''): Out
 }
 
 /** Returns the files and symbolic links directly in a folder, by their names. */
-export function leavesOf({ listings, leaves }: Outline): ReadonlyMap<string, Leaf> {
-  return new Map(leaves === 0 ? [] : listings.flatMap(decodeLeaves).map((leaf) => [leaf.name, leaf]));
+export function leavesOf({ listings, leaves, absent }: Outline): ReadonlyMap<string, Leaf> {
+  const listed = leaves === 0 ? [] : listings.flatMap(decodeLeaves);
+  return new Map(listed.filter(({ name }) => absent?.has(name) !== true).map((leaf) => [leaf.name, leaf]));
+}
+
+/**
+ * Returns the outline of what is left of a complete folder.
+ * @param absent the files and symbolic links that it has lost
+ * @param folders what is left of its subfolders
+ */
+export function remainderOf(
+  complete: Outline,
+  absent: ReadonlySet<string>,
+  folders: ReadonlyMap<string, Outline>,
+): Outline {
+  const contents = [complete.id, [...absent], [...folders].map(([name, { id }]) => [name, id])];
+  const leaves = [...leavesOf({ ...complete, absent }).values()];
+  const id = `remainder:${hash('sha256', JSON.stringify(contents))}`;
+  return { ...createOutline(id, complete.listings, leaves, folders), absent };
 }
 
 function decodeLeaves({ name, bytes }: Listing): readonly Leaf[] {

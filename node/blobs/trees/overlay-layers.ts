@@ -28,7 +28,7 @@ const ORIGIN = 'trusted.overlay.origin';
 let loaded: Promise<ExtendedAttributes> | null = null;
 
 /**
- * Shows a work folder as its job saw it, after the overlay was unmounted. The lower layer has the inputs. The upper
+ * Shows a work folder that version 0.5 has mounted as its job saw it. The lower layer has the inputs. The upper
  * one, the work folder on the disk, has what the job created or changed, and these markers of overlayfs:
  *
  * - A whiteout is a device file that hides the input of the same name.
@@ -84,19 +84,17 @@ export class OverlayLayers implements Inspector {
   /**
    * Moves all inputs that the job saw below a path into the upper layer, so that the folder there is complete by itself
    * and refers to no input. Each step leaves the view as it is, so this can be repeated after a crash.
-   * @param onChange is called before the lower layer is changed
    * @throws a system error
    */
-  async detach(path: string, onChange: () => void): Promise<void> {
+  async detach(path: string): Promise<void> {
     const folder = this.#find(path);
     if (folder === null) return;
     const upper = `${this.#folders.work}/${path}`;
     if (folder.upper === null) mkdirSync(upper, { recursive: true });
     const written = readdirSync(upper, { withFileTypes: true });
-    for (const entry of written) if (entry.isDirectory()) await this.detach(childPath(path, entry.name), onChange);
+    for (const entry of written) if (entry.isDirectory()) await this.detach(childPath(path, entry.name));
 
     if (folder.lower !== null) {
-      onChange();
       const hiding = new Set(written.map(({ name }) => name));
       for (const name of readdirSync(folder.lower)) {
         if (!hiding.has(name)) renameSync(`${folder.lower}/${name}`, `${upper}/${name}`);

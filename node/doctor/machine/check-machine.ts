@@ -5,6 +5,7 @@ import { formatSize } from '../../../src/api/wording/format.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
 import { type Isolation, ISOLATIONS } from '../../../src/jobs/isolation.ts';
+import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import { isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
 import type { OfferedIsolations } from '../../runner/index.ts';
@@ -119,7 +120,7 @@ async function checkJobs(machine: CheckedMachine, trial: string, signal: AbortSi
   const failedAtStart = processUsing(machine.dataDir) === null ? [] : await failedTrials(machine.dataDir);
   const trials = await tryRunner(trial, runner.isolations, signal).then(
     (tried) => {
-      const facts = { runner, tried, running, failedAtStart, start };
+      const facts = { runner, tried, running, failedAtStart, start, canKeepInputs: showsAllChanges(trial) };
       return [isolationFinding('sandbox', facts), isolationFinding('image', facts), limitsFinding(facts)];
     },
     (error: unknown) => {

@@ -36,6 +36,8 @@ export interface JobFacts extends RepairContext {
   readonly running: RunningRunner | null;
   /** The isolations whose trial failed at the start of the node or worker that runs now. */
   readonly failedAtStart: readonly Isolation[];
+  /** The result of `showsAllChanges` for the data folder. */
+  readonly canKeepInputs: boolean;
 }
 
 const JOB = { sandbox: 'a job in a sandbox', image: 'a job in a container' } as const;
@@ -69,13 +71,12 @@ export function isolationFinding(isolation: 'sandbox' | 'image', facts: JobFacts
   );
 }
 
-function workingFinding(isolation: 'sandbox' | 'image', { tried, start }: JobFacts): Finding {
-  const overlay = tried.overlays?.[isolation];
-  if (typeof overlay !== 'string') return okFinding(isolation, `${JOB[isolation]} ran, with its inputs on an overlay`);
+function workingFinding(isolation: 'sandbox' | 'image', { canKeepInputs, start }: JobFacts): Finding {
+  if (canKeepInputs) return okFinding(isolation, `${JOB[isolation]} ran`);
   return warningFinding(
     isolation,
-    `${JOB[isolation]} ran, but large inputs are written again for each job, because they cannot be mounted as an overlay: ${overlay}`,
-    moveDataRepair('a data folder on a local file system such as ext4 or XFS, with Linux 5.11 or newer', start),
+    `${JOB[isolation]} ran, but large inputs are written again for each job, because this file system does not show every change of a file`,
+    moveDataRepair('a data folder on ext4, XFS, Btrfs or F2FS', start),
   );
 }
 

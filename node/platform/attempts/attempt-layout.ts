@@ -49,12 +49,12 @@ export interface AttemptLayout {
   /** The folder for a container's own files; see `isolation/container/container.ts`. */
   readonly container: string;
   /**
-   * A folder that exists if the job sees its work folder as an overlay. `work` then has only what the job has created
-   * or changed.
+   * Exists if version 0.5 has mounted the work folder as an overlay. `work` then has only what the job has created or
+   * changed.
    */
   readonly overlay: string;
-  /** The lower layer of that overlay. It is inside `overlay`, until the node takes it back. */
-  readonly keptInputs: string;
+  /** The lower layer of that overlay. */
+  readonly lowerLayer: string;
 }
 
 export function runnerLayout(root: string): RunnerLayout {
@@ -91,7 +91,7 @@ export function attemptLayout(attempts: string, key: AttemptKey): AttemptLayout 
     meta: `${root}/meta`,
     container: `${root}/container`,
     overlay: `${root}/overlay`,
-    keptInputs: `${root}/overlay/inputs`,
+    lowerLayer: `${root}/overlay/inputs`,
   };
 }
 

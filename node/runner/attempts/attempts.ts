@@ -105,11 +105,16 @@ export class Attempts {
     const isSilent = assignment.leavesNothing === true && !result.hasWritten && startedAt !== null;
     if (isSilent && this.#recordSilentEnd(attempt, startedAt, end)) return;
     this.#relieveFullDisk(attempt, assignment, result);
-    this.#recordEnd(attempt, startedAt, end);
+    this.#recordEnd(attempt, startedAt, end, result);
   }
 
   /** Stores the outcome before it reports the end, so that the next runner process can repeat the report. */
-  #recordEnd({ key, layout }: LocalAttempt, startedAt: Timestamp | null, end: AttemptEnd): void {
+  #recordEnd(
+    { key, layout }: LocalAttempt,
+    startedAt: Timestamp | null,
+    end: AttemptEnd,
+    { isVacated }: Pick<AttemptResult, 'isVacated'> = {},
+  ): void {
     const { incarnation, logBytes } = this.#options;
     const output = this.#findRunning(key)?.output ?? new OutputWatch(this.#dependencies, { layout, logBytes });
     const ending: Ending = {
@@ -117,6 +122,7 @@ export class Attempts {
       endedAt: Date.now(),
       end: output.addToEnd(end, startedAt),
       left: hasOutputs(layout) ? 'something' : 'nothing',
+      ...(isVacated && { isVacated }),
       incarnation,
     };
     this.#dependencies.store.storeOutcome({ key, layout }, ending);
@@ -208,7 +214,6 @@ export class Attempts {
     const isWanted = (spec.outputs ?? []).length > 0 || spec.caches !== undefined;
     const isDiscarded = process.cause?.outcome === 'failed' || process.cause?.outcome === 'lost';
     if ((isWanted && !isDiscarded) || !disk.isLow) return;
-    store.removeOverlay(layout);
     store.emptyFolders([layout.work, layout.tmp, ...(isDiscarded ? [layout.outputs] : [])]);
   }
 

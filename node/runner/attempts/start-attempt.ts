@@ -16,6 +16,7 @@ import type { JobProcesses, JobProcessesFactory, ProcessesReport } from '../laun
 import { jobFaultEnd, machineFailed, machineUnable } from '../launch/launch-failure.ts';
 import type { ProcessLauncher } from '../launch/launcher.ts';
 import { AttemptOutputPipes, type JobOutputDependencies } from '../output/attempt-output-pipes.ts';
+import { untilGone } from '../processes/until-gone.ts';
 import type { Assignment } from '../protocol/ports.ts';
 import { startProcess, type JobProcess, type JobProcessLimits, type ProcessResult } from './job-process.ts';
 import type { ResourceUser } from './resource-users.ts';
@@ -52,6 +53,8 @@ export interface AttemptResult {
   readonly lostOutput: string | null;
   /** The notes that are added to the reason of the end. See `LaunchPreparation`. */
   readonly notes: readonly string[];
+  /** See `Ending.isVacated`. */
+  readonly isVacated?: true;
 }
 
 export interface Started {
@@ -119,10 +122,16 @@ export function startAttempt(
     { ...isolation.request, ...output.paths },
     { timeoutMs: assignment.timeoutMs, graceMs, openOutputMs, signalOrder },
     (ended) => {
-      const result = release(dependencies, acquired, ended);
-      const report = (): void => {
+      const hasFiles = assignment.inputs !== undefined;
+      const owners = hasFiles ? tryCleanUp(dependencies, assignment, isolation.namespaceOwners) : null;
+      const released = release(dependencies, acquired, ended);
+      const settle = (result: AttemptResult): void => {
         if (isolation.settle === undefined || ended.kind !== 'exited') listener.ended(result);
         else isolation.settle(() => listener.ended(result));
+      };
+      const report = (): void => {
+        if (!owners) return settle(released);
+        void untilGone(owners).then((isVacated) => settle(isVacated ? { ...released, isVacated } : released));
       };
       if (relay === null) report();
       else relay.close(report);

@@ -36,15 +36,10 @@ export function completeFolder(layout: AttemptLayout, folder: FolderContent, wor
  */
 export function prepareFolder(
   layout: AttemptLayout,
-  { spec, inputs, keptInputs, isolation = 'process' }: Pick<Assignment, 'spec' | 'inputs' | 'keptInputs' | 'isolation'>,
+  { spec, inputs, isolation = 'process' }: Pick<Assignment, 'spec' | 'inputs' | 'isolation'>,
 ): { readonly cwd: string; readonly stdin: string } {
   // The inputs replace the empty work folder, if there is one.
   if (inputs !== undefined) renameSync(inputs, layout.work);
-  if (keptInputs !== undefined) {
-    // An overlay mount needs an empty `workdir` on the same file system as its upper layer.
-    mkdirSync(`${layout.overlay}/work`, { recursive: true, mode: OWN_FOLDER_MODE });
-    renameSync(keptInputs, layout.keptInputs);
-  }
   if (spec.buildsFolder === true && isolation !== 'process') createBuildsFolder(layout.work);
   const cwd = spec.workdir === undefined ? layout.work : createWorkdir(layout.work, spec.workdir);
   if (spec.stdin === undefined) return { cwd, stdin: '/dev/null' };

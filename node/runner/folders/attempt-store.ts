@@ -158,7 +158,7 @@ export class AttemptStore {
     assert(ended !== undefined, 'only attempts with an outcome are released');
     this.#unconfirmed.delete(name);
     this.#unwritten.delete(ended);
-    if (ended.slot === null) this.removeOverlay(ended.layout);
+    if (ended.slot === null) this.#removeOverlay(ended.layout);
     const hasFolder = ended.slot === null && !this.#reuseFolder(ended);
     // The log's age counts from now, because a node that was away for long has not archived the log yet. A log that
     // expires early is dated back, also on disk, where the next runner process reads its age.
@@ -180,11 +180,6 @@ export class AttemptStore {
     this.#dependencies.retention.removeOld(Date.now());
   }
 
-  /** Removes the lower layer of an attempt, unless the node has taken it back, and what else the mount has left. */
-  removeOverlay({ overlay }: AttemptLayout): void {
-    if (existsSync(overlay)) this.#dependencies.remover.remove(overlay);
-  }
-
   /** Empties folders. The folders themselves stay, because the node may still read them. */
   emptyFolders(paths: readonly string[]): void {
     const { remover, logger } = this.#dependencies;
@@ -196,6 +191,11 @@ export class AttemptStore {
         logger.warn({ err, path }, 'the empty folder of an attempt could not be created');
       }
     }
+  }
+
+  /** Removes the lower layer of an attempt that version 0.5 has started. */
+  #removeOverlay({ overlay }: AttemptLayout): void {
+    if (existsSync(overlay)) this.#dependencies.remover.remove(overlay);
   }
 
   #createOnce({ key, layout }: LocalAttempt, create: () => FolderContent): FolderContent | EarlierClaim {

@@ -14,6 +14,8 @@ export interface Ending {
   readonly end: AttemptEnd;
   /** Whether QUORATE_OUTPUTS has entries. */
   readonly left?: 'something' | 'nothing';
+  /** Set if no process of the job is left that could change its work folder. Only isolated jobs with files have it. */
+  readonly isVacated?: true;
   readonly incarnation: Incarnation;
 }
 

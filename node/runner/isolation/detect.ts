@@ -1,13 +1,11 @@
-import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { ProcessLauncher } from '../launch/launcher.ts';
 import type { Remover } from '../folders/remover.ts';
 import type { ContainerRoot } from './container/container-root.ts';
 import { detectContainers } from './container/container-support.ts';
-import type { Enclose, Enclosures, FoundIsolation, TryEnclosure } from '../launch/enclosure.ts';
+import type { Enclose, Enclosures, TryEnclosure } from '../launch/enclosure.ts';
 import { openJobNetworks } from './network/open-job-networks.ts';
-import { chooseFolderRenames, type FolderRenames } from './overlay/input-overlay.ts';
 import { plainProcess } from './plain-process.ts';
 import { detectSandboxes } from './sandbox/sandbox-support.ts';
 
@@ -24,8 +22,6 @@ export interface Detection {
   readonly enclosures: Enclosures;
   /** What is missing for each isolation that was tried and is not available. */
   readonly missing: ReadonlyMap<Isolation, string>;
-  /** For each isolation, true if it can use overlays, or the reason why not. See `OfferedIsolations`. */
-  readonly overlays: ReadonlyMap<Isolation, true | string>;
   /** Resolves once everything was tried. */
   readonly complete: Promise<void>;
 }
@@ -41,32 +37,23 @@ export function detectEnclosures(
 ): Detection {
   const enclosures = new Map<Isolation, Enclose>([['process', plainProcess]]);
   const missing = new Map<Isolation, string>();
-  const overlays = new Map<Isolation, true | string>();
 
-  async function find(isolation: Isolation, detect: () => Promise<FoundIsolation | string>): Promise<void> {
+  async function find(isolation: Isolation, detect: () => Promise<Enclose | string>): Promise<void> {
     const found = await detect().catch((error: unknown) => String(error));
     if (typeof found === 'string') {
       missing.set(isolation, found);
       logger.info({ isolation, missing: found }, 'this isolation is not available on this machine');
       return;
     }
-    enclosures.set(isolation, found.enclose);
-    overlays.set(isolation, found.overlay);
-    if (found.overlay !== true) logger.info({ isolation, noOverlay: found.overlay }, 'each job gets its own inputs');
+    enclosures.set(isolation, found);
   }
 
   const networks = openJobNetworks({ logger, launcher }).catch((error: unknown) => String(error));
-  // This is lazy, because without root it starts a thread, which only a machine with an isolation's programs needs.
-  let renames: Promise<FolderRenames> | undefined;
-  const openRenames = () => (renames ??= chooseFolderRenames(dirname(folder)));
   const complete = Promise.all([
-    find('sandbox', async () => detectSandboxes({ tryEnclosure, networks: await networks, openRenames }, { dataDir })),
+    find('sandbox', async () => detectSandboxes({ tryEnclosure, networks: await networks }, { dataDir })),
     find('image', async () =>
-      detectContainers(
-        { logger, networks: await networks, remover, root: await root, tryEnclosure, openRenames },
-        { folder },
-      ),
+      detectContainers({ logger, networks: await networks, remover, root: await root, tryEnclosure }, { folder }),
     ),
   ]);
-  return { enclosures, missing, overlays, complete: complete.then(() => {}) };
+  return { enclosures, missing, complete: complete.then(() => {}) };
 }

@@ -93,6 +93,12 @@ export type LaunchPreparation =
       readonly enter?: (wanted: EnteringProcess, first: number) => ExecPreparation;
       /** The network in which the job's ports are. If it is absent, clients cannot connect to them. */
       readonly network?: NetworkOfJob;
+      /**
+       * Returns the first process of each pid namespace of the job, or null if they are unknown. Linux ends such a
+       * process after all others in its namespace. It is called before `release`.
+       * @throws a system error
+       */
+      readonly namespaceOwners?: () => readonly number[] | null;
       /** Frees what was prepared, such as mounts. Called once all processes have ended. */
       readonly release?: () => void;
       /** Called after `release`. The end of the attempt is reported once this has called `done`. Default: at once. */
@@ -106,7 +112,7 @@ export type ReadyPreparation = Extract<LaunchPreparation, { kind: 'ready' }>;
 /** Prepares what the launcher starts, so that the job runs in one of the ways of `ISOLATIONS`. */
 export type Enclose = (assignment: Assignment, layout: AttemptLayout, wanted: WantedProcess) => LaunchPreparation;
 
-export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images' | 'keptInputs'> & { readonly isolation: Isolation };
+export type TrialJob = Pick<Assignment, 'spec' | 'env' | 'images'> & { readonly isolation: Isolation };
 
 export type TrialResult =
   | { readonly kind: 'succeeded'; readonly output: string }
@@ -123,13 +129,6 @@ export type TryEnclosure = (
   enclose: Enclose,
   describe: (folder: string) => TrialJob,
 ) => Promise<TrialResult>;
-
-/** An isolation whose trial has succeeded. */
-export interface FoundIsolation {
-  readonly enclose: Enclose;
-  /** True if the isolation can use overlays, or the reason why not. See `OfferedIsolations.overlays`. */
-  readonly overlay: true | string;
-}
 
 /** The ways to run jobs that this machine offers. */
 export type Enclosures = ReadonlyMap<Isolation, Enclose>;

@@ -1,9 +1,8 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { ISOLATED_PATHS } from '../../../src/jobs/isolation.ts';
-import type { Enclose, FoundIsolation, TrialJob, TryEnclosure } from './enclosure.ts';
+import type { Enclose, TrialJob, TryEnclosure } from './enclosure.ts';
 import { DEFAULT_PATH } from './job-environment.ts';
 
 const NAMESPACES = { net: 'network', pid: 'processes', mnt: 'mounts', ipc: 'shared memory' } as const;
@@ -27,16 +26,6 @@ fact writable test -w /usr/bin -o -w /sys/fs/cgroup/cgroup.procs
 grep -E '^(Uid|Cap|NoNewPrivs|Seccomp|SigBlk)' /proc/self/status
 readlink /proc/self/ns/{${Object.keys(NAMESPACES).join(',')}}`;
 
-/**
- * The script that follows `PROBE` in a job with the lower layer of `makeLowerLayer`. Where `mv` cannot rename a folder
- * it copies it, which the second name of a file reveals.
- */
-const OVERLAY_PROBE = `
-cd ${ISOLATED_PATHS.work}
-: >renamed/new && ln renamed/new link && mv renamed moved
-fact renames test -e moved/input -a moved/new -ef link
-fact replaces eval 'rm -r replaced && mkdir replaced && test ! -e replaced/input'`;
-
 export interface Trial {
   readonly isolation: 'sandbox' | 'image';
   readonly enclose: Enclose;
@@ -44,24 +33,6 @@ export interface Trial {
   readonly capabilities: bigint;
   /** Creates the images of the trial, with their files in `folder`. */
   readonly images?: (folder: string) => NonNullable<TrialJob['images']>;
-  /** Set if one of the trial's jobs has kept inputs. */
-  readonly hasOverlay?: true;
-}
-
-/**
- * Tries an isolation with an overlay, and only if that fails also without.
- * @param whyNoOverlay what is known to prevent one, or null
- * @returns a string if the isolation does not work at all, as `tryPromises` does
- * @throws a system error
- */
-export async function tryIsolation(
-  tryEnclosure: TryEnclosure,
-  trial: Trial,
-  whyNoOverlay: string | null,
-): Promise<Pick<FoundIsolation, 'overlay'> | string> {
-  const whyNot = whyNoOverlay ?? (await tryPromises(tryEnclosure, { ...trial, hasOverlay: true }));
-  if (whyNot === null) return { overlay: true };
-  return (await tryPromises(tryEnclosure, trial)) ?? { overlay: whyNot };
 }
 
 /**
@@ -82,41 +53,21 @@ export async function tryPromises(tryEnclosure: TryEnclosure, trial: Trial): Pro
   await once(udp.bind(0, '127.0.0.1'), 'listening');
   const ports = [api, await listen(servers), udp.address().port].map(String);
   for (const network of ['outgoing', 'none'] as const) {
-    const hasOverlay = trial.hasOverlay === true && network === 'outgoing';
-    const name = `${isolation}-${network}${trial.hasOverlay ? '-overlay' : ''}`;
-    const result = await tryEnclosure(name, enclose, (folder) => {
+    const result = await tryEnclosure(`${isolation}-${network}`, enclose, (folder) => {
       const file = `${folder}/private`;
       writeFileSync(file, '');
       return {
         isolation,
-        spec: { command: ['bash', '-c', hasOverlay ? PROBE + OVERLAY_PROBE : PROBE, 'trial', ...ports, file], network },
+        spec: { command: ['bash', '-c', PROBE, 'trial', ...ports, file], network },
         env: { PATH: DEFAULT_PATH, QUORATE_URL: `http://127.0.0.1:${api}` },
-        ...(hasOverlay && { keptInputs: makeLowerLayer(folder) }),
         ...(images && { images: images(folder) }),
       };
     });
     if (result.kind === 'failed') return result.problem;
     const broken = brokenPromises(result.output + datagrams, trial, network);
     if (broken.length > 0) return `it is not isolated as promised: the job ${broken.join(', ')}`;
-    if (hasOverlay && !['renames: yes', 'replaces: yes'].every((fact) => result.output.includes(fact))) {
-      return 'the file system of the data folder does not let a job rename or replace the folders of an overlay';
-    }
   }
   return null;
-}
-
-/**
- * Creates the kept inputs of a trial. Any user may change their folders, so it does not matter as whom the job runs.
- */
-function makeLowerLayer(parent: string): string {
-  const layer = `${parent}/inputs`;
-  for (const folder of [`${layer}/renamed`, `${layer}/replaced`]) {
-    mkdirSync(folder, { recursive: true });
-    chmodSync(folder, 0o777);
-    writeFileSync(`${folder}/input`, '');
-    chmodSync(`${folder}/input`, 0o666);
-  }
-  return layer;
 }
 
 /** Returns a description of each broken promise. A promise holds only if the output of `PROBE` shows that it does. */

@@ -152,7 +152,7 @@ function createSpawn(libc: Libc, allocate: (size: number) => Memory): Spawn {
 
   return (request, group) => {
     const env = Object.entries(request.env).map(([name, value]) => `${name}=${value}`);
-    const { executable, cwd, stdin, stdout, stderr, files = [], ownOutput = '', spawn = libc.spawn } = request;
+    const { executable, cwd, stdin, stdout, stderr, files = [], ownOutput = '' } = request;
     reserve(arena, [executable, cwd, stdin, stdout, stderr, ownOutput, ownOutput], files, request.argv, env);
     const { address } = request.signals === 'blocked' ? blocked : attributes;
     let errno = libc.initActions(actions.address);
@@ -161,7 +161,7 @@ function createSpawn(libc: Libc, allocate: (size: number) => Memory): Spawn {
       addActions(libc, arena, actions.address, request) ||
       setGroup(libc, address, group) ||
       withUsualLimit(() =>
-        spawn(
+        libc.spawn(
           arena.string(request.executable),
           actions.address,
           address,

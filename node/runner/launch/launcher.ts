@@ -1,5 +1,4 @@
 import type { Usage } from '../../../src/jobs/job.ts';
-import type { Libc } from '../system/libc.ts';
 
 export interface LaunchRequest {
   /** A path with a slash: absolute, or relative to `cwd`. */
@@ -31,15 +30,10 @@ export interface LaunchRequest {
   readonly ownOutput?: string;
   /** Set if only KILL and STOP may reach the process until it unblocks the other signals. */
   readonly signals?: 'blocked';
-  /** Replaces `posix_spawn`, for a process that must inherit something from another thread. */
-  readonly spawn?: Libc['spawn'];
 }
 
 /** What the launcher starts for a further process in an attempt, without its streams. */
-export type EnteringRequest = Pick<
-  LaunchRequest,
-  'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals' | 'spawn'
->;
+export type EnteringRequest = Pick<LaunchRequest, 'executable' | 'argv' | 'env' | 'cwd' | 'files' | 'signals'>;
 
 export interface ProcessExit {
   /** The exit code, or null if a signal terminated the process. */

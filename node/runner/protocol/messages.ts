@@ -1,7 +1,7 @@
 import type { AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
-import type { Assignment, OfferedIsolations, RunnerEvent } from './ports.ts';
+import type { Assignment, RunnerEvent } from './ports.ts';
 
 /**
  * The version of the protocol, which is part of each frame. It is increased with every incompatible change of the
@@ -48,7 +48,6 @@ export type FromRunner =
       readonly isolations?: readonly Isolation[];
       /** What is missing for each unavailable isolation. An isolation that is in neither field is still being tried. */
       readonly missing?: Readonly<Partial<Record<Isolation, string>>>;
-      readonly overlays?: NonNullable<OfferedIsolations['overlays']>;
       /** The limits that do not hold; see `OfferedIsolations`. Versions before 0.3 always omit it. */
       readonly unenforced?: string;
       /** The Android devices that attempts hold; see `OfferedIsolations`. It is always absent before level 4. */

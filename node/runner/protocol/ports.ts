@@ -45,11 +45,8 @@ export interface Assignment {
   readonly limits?: AttemptLimits;
   /** A folder on the runner's disk that becomes the job's work folder; when absent, an empty one is created. */
   readonly inputs?: string;
-  /**
-   * A folder on the same disk that becomes the lower layer of an overlay with `inputs` on top, so that the job sees its
-   * files but cannot change them. It is allowed only for an isolation that `OfferedIsolations.overlays` names.
-   */
-  readonly keptInputs?: string;
+  /** Set if `inputs` already belongs to the user of a sandbox. */
+  readonly inputsHaveOwner?: true;
   /**
    * A folder with `bin/quorate` and all that this needs, for the PATH of the job. Without it, the job gets no such
    * command.
@@ -83,11 +80,6 @@ export interface OfferedIsolations {
   readonly isolations: readonly Isolation[];
   /** What is missing for each unavailable isolation. */
   readonly missing: Readonly<Partial<Record<Isolation, string>>>;
-  /**
-   * For each isolation, true if it can mount `Assignment.keptInputs`, and otherwise the reason. It is absent before
-   * version 0.5.
-   */
-  readonly overlays?: Readonly<Partial<Record<Isolation, true | string>>>;
   /** Which limits of jobs do not hold in any isolation, and why. It is absent if all hold. */
   readonly unenforced?: string;
   /**
@@ -110,6 +102,8 @@ export type RunnerEvent =
       readonly end: AttemptEnd;
       /** Whether QUORATE_OUTPUTS has entries; absent when the outcome was written by an earlier version. */
       readonly left?: 'something' | 'nothing';
+      /** See `Ending.isVacated`. */
+      readonly isVacated?: true;
       /** The runner process that ran the attempt; it may be an earlier one whose outcome was found on disk. */
       readonly incarnation: Incarnation;
     })

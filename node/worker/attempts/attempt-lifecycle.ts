@@ -140,11 +140,11 @@ export class AttemptLifecycle {
   }
 
   /** 5. Lets the runner process drop the outcome of an attempt, after the cluster has committed or refused its end. */
-  #committed({ job, attempt, startedAt, end }: EndedEvent, keepMs?: number): void {
+  #committed({ job, attempt, startedAt, end, isVacated }: EndedEvent, keepMs?: number): void {
     const { supervisor, files, logs } = this.#dependencies;
     const forget = (): void => supervisor.forget({ job, attempt }, keepMs);
     // The kept inputs are released first, or the runner process would remove them with the attempt's other files.
-    const released = files.release({ job, attempt });
+    const released = files.release({ job, attempt }, isVacated === true);
     if (released === null) forget();
     else void released.then(forget);
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });

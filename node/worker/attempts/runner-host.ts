@@ -110,11 +110,7 @@ export class RunnerHost {
     };
     const isolation = (spec: JobSpec) => this.#chooseIsolation(spec);
     const androidDevices = () => options.adbServer && (this.#session?.abilities.android?.devices ?? []);
-    const hasOverlay = (chosen: Isolation) => this.#session?.abilities.overlays?.[chosen] === true;
-    this.#attempts = new AttemptLifecycle(
-      { ...dependencies, runner },
-      { ...options, isolation, hasOverlay, androidDevices },
-    );
+    this.#attempts = new AttemptLifecycle({ ...dependencies, runner }, { ...options, isolation, androidDevices });
     this.#renewal = new LeaseRenewal(dependencies, {
       leaseMs: options.leaseMs,
       renewed: (forMs) => this.#grantLease(forMs),

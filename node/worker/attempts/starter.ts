@@ -1,4 +1,3 @@
-import { levelHas } from '../../../src/base/features.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
@@ -7,10 +6,8 @@ import type { InputSharing } from '../../blobs/index.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import {
   type Assignment,
-  type ContainerImage,
   jobFaultEnd,
   findJobAccount,
-  findSandboxAccount,
   machineUnable,
   type RunnerEvent,
   type RunnerSupervisor,
@@ -18,7 +15,7 @@ import {
 import { type Assignments, attemptOf, revealSecrets, type Secrets } from '../control/control.ts';
 import type { JobCommandLine } from '../files/job-command-line.ts';
 import type { JobFiles, PreparedInputs } from '../files/job-files.ts';
-import type { OverlayPlan } from '../files/kept-inputs.ts';
+import { planLoan } from '../files/kept-inputs.ts';
 import type { HelperImage } from '../images/helper-image.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import type { MachineObstacle } from '../machine/isolation-here.ts';
@@ -37,15 +34,13 @@ export interface StarterDependencies {
 export interface StarterOptions extends AssignmentSettings {
   /** Returns the isolation with which a job runs on this machine, or why it cannot run. */
   readonly isolation: (spec: JobSpec) => Isolation | MachineObstacle;
-  /** Whether the connected runner process can mount kept inputs for this isolation. */
-  readonly hasOverlay: (isolation: Isolation) => boolean;
   /** Returns the incarnation of the connected runner process, or null if there is none or the node is stopping. */
   readonly incarnation: () => Incarnation | null;
   /** Called for an attempt that fails before it reaches the runner process. */
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
 }
 
-type PreparedParts = Pick<Assignment, 'inputs' | 'keptInputs' | 'images' | 'commandLine'>;
+type PreparedParts = Pick<Assignment, 'inputs' | 'inputsHaveOwner' | 'images' | 'commandLine'>;
 
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'unneeded' } as const;
@@ -94,7 +89,7 @@ export class Starter {
     const [inputs, pulled, installed, helper] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
         ? NOTHING
-        : this.#stopIfFailed(job, files.prepare(job, sharing, this.#planOverlay(job, chosen, pulling))),
+        : this.#stopIfFailed(job, files.prepare(job, sharing, planLoan(job, chosen, this.#options.jobUser))),
       pulling,
       spec.commandLine === true ? commandLine.prepare() : null,
       spec.helper === undefined ? null : helperImage.prepare(),
@@ -104,38 +99,16 @@ export class Starter {
     if (isWanted && allowsStart(inputs) && allowsStart(pulled)) {
       const prepared: PreparedParts = {
         ...(inputs.kind === 'ready' && { inputs: inputs.folder }),
-        ...(inputs.kind === 'ready' && inputs.keptInputs !== undefined && { keptInputs: inputs.keptInputs }),
+        ...(inputs.kind === 'ready' && inputs.hasOwner && { inputsHaveOwner: true }),
         ...(pulled.kind === 'ready' && { images: { ...pulled.images, ...(helper !== null && { helper }) } }),
         ...(installed !== null && { commandLine: installed }),
       };
       // The isolation is not chosen again, because the files were prepared for the isolation chosen earlier.
       return this.#handOver(job, prepared, isolation);
     }
-    if (inputs.kind === 'ready') await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job))]);
+    if (inputs.kind === 'ready')
+      await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job), false)]);
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
-  }
-
-  /** Returns how the inputs of the job can be mounted as an overlay, or null if they cannot. */
-  #planOverlay(
-    { spec }: LiveJob,
-    isolation: Isolation,
-    pulling: Promise<PreparedImages | typeof NOTHING>,
-  ): OverlayPlan | null {
-    const { jobUser, hasOverlay } = this.#options;
-    if (spec.inputs === undefined || !hasOverlay(isolation)) return null;
-    if (!levelHas(this.#dependencies.assignments.level(), 'inputOverlays')) return null;
-    if (isolation === 'image') {
-      // The overlay is used only if the job runs as the container's root, which maps to the user of this process. Any
-      // other user would need a chown of every file.
-      const isOwnerRight = pulling.then((pulled) => pulled.kind === 'ready' && runsAsRoot(spec, pulled.images.job));
-      return { owner: null, isOwnerRight };
-    }
-    try {
-      return { owner: findSandboxAccount(jobUser), isOwnerRight: Promise.resolve(true) };
-    } catch {
-      // The user is invalid. The runner process reports that when it refuses the job.
-      return null;
-    }
   }
 
   #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | MachineObstacle): void {
@@ -235,11 +208,6 @@ export function shouldStopAttempt({ cancel, preempt }: LiveJob): boolean {
 export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {
   if (isolation === 'process') return 'shared';
   return isolation === 'sandbox' && process.getuid?.() === 0 && !isRoot(jobUser) ? 'shared' : 'own';
-}
-
-function runsAsRoot({ image }: JobSpec, { user: ofImage }: ContainerImage): boolean {
-  const user = (typeof image === 'object' ? image.user : undefined) ?? ofImage;
-  return /^(root|0)?(:(root|0)?)?$/.test(user);
 }
 
 function isRoot(user: string | null): boolean {

@@ -22,7 +22,8 @@ import {
 import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
-import { KeptInputs, type OverlayPlan } from './kept-inputs.ts';
+import { KeptInputs, type LoanPlan } from './kept-inputs.ts';
+import { detachCaches, overlayOf } from './earlier-overlays.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
@@ -32,6 +33,7 @@ import {
   runnerRoot,
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
+import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
 
@@ -48,9 +50,12 @@ export interface JobFilesDependencies {
   readonly logger: Logger;
 }
 
-/** The result of preparing inputs. `stopped`: the attempt no longer needs them. */
+/**
+ * The result of preparing inputs. `hasOwner`: the folder already belongs to the job's user. `stopped`: the attempt no
+ * longer needs them.
+ */
 export type PreparedInputs =
-  | { readonly kind: 'ready'; readonly folder: string; readonly keptInputs?: string }
+  | { readonly kind: 'ready'; readonly folder: string; readonly hasOwner: boolean }
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
 
@@ -72,6 +77,7 @@ export class JobFiles {
   readonly #staging: string;
   readonly #attempts: string;
   readonly #kept: KeptInputs;
+  readonly #mayKeepInputs: boolean;
   /** Attempts that prepare their inputs, or wait for members to store their outputs. */
   readonly #working = new Map<string, AbortController>();
   #isDiskFailing = false;
@@ -81,7 +87,8 @@ export class JobFiles {
     this.#dependencies = dependencies;
     this.#staging = folders.staging;
     this.#attempts = folders.attempts;
-    this.#kept = new KeptInputs(dependencies, folders);
+    this.#kept = new KeptInputs(dependencies, folders.attempts);
+    this.#mayKeepInputs = showsAllChanges(folders.staging);
   }
 
   /**
@@ -97,13 +104,9 @@ export class JobFiles {
 
   /**
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
-   * @param overlay if set, large inputs may be provided as kept inputs, in a separate folder that `release` takes back
+   * @param loan if set, large inputs are made from a kept folder, which `release` takes back
    */
-  async prepare(
-    job: LiveJob,
-    sharing: InputSharing = 'shared',
-    overlay: OverlayPlan | null = null,
-  ): Promise<PreparedInputs> {
+  async prepare(job: LiveJob, sharing: InputSharing = 'shared', loan: LoanPlan | null = null): Promise<PreparedInputs> {
     const key = attemptOf(job);
     const name = attemptName(key);
     const folder = join(this.#staging, name);
@@ -114,18 +117,18 @@ export class JobFiles {
       const { signal } = stopped;
       const { trees } = this.#dependencies;
       const create = (): Promise<void> =>
-        overlay === null
+        loan === null || !this.#mayKeepInputs
           ? trees.materialise(parts, folder, signal, sharing)
-          : this.#kept.borrow(key, parts, { work: folder, sharing, owner: overlay.owner }, signal);
+          : this.#kept.borrow(key, parts, folder, { ...loan, sharing }, signal);
       const onWait = this.#waitReporter(job);
       const delayMs = inputDelays(job, { signal, onWait });
       await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
-      const keptInputs = overlay === null ? null : await this.#kept.separate(key, job.spec, folder, overlay);
       await this.#dependencies.caches.restore(job, folder, signal);
       signal.throwIfAborted();
-      return { kind: 'ready', folder, ...(keptInputs !== null && { keptInputs }) };
+      const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
+      return { kind: 'ready', folder, hasOwner };
     } catch (error) {
-      await this.release(key);
+      await this.release(key, false);
       if (stopped.signal.aborted) {
         await this.discard(folder);
         return { kind: 'stopped' };
@@ -145,9 +148,9 @@ export class JobFiles {
     this.#working.get(attemptName(attempt))?.abort();
   }
 
-  /** Ends an attempt's loan of kept inputs. Returns null if it has none, and never rejects. */
-  release(attempt: AttemptKey): Promise<void> | null {
-    return this.#kept.giveBack(attempt);
+  /** Ends an attempt's loan of kept inputs: see `KeptInputs.giveBack`. */
+  release(attempt: AttemptKey, isVacated: boolean): Promise<void> | null {
+    return this.#kept.giveBack(attempt, isVacated);
   }
 
   /** Removes prepared inputs that are no longer needed. */
@@ -167,7 +170,8 @@ export class JobFiles {
     end: AttemptEnd,
     isolation: 'isolated' | 'plain' = 'plain',
   ): Promise<AttemptEnd> {
-    const { work, outputs, tmp, overlay } = attemptLayout(this.#attempts, { job, attempt });
+    const layout = attemptLayout(this.#attempts, { job, attempt });
+    const { work, outputs, tmp, overlay } = layout;
     const patterns = spec.outputs ?? [];
     const keepUntil = keepOutputsUntil({ spec, plan, ...(shared && { shared }) }, Date.now());
     // A shared job is run again when its outputs are gone, so they need not be durable.
@@ -183,7 +187,7 @@ export class JobFiles {
         project: plan.project,
         acknowledge,
         owner: { job, kind: 'outputs' },
-        ...this.#kept.layersOf({ job, attempt }),
+        ...overlayOf(layout),
         ...(isolation === 'isolated' && { isIsolated: true }),
         ...digestFunctionOf(spec),
       };
@@ -207,13 +211,13 @@ export class JobFiles {
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
     { outcome }: AttemptEnd,
   ): Promise<string | null> {
+    const layout = attemptLayout(this.#attempts, attempt);
     try {
-      await this.#kept.completeCaches(attempt, spec);
+      await detachCaches(this.#dependencies.trees, layout, spec);
     } catch (error) {
       return `its caches were not stored: ${errorMessage(error)}`;
     }
-    const { work } = attemptLayout(this.#attempts, attempt);
-    return await this.#dependencies.caches.store({ id: attempt.job, spec, plan }, work, outcome);
+    return await this.#dependencies.caches.store({ id: attempt.job, spec, plan }, layout.work, outcome);
   }
 
   /**

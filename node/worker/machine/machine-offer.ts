@@ -105,7 +105,6 @@ export class MachineOffer {
       level,
       isolations: isolationsHere(allowed, isolations),
       missing,
-      ...(offered.overlays && { overlays: offered.overlays }),
       ...this.#offerAndroid(offered, exposure),
       ...this.#offerPrivileged(missing.image ?? offered.unenforced, level),
     };

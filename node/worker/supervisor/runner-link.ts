@@ -144,14 +144,12 @@ export function openLink(path: string, { timeoutMs }: { readonly timeoutMs: numb
 export function offeredBy({
   isolations = ['process'],
   missing = {},
-  overlays,
   unenforced,
   heldAndroid,
 }: RunnerWelcome): OfferedIsolations {
   return {
     isolations,
     missing,
-    ...(overlays && { overlays }),
     ...(unenforced !== undefined && { unenforced }),
     ...(heldAndroid && { heldAndroid }),
   };

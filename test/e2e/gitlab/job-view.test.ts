@@ -258,7 +258,6 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     const { read } = await run(machine, {
       job: {
         script: [
-          'grep -q " /builds .* overlay " /proc/self/mountinfo',
           `perl -e 'rename "src", "renamed" or die $!'; test -e renamed/299`,
           'mkdir ../beside; test /quorate/work/build -ef .',
           'echo "$(pwd -P) $(git rev-parse --show-toplevel)" >paths',

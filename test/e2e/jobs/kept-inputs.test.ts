@@ -1,11 +1,13 @@
-import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { scanFolder } from '../../../node/blobs/trees/index.ts';
 import { MIN_LENT_INPUTS } from '../../../node/blobs/trees/input-loans.ts';
 import { downloadOutputs, uploadFolder } from '../../../node/client/files.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
+import { PROTECTED_LABEL } from '../../../src/jobs/caches.ts';
 import { hostSystem } from '../../node/runner/isolation/host-image.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { needs } from '../../support/needs/needs.ts';
@@ -16,41 +18,9 @@ import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
 import { asUserWithoutRoot, USER } from '../../support/user-without-root.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/**
- * Lists its folder, changes it as its arguments say, and lists it again. A change names its entries by their position,
- * and goes directly to the system call, which has no fallback like that of `mv`.
- */
-const JOB = String.raw`
-$| = 1;
-sub entries { my $at = shift; opendir(my $in, $at) or die "$at: $!";
-  map { ("$at/$_", -l "$at/$_" || !-d _ ? () : entries("$at/$_")) } sort grep { !/^(\.\.?|ballast)$/ } readdir $in }
-sub describe { return 'link to ' . readlink if -l; return 'folder' if -d;
-  open(my $in, '<', $_) or die "$_: $!"; local $/; my $text = <$in>;
-  sprintf '%o, %d bytes: %s', (stat $in)[2] & 0555, length $text, substr($text, -9) }
-sub list { print "$_ ", describe(), "\n" for entries('.'); print "--\n" }
-sub remove { my $at = shift; return unlink $at if -l $at || !-d $at; -l $_ || !-d $_ ? unlink : rmdir for reverse entries($at); rmdir $at }
-sub create { my ($at, $mode) = @_; open(my $out, $mode, $at) or return; print $out 'written'; close $out }
-open(my $mounts, '<', '/proc/self/mountinfo');
-die 'its inputs are not mounted' if $ENV{IS_JOB} && !grep m{ /quorate/work .* overlay }, <$mounts>;
-list();
-for (@ARGV) {
-  my ($change, $one, $other) = split /,/;
-  my @all = entries('.') or last;
-  my @folders = ('.', grep { !-l && -d } @all);
-  my ($path, $folder) = ($all[$one % @all], $folders[$other % @folders]);
-  my $done = $change eq 'rename' ? rename($path, "$folder/new")
-    : $change eq 'move' ? rename($folders[-1 - $one % @folders], $all[$other % @all])
-    : $change eq 'remove' ? remove($path)
-    : $change eq 'replace' ? remove($path) && mkdir($path)
-    : $change eq 'create' ? create("$folder/created$one", '>')
-    : $change eq 'append' ? !-l $path && create($path, '>>')
-    : kill('KILL', $$) && exit 9;
-  print "$change $path $folder: ", $done ? 'done' : 'refused', "\n";
-}
-list();`;
-
-const CHANGES = ['rename', 'rename', 'move', 'remove', 'replace', 'create', 'append'];
-const CHANGE = fc.tuple(fc.constantFrom(...CHANGES), fc.nat(30), fc.nat(30)).map((words) => words.join(','));
+const JOB = readFileSync(new URL('file-operations.pl', import.meta.url), 'utf8');
+const OPERATIONS = [...JOB.matchAll(/^ {2}(\w+) +=> sub/gm)].map(([, name]) => name);
+const OPERATION = fc.tuple(fc.constantFrom(...OPERATIONS), fc.nat(30), fc.nat(30)).map((words) => words.join(','));
 const BALLAST = ballast(MIN_LENT_INPUTS.entries);
 const file = (text: string, mode = 0o644): ModelEntry => ({ kind: 'file', text, mode });
 const folder = (entries: ModelFolder): ModelEntry => ({ kind: 'folder', entries });
@@ -91,122 +61,120 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
 
   const newPath = () => join(mkdtempSync(join(temp.path, 'tree-')), 'tree');
 
-  async function upload(tree: ModelFolder): Promise<{ readonly path: string; readonly rootDigest: string }> {
+  async function upload(tree: ModelFolder, withBallast = true): Promise<string> {
     const path = newPath();
-    writeModel({ ...tree, ballast: BALLAST }, path);
-    return { path, rootDigest: await uploadFolder(client, path) };
+    writeModel(withBallast ? { ...tree, ballast: BALLAST } : tree, path);
+    return await uploadFolder(client, path);
   }
 
-  const runHere = (path: string, changes: readonly string[] = []): string =>
-    execFileSync('perl', ['-e', JOB, ...changes], { cwd: path, encoding: 'utf8' });
-
-  async function listOutputs(id: string): Promise<string> {
-    const path = newPath();
-    await downloadOutputs(client, id, path);
-    return runHere(path);
+  async function listOutputs(id: string) {
+    const root = newPath();
+    await downloadOutputs(client, id, root);
+    const entries = await Array.fromAsync(scanFolder(root));
+    return entries
+      .filter(({ path }) => !path.startsWith('ballast'))
+      .map((entry) =>
+        entry.kind === 'file'
+          ? { path: entry.path, mode: entry.mode, text: readFileSync(entry.source, 'utf8') }
+          : entry,
+      );
   }
+
+  const pathsOf = async (id: string) => (await listOutputs(id)).map(({ path }) => path);
 
   async function run(script: string, spec: object = {}, tree: ModelFolder = PROJECT) {
-    const inputs = { rootDigest: (await upload(tree)).rootDigest };
+    const inputs = { rootDigest: await upload(tree) };
     const { id } = await node.api.submit({ command: ['sh', '-ec', script], isolation: 'sandbox', inputs, ...spec });
     const job = await node.api.waitFinal(id);
     return { ...job, log: await node.api.logs(id) };
   }
 
-  const IS_MOUNTED = 'grep -q " /quorate/work .* overlay " /proc/self/mountinfo';
+  const placeOf = async (isolation: string) =>
+    isolation === 'image' ? { image: (await startImageRegistry([system])).image, isolation: undefined } : { isolation };
 
-  it.each(['sandbox', 'image'])('each job in a %s sees and leaves what it would in a copy', async (isolation) => {
-    const where = isolation === 'image' ? { image: (await startImageRegistry([system])).image } : { isolation };
+  it.each(['sandbox', 'image'])('each job in a %s sees and leaves what it would in a new folder', async (isolation) => {
+    const place = await placeOf(isolation);
     const [trees = []] = fc.sample(RELATED_TREES, { seed: SEED, numRuns: 1 });
     const step = fc.record({
       tree: fc.constantFrom(...trees),
-      changes: fc.array(CHANGE, { minLength: 6, maxLength: 10 }),
-      end: fc.constantFrom('readOnly', 'writable', 'writable', 'killed'),
+      operations: fc.array(OPERATION, { minLength: 12, maxLength: 20 }),
+      writable: fc.constantFrom(false, true, true),
+      end: fc.constantFrom([], [], [], ['die,0,0']),
+      project: fc.constantFrom('one', 'one', 'one', 'other'),
     });
-    for (const { tree, changes, end } of fc.sample(step, { seed: SEED, numRuns: randomRuns(8) })) {
-      const { path, rootDigest } = await upload(tree);
-      const made = end === 'readOnly' ? changes.filter((change) => !change.startsWith('append')) : changes;
-      const { id } = await node.api.submit({
-        ...where,
-        command: ['perl', '-e', JOB, ...made, ...(end === 'killed' ? ['die,0,0'] : [])],
-        inputs: { rootDigest, writable: end !== 'readOnly' },
-        env: { IS_JOB: '1' },
-        outputs: ['.'],
-      });
-      const expected = runHere(path, made);
-      const { state } = await node.api.waitFinal(id);
-      const log = await node.api.logs(id);
-      if (end === 'killed') {
-        expect(state).toBe('failed');
-        expect(expected.startsWith(log)).toBe(true);
-        expect(log.includes('--')).toBe(true);
-      } else {
-        expect(state).toBe('succeeded');
-        expect(log).toEqual(expected);
-      }
-      expect(await listOutputs(id)).toBe(runHere(path));
+    for (const { tree, operations, writable, end, project } of fc.sample(step, {
+      seed: SEED,
+      numRuns: randomRuns(8),
+    })) {
+      const observe = async (withBallast: boolean) => {
+        const { id } = await node.api.submit({
+          ...place,
+          project,
+          command: ['perl', '-e', JOB, ...operations, ...end],
+          inputs: { rootDigest: await upload(tree, withBallast), writable },
+          env: { MACHINE: machine() },
+          outputs: ['.'],
+        });
+        const { state } = await node.api.waitFinal(id);
+        return { state, log: await node.api.logs(id), outputs: await listOutputs(id) };
+      };
+      const [inKept, inNew] = [await observe(true), await observe(false)];
+      expect(inNew.state).toBe(end.length === 0 ? 'succeeded' : 'failed');
+      expect(inKept).toEqual(inNew);
     }
   });
 
-  it('are mounted at the same path for each job, and are the same files', async () => {
-    const script = `${IS_MOUNTED}; pwd -P; stat -c '%i %w' lib/c; ./tool; cat key`;
-    const tree = { ...PROJECT, tool: file('echo tool', 0o755), key: file('key', 0o600) };
-    const first = await run(script, {}, tree);
-    expect(first.log).toMatch(/^\/quorate\/work\n\d+ .*\ntool\nkey$/);
+  it.each(['sandbox', 'image'])('pass from a job in a %s only to jobs of the same trust', async (isolation) => {
+    const place = await placeOf(isolation);
+    const command = ['perl', '-e', 'print join " ", (stat "key")[1, 10]'];
+    const tree = { ...PROJECT, key: file(isolation, 0o600) };
+    const identityOfFile = async (spec: object) => (await run('', { ...place, command, ...spec }, tree)).log;
     // The folder returns after the end of its job is committed, so the next job may come before it.
-    const logs = new Set([first.log]);
+    const seen = new Set<string>();
     await waitUntil('a job to get the files of an earlier one', async () => {
-      const { log } = await run(script, {}, { ...tree, other: file(String(logs.size)) });
-      return logs.size === logs.add(log).size || null;
+      const identity = await identityOfFile({ project: 'one' });
+      return seen.size === seen.add(identity).size || null;
     });
+    expect(seen).not.toContain(await identityOfFile({ project: 'other' }));
+    expect(seen).not.toContain(await identityOfFile({ project: 'one', labels: { [PROTECTED_LABEL]: 'true' } }));
+  });
+
+  it('are not changed by a process that the previous job has left', async () => {
+    const inputs = { rootDigest: await upload(PROJECT), writable: true };
+    const script = 'cat lib/c; (while :; do echo changed >lib/c; done >/dev/null 2>&1 &)';
+    for (let job = 0; job < 4; job += 1) expect((await run(script, { inputs })).log).toBe('c');
   });
 
   it('are found as outputs by patterns and through links, unless the job has removed them', async () => {
-    const script = `${IS_MOUNTED}; rm lib/deep/a; ln -s "$PWD/lib/deep" link; ln -s "$PWD/lib/c" absolute`;
+    const script = `rm lib/deep/a; ln -s "$PWD/lib/deep" link; ln -s "$PWD/lib/c" absolute`;
     const { id } = await run(script, { outputs: ['link/*', 'lib/deep/a', 'lib/?', 'absolute'] });
-    const listed = (await listOutputs(id)).split('--')[0]?.match(/^\S+( link to \S+)?/gm);
-    expect(listed).toEqual(['./absolute link to lib/c', './lib', './lib/c', './link', './link/b']);
+    expect(await pathsOf(id)).toEqual(['absolute', 'lib', 'lib/c', 'link', 'link/b']);
   });
 
   it('are complete in a cache into which the job has moved them', async () => {
     const caches = [{ key: 'moved', path: 'lib/cache' }];
-    const move = `${IS_MOUNTED}; mkdir lib/cache; rm lib/deep/a; mv lib/deep lib/cache/deep`;
+    const move = `mkdir lib/cache; rm lib/deep/a; mv lib/deep lib/cache/deep`;
     expect(await run(move, { caches })).toMatchObject({ state: 'succeeded', log: '' });
-    const { log } = await run(`${IS_MOUNTED}; find lib ! -type d | sort`, { caches });
+    const { log } = await run(`find lib ! -type d | sort`, { caches });
     expect(log).toBe('lib/c\nlib/cache/deep/b\nlib/deep/a\nlib/deep/b\n');
   });
 
   it('are not taken for the file that an earlier job has moved into a cache', async () => {
     const caches = [{ key: 'file', path: 'cache', mode: 'resident' }];
-    const inputs = { rootDigest: (await upload(PROJECT)).rootDigest, writable: true };
-    const move = `${IS_MOUNTED}; mkdir -p cache; mv lib/c cache/c; echo changed >cache/c`;
+    const inputs = { rootDigest: await upload(PROJECT), writable: true };
+    const move = `mkdir -p cache; mv lib/c cache/c; echo changed >cache/c`;
     for (let job = 0; job < 3; job += 1)
       expect(await run(move, { caches, inputs })).toMatchObject({ state: 'succeeded', log: '' });
   });
 
-  it('can be renamed after the job has made their folders read-only', async () => {
-    const rename = `perl -e 'rename("lib", "moved") or die $!'`;
-    const { log } = await run(`${IS_MOUNTED}; chmod 555 lib lib/deep; ${rename}; stat -c '%a %n' moved moved/deep`);
-    expect(log).toBe('555 moved\n555 moved/deep\n');
-  });
-
-  it('get no further entry when the job renames a folder that it has given to another user', async () => {
-    const { image } = await startImageRegistry([system]);
-    const script = 'chown(1234, 1235, "lib/deep") or die $!; rename("lib/deep", "lib/moved"); print <lib/.[!.]*>';
-    expect(await run('', { image, isolation: undefined, command: ['perl', '-e', script] })).toMatchObject({
-      state: 'succeeded',
-      log: '',
-    });
-  });
-
-  it('are not mounted where the upper layer would hide one', async () => {
+  it('are not hidden by a cache or a working directory', async () => {
     const { log } = await run('ls lib/deep', { caches: [{ key: 'moved', path: 'lib/deep' }] });
     expect(log).toBe('a\nb\n');
     const { attempts } = await run('true', { workdir: 'lib/c' });
     expect(attempts.at(-1)?.reason).toBe("workdir lib/c leaves the job's work folder");
   });
 
-  it('are given to the user of an image as copies', async () => {
+  it('are given to the user of an image', async () => {
     const image = { name: (await startImageRegistry([system])).image, user: 'app' };
     const command = ['perl', '-e', 'rename("lib/deep", "lib/moved") or die $!; print <lib/moved/*>'];
     expect((await run('', { image, isolation: undefined, command })).log).toBe('lib/moved/alib/moved/b');
@@ -225,8 +193,8 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
   });
 
   it('leave a cancelled job its grace period', async () => {
-    const script = `${IS_MOUNTED}; trap 'sleep 0.3; echo ended; exit' TERM; echo started; while :; do sleep 0.1 || :; done`;
-    const inputs = { rootDigest: (await upload(PROJECT)).rootDigest };
+    const script = `trap 'sleep 0.3; echo ended; exit' TERM; echo started; while :; do sleep 0.1 || :; done`;
+    const inputs = { rootDigest: await upload(PROJECT) };
     const { id } = await node.api.submit({ command: ['sh', '-ec', script], isolation: 'sandbox', inputs });
     await untilLogged(id, 'started');
     await node.api.cancel(id);
@@ -235,8 +203,8 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
   });
 
   it('stay with a job while its node is killed, and no later job sees its changes', async () => {
-    const script = `${IS_MOUNTED}; mv lib/deep moved; echo started; until [ -e moved/go ]; do sleep 0.1; done`;
-    const inputs = { rootDigest: (await upload(PROJECT)).rootDigest };
+    const script = `mv lib/deep moved; echo started; until [ -e moved/go ]; do sleep 0.1; done`;
+    const inputs = { rootDigest: await upload(PROJECT) };
     const { id } = await node.api.submit({
       command: ['sh', '-ec', script],
       isolation: 'sandbox',
@@ -251,8 +219,7 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
       (await client.jobs.exec(id, { command: ['perl', '-e', 'rename "lib", "renamed"; mkdir "moved/go"'] })).output,
     );
     expect((await node.api.waitFinal(id)).state).toBe('succeeded');
-    const listed = (await listOutputs(id)).split('--')[0]?.match(/^\S+/gm);
-    expect(listed).toEqual(['./moved', './moved/a', './moved/b', './moved/go', './renamed', './renamed/c']);
+    expect(await pathsOf(id)).toEqual(['moved', 'moved/a', 'moved/b', 'moved/go', 'renamed', 'renamed/c']);
   });
 
   function untilLogged(id: string, text: string): Promise<unknown> {

@@ -92,9 +92,12 @@ describe('after a restart of its node, a job gets the right inputs', { timeout: 
       const run = async (): Promise<void> => {
         const work = join(folder, 'work');
         const trees = await open(folder);
-        expect(await trees.lendInputs(parts, work, never, { loan: 'job', sharing, owner: null })).toBe(true);
+        expect(await trees.lendInputs(parts, work, never, { loan: 'job', borrowers: '', sharing, owner: null })).toBe(
+          true,
+        );
         await expectFiles(work);
-        await trees.takeBackInputs('job', [work]);
+        await trees.takeBackInputs('job', { work, scratch: folder });
+        await rm(work, { recursive: true });
       };
       await run();
       return { kept: join(folder, 'inputs-kept'), runNext: run };

@@ -3,7 +3,6 @@ import { constants } from 'node:os';
 import type { Logger } from 'pino';
 import { errorCode } from '../../../../src/base/errors.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
-import { RENAME_CALLS } from '../overlay/rename-calls.ts';
 import { AF_VSOCK, NEW_NAMESPACES, REFUSED_CALLS, TIOCLINUX, TIOCSTI } from '../sandbox/sandbox-seccomp.ts';
 import { compileSeccomp, type SeccompArgument, type SeccompProfile, type SeccompRule } from './compile-seccomp.ts';
 import type { ContainerRuntime } from './container-programs.ts';
@@ -113,18 +112,6 @@ export function readSeccompProfile(
         ...(errnoRet === undefined ? {} : { errnoRet }),
       })),
   };
-}
-
-/**
- * Returns a profile that passes each rename to a listener, as `renameFilter` does.
- * @param listenerPath the socket to which the runtime sends the listener
- */
-export function notifyOfRenames(profile: SeccompProfile, listenerPath: string): SeccompProfile {
-  const isOther = (name: string): boolean => !RENAME_CALLS.some((call) => call === name);
-  const others = profile.syscalls
-    .map((rule) => ({ ...rule, names: rule.names.filter(isOther) }))
-    .filter(({ names }) => names.length > 0);
-  return { ...profile, listenerPath, syscalls: [...others, { names: RENAME_CALLS, action: 'SCMP_ACT_NOTIFY' }] };
 }
 
 function readProfile(path: string, logger: Pick<Logger, 'warn'>): Profile | null {

@@ -24,8 +24,6 @@ export interface StagedContainers {
   readonly cwd: string;
   /** The name that the list of mounts shows. */
   readonly mountName: string;
-  /** Whether the work folder of the job becomes an overlay. */
-  readonly hasOverlay: boolean;
 }
 
 /**

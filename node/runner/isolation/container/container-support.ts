@@ -1,28 +1,28 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, statfsSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { loadExtendedAttributes } from '../../../platform/fs/extended-attributes.ts';
 import type { Remover } from '../../folders/remover.ts';
-import type { FoundIsolation, TryEnclosure } from '../../launch/enclosure.ts';
-import { tryIsolation } from '../../launch/isolation-promises.ts';
+import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
+import { tryPromises } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
-import { type FolderRenames, isOnOverlay, whyNoOverlay } from '../overlay/input-overlay.ts';
-import type { SeccompProfile } from './compile-seccomp.ts';
 import { CAPABILITIES, CAPABILITY_BITS } from './container-config.ts';
 import { findEngine, findRuntime } from './container-programs.ts';
 import type { ContainerRoot } from './container-root.ts';
-import { notifyOfRenames, prepareSeccomp, readSeccompProfile } from './container-seccomp.ts';
+import { prepareSeccomp, readSeccompProfile } from './container-seccomp.ts';
 import { createRootStages, type MakeStage } from './container-stage.ts';
 import { type ContainerDependencies, createContainers } from './container.ts';
 import { GpuAllocator } from './gpu-devices.ts';
 import { createMountPrivately, PRIVATE_TMPFS } from './mount-namespace.ts';
 import { ownCapabilities } from './privileged-container.ts';
 import { sealProgram } from './sealed-program.ts';
-import { createUserNamespaceStages, RENAMES_SOCKET } from './user-namespace-stage.ts';
+import { createUserNamespaceStages } from './user-namespace-stage.ts';
 
 /** The attribute of a folder that hides the same one in lower layers, as a user without root sets it. */
 const OPAQUE_ATTRIBUTE = 'user.overlay.opaque';
+/** The type of an overlay, as `statfs` reports it. It cannot hold the upper layer of another one. */
+const OVERLAY_FILE_SYSTEM = 0x794c7630;
 /** The image of a trial is empty, and gets its programs from these folders of the machine. */
 const TRIAL_PROGRAMS = ['/bin', '/lib', '/lib64', '/usr/bin', '/usr/lib', '/usr/lib64'];
 
@@ -34,7 +34,6 @@ export interface ContainerSupportDependencies {
   /** The root of containers. It is null if this process is root, or a string that describes what is missing. */
   readonly root: ContainerRoot | string | null;
   readonly tryEnclosure: TryEnclosure;
-  readonly openRenames: () => Promise<FolderRenames>;
 }
 
 /**
@@ -44,9 +43,9 @@ export interface ContainerSupportDependencies {
  * @returns the isolation, or a string that describes what is missing
  */
 export async function detectContainers(
-  { logger, networks, remover, root, tryEnclosure, openRenames }: ContainerSupportDependencies,
+  { logger, networks, remover, root, tryEnclosure }: ContainerSupportDependencies,
   { folder }: { readonly folder: string },
-): Promise<FoundIsolation | string> {
+): Promise<Enclose | string> {
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   if (process.platform !== 'linux') return 'they need Linux';
   if (root === null && !ownCapabilities().includes('CAP_SYS_ADMIN'))
@@ -56,17 +55,16 @@ export async function detectContainers(
   if (typeof networks === 'string') return networks;
   const engine = findEngine(path);
   if (engine === null) return 'install podman or docker';
-  if (isOnOverlay(folder)) {
+  if (statfsSync(folder).type === OVERLAY_FILE_SYSTEM) {
     return 'the data folder is itself in the file system of a container; put it on a volume';
   }
   if (folder.startsWith(`${PRIVATE_TMPFS}/`)) return `the data folder must not be in ${PRIVATE_TMPFS}`;
   if (typeof root === 'string') return root;
-  const compile = (profile: SeccompProfile) => prepareSeccomp({ logger }, { profile, runtime: runtime.kind });
-  const seccomp = await compile(readSeccompProfile({ logger }, CAPABILITIES));
-  const renames = await openRenames();
+  const profile = readSeccompProfile({ logger }, CAPABILITIES);
+  const seccomp = await prepareSeccomp({ logger }, { profile, runtime: runtime.kind });
   const gpus = new GpuAllocator({ logger });
   const program = await sealProgram(runtime.executable);
-  const common = { runtime, program, remover, gpus, renames };
+  const common = { runtime, program, remover, gpus };
   if (root === null) {
     const mountPrivately = await createMountPrivately();
     if (typeof mountPrivately === 'string') return mountPrivately;
@@ -77,21 +75,14 @@ export async function detectContainers(
   if (engine.kind !== 'podman') return 'install podman';
   const attributes = await loadExtendedAttributes();
   const isOpaque = (layer: string): boolean => attributes.get(layer, OPAQUE_ATTRIBUTE) !== null;
-  const trap =
-    renames.kind === 'byTrap'
-      ? { socket: renames.trap.socket, seccomp: await compile(notifyOfRenames(seccomp.profile, RENAMES_SOCKET)) }
-      : null;
   const makeStage = createUserNamespaceStages(
-    { logger, ...root, seccomp, trap, isOpaque },
+    { logger, ...root, seccomp, isOpaque },
     { ...root, hidden: runtime.hidden },
   );
   return await ifWorking({ ...common, networks: networks.inside(root.within), makeStage }, tryEnclosure);
 }
 
-async function ifWorking(
-  dependencies: ContainerDependencies,
-  tryEnclosure: TryEnclosure,
-): Promise<FoundIsolation | string> {
+async function ifWorking(dependencies: ContainerDependencies, tryEnclosure: TryEnclosure): Promise<Enclose | string> {
   // This remover does nothing, because the whole folder of a trial is removed afterwards.
   const remover = { remove: () => true };
   const programs = TRIAL_PROGRAMS.filter((path) => existsSync(path)).map(
@@ -101,9 +92,9 @@ async function ifWorking(
     dependencies.makeStage({ ...rest, job: { ...job, shared: [...job.shared, ...programs] } });
   const enclose = createContainers({ ...dependencies, networks: usedOnce(dependencies.networks), remover, makeStage });
   const trial = { isolation: 'image', enclose, capabilities: CAPABILITY_BITS, images: emptyImage } as const;
-  const tried = await tryIsolation(tryEnclosure, trial, whyNoOverlay(dependencies.renames));
-  if (typeof tried === 'string') return `a trial failed, see docs/operations/isolation-setup.md (${tried})`;
-  return { ...tried, enclose: createContainers(dependencies) };
+  const problem = await tryPromises(tryEnclosure, trial);
+  if (problem !== null) return `a trial failed, see docs/operations/isolation-setup.md (${problem})`;
+  return createContainers(dependencies);
 }
 
 function emptyImage(folder: string): ContainerImages {

@@ -5,7 +5,13 @@ import { shorten } from '../../../../src/base/text.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
 import { isPrivileged, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../../src/jobs/job.ts';
-import { attemptName, FILE_MODE, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
+import {
+  type AttemptLayout,
+  attemptName,
+  FILE_MODE,
+  OWN_FOLDER_MODE,
+} from '../../../platform/attempts/attempt-layout.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { Remover } from '../../folders/remover.ts';
 import type { Enclose, EnteringProcess, ReadyPreparation } from '../../launch/enclosure.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
@@ -19,7 +25,6 @@ import {
 import type { Assignment, ContainerImage, ContainerImages } from '../../protocol/ports.ts';
 import { type JobNetwork, type JobNetworks, wantedNetwork, withApi } from '../network/job-networks.ts';
 import { readResolver, resolverInside } from '../network/resolver.ts';
-import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/input-overlay.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
@@ -66,7 +71,6 @@ export interface ContainerDependencies {
   readonly networks: Pick<JobNetworks, 'take'>;
   readonly remover: Pick<Remover, 'remove'>;
   readonly gpus: GpuAllocator;
-  readonly renames: FolderRenames;
 }
 
 interface Wanted extends JobInImage {
@@ -98,8 +102,7 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
     try {
       network = dependencies.networks.take(wantedNetwork(assignment));
       const all = { assignment: withApi(assignment, network), layout, wanted, images, network, gpus };
-      const ready = withInputOverlay(prepare(dependencies, all), assignment, layout, dependencies.renames);
-      return { ...ready, notes: [...problems, ...ignoredFields(assignment, images)] };
+      return { ...prepare(dependencies, all), notes: [...problems, ...ignoredFields(assignment, images)] };
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       network?.opened();
@@ -137,8 +140,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
   const call = callAt(FIRST_FILE + files.length - 1);
   const start = startCommand(all, services, { layout, runtime: call, stdin: wanted.stdin });
   const give = user.uid === 0 ? [] : giveInputs(layout, assignment, user);
-  const mount = mountInputs(assignment, layout, dependencies.renames);
-  const argv = stage.enter(network.enter([...mount, ...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
+  const argv = stage.enter(network.enter([...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
   // This variable identifies the processes of an attempt after their runner process has died.
   const env = { PATH: DEFAULT_PATH, QUORATE_OUTPUTS: layout.outputs };
   const names = [...Object.values(CONTAINERS), ...services.map(({ container }) => container.name)];
@@ -175,6 +177,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
       }
     },
     failure: () => readContainerFailure(folder, network),
+    namespaceOwners: () => firstProcesses(layout, names),
     diagnostics: () => lastOutputOf(services, folder),
     release() {
       stage.close();
@@ -186,6 +189,12 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
     },
     ...(stage.settle === undefined ? {} : { settle: stage.settle }),
   };
+}
+
+/** Returns the first process of each container that has started, or null if the job's has not. */
+function firstProcesses(layout: AttemptLayout, names: readonly string[]): readonly number[] | null {
+  if (!existsSync(pidFile(layout, JOB))) return null;
+  return names.map((name) => Number(readTextOrEmpty(pidFile(layout, name)))).filter((pid) => pid > 0);
 }
 
 /** Returns the command that starts all containers of the attempt, in their order. */
@@ -259,7 +268,6 @@ function makeStage(
     layout,
     cwd: wanted.cwd,
     mountName: mountName(attemptName(assignment)),
-    hasOverlay: assignment.keptInputs !== undefined,
   });
 }
 

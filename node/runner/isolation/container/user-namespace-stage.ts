@@ -18,8 +18,6 @@ import { makeOverlayFolders, PRIVATE_TMPFS, PRIVATE_TMPFS_OPTIONS } from './moun
 import type { RunHelper } from '../../launch/run-helper.ts';
 
 const SHELL = '/bin/sh';
-/** A link to the socket of the trap for renames, whose own path may be too long for a socket address. */
-export const RENAMES_SOCKET = `${PRIVATE_TMPFS}/renames.sock`;
 /** Where version 2 of control groups is mounted, if version 1 is not used. */
 const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
 
@@ -30,16 +28,15 @@ const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
  * without a folder uses the mount of another one.
  *
  * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the
- * descriptor with a line for the bundle of each, the user of the job or nothing, its folders, folders that must be
- * hidden, and the socket of the trap for renames or nothing.
+ * descriptor with a line for the bundle of each, the user of the job or nothing, its folders, and folders that must
+ * be hidden.
  */
 const SCRIPT = `PATH=${DEFAULT_PATH}
-folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9 renames=\${10}
-shift 10
+folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9
+shift 9
 prepare() {
   mount -t tmpfs -o ${PRIVATE_TMPFS_OPTIONS} none ${PRIVATE_TMPFS} || return
   [ ! -e ${UNIFIED_GROUPS} ] || mount -o remount,bind,ro /sys/fs/cgroup || return
-  [ -z "$renames" ] || ln -s "$renames" ${RENAMES_SOCKET} || return
   for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
   line=0
   for container in $containers; do
@@ -74,11 +71,6 @@ export interface UserNamespaceStageDependencies {
   readonly isOpaque: (folder: string) => boolean;
   readonly runHelper: RunHelper;
   readonly seccomp: ContainerSeccomp;
-  /**
-   * The profile that passes the renames of a job with an overlay to `RENAMES_SOCKET`, and the socket that this link
-   * leads to.
-   */
-  readonly trap: { readonly seccomp: ContainerSeccomp; readonly socket: string } | null;
 }
 
 export interface UserNamespaceStageOptions {
@@ -98,38 +90,29 @@ export function createUserNamespaceStages(
   dependencies: UserNamespaceStageDependencies,
   { within, ids, hidden }: UserNamespaceStageOptions,
 ): MakeStage {
-  const { makeMemoryFile, isOpaque } = dependencies;
+  const { makeMemoryFile, isOpaque, seccomp } = dependencies;
   return (staged) => {
     const { job, services, helpers, layout } = staged;
-    const trap = staged.hasOverlay ? dependencies.trap : null;
-    const bundleOf = (
-      container: WantedContainer,
-      options: Pick<ContainerBundleOptions, 'seccomp' | 'borrowedUser'>,
-    ) => {
+    const bundleOf = (container: WantedContainer, options: Pick<ContainerBundleOptions, 'borrowedUser'> = {}) => {
       const folder = folderIn(layout, container);
       if (hasOwnFiles(container)) makeOverlayFolders({ folder, layers: container.image.layers });
       const system = { layers: container.image.layers, isOpaque };
-      const bundle = makeBundle(container, { folder, system, deviceFiles: 'mounted', ...options });
+      const bundle = makeBundle(container, { folder, system, seccomp, deviceFiles: 'mounted', ...options });
       expectKnown(bundle.process.user, ids);
       return { ...bundle, container };
     };
-    const { seccomp } = trap ?? dependencies;
-    const ofJob = bundleOf(job, { seccomp });
+    const ofJob = bundleOf(job);
     const { process } = ofJob;
     const bundles = [
       ofJob,
-      ...services.map((service) => bundleOf(service, { seccomp: dependencies.seccomp })),
-      ...helpers.map((helper) => bundleOf(helper, { seccomp, borrowedUser: process.user })),
+      ...services.map((service) => bundleOf(service)),
+      ...helpers.map((helper) => bundleOf(helper, { borrowedUser: process.user })),
     ];
     const owner = process.user.uid === 0 ? '' : `${process.user.uid}:${process.user.gid}`;
     const file = makeMemoryFile(bundles.map(({ config }) => `${config}\n`).join(''));
     return {
       process,
-      enter: (command, fd) => [
-        ...within,
-        ...mountCommand(staged, bundles, { owner, fd, hidden, socket: trap?.socket ?? '' }),
-        ...command,
-      ],
+      enter: (command, fd) => [...within, ...mountCommand(staged, bundles, { owner, fd, hidden }), ...command],
       files: [file.path],
       start(launch) {
         try {
@@ -151,32 +134,19 @@ interface MountValues {
   readonly owner: string;
   readonly fd: number;
   readonly hidden: readonly string[];
-  readonly socket: string;
 }
 
 function mountCommand(
   { layout, cwd, mountName }: StagedContainers,
   bundles: readonly (Bundle & { readonly container: WantedContainer })[],
-  { owner, fd, hidden, socket }: MountValues,
+  { owner, fd, hidden }: MountValues,
 ): readonly string[] {
   const containers = bundles.map(({ container: { name, image }, process: { user } }) => {
     return `${name}=${user.uid}:${user.gid}=${[...image.layers.keys()].join(':')}`;
   });
   const values = [layout.container, mountName, containers.join(' '), String(fd), owner];
   const unshare = ['/usr/bin/unshare', '--mount', '--propagation', 'slave', '--'];
-  return [
-    ...unshare,
-    SHELL,
-    '-c',
-    SCRIPT,
-    SHELL,
-    ...values,
-    layout.work,
-    layout.outputs,
-    cwd,
-    hidden.join(' '),
-    socket,
-  ];
+  return [...unshare, SHELL, '-c', SCRIPT, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];
 }
 
 function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): void {

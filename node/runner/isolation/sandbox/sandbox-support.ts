@@ -1,10 +1,9 @@
-import type { FoundIsolation, TryEnclosure } from '../../launch/enclosure.ts';
-import { tryIsolation } from '../../launch/isolation-promises.ts';
+import type { Enclose, TryEnclosure } from '../../launch/enclosure.ts';
+import { tryPromises } from '../../launch/isolation-promises.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { type JobNetworks, usedOnce } from '../network/job-networks.ts';
-import { type FolderRenames, whyNoOverlay } from '../overlay/input-overlay.ts';
 import { ENV, SETPRIV } from '../users/job-account.ts';
 import { createOpenOwner } from './sandbox-commands.ts';
 import { seccompProgram } from './sandbox-seccomp.ts';
@@ -15,7 +14,6 @@ export interface SandboxSupportDependencies {
   readonly tryEnclosure: TryEnclosure;
   /** The networks for jobs, or a string that describes what is missing. */
   readonly networks: JobNetworks | string;
-  readonly openRenames: () => Promise<FolderRenames>;
 }
 
 /**
@@ -24,9 +22,9 @@ export interface SandboxSupportDependencies {
  * @returns the isolation, or a string that describes what is missing
  */
 export async function detectSandboxes(
-  { tryEnclosure, networks, openRenames }: SandboxSupportDependencies,
+  { tryEnclosure, networks }: SandboxSupportDependencies,
   { dataDir }: { readonly dataDir: string },
-): Promise<FoundIsolation | string> {
+): Promise<Enclose | string> {
   if (typeof networks === 'string') return networks;
   const path = `${process.env['PATH'] ?? ''}:${DEFAULT_PATH}`;
   const bwrap = findCommand('bwrap', { path, cwd: '/' });
@@ -35,7 +33,6 @@ export async function detectSandboxes(
     if (findCommand(program, { path, cwd: '/' }).kind !== 'found') return `there is no ${program}`;
   }
   const makeMemoryFile = await createMakeMemoryFile();
-  const renames = await openRenames();
   const dependencies = {
     executable: bwrap.executable,
     system: await openSandboxSystem(process.getuid?.() === 0 ? 'other' : 'node', dataDir),
@@ -43,15 +40,10 @@ export async function detectSandboxes(
     makeMemoryFile,
     openOwner: await createOpenOwner(),
     networks,
-    renames,
   };
   const enclose = createSandboxes({ ...dependencies, networks: usedOnce(networks) });
-  const tried = await tryIsolation(
-    tryEnclosure,
-    { isolation: 'sandbox', enclose, capabilities: 0n },
-    whyNoOverlay(renames),
-  );
-  return typeof tried === 'string' ? explain(tried) : { ...tried, enclose: createSandboxes(dependencies) };
+  const problem = await tryPromises(tryEnclosure, { isolation: 'sandbox', enclose, capabilities: 0n });
+  return problem === null ? createSandboxes(dependencies) : explain(problem);
 }
 
 /** Turns the message of a failed trial into advice. */

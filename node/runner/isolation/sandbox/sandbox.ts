@@ -9,8 +9,6 @@ import type { Assignment } from '../../protocol/ports.ts';
 import { findCommand, type FoundCommand } from '../../system/find-command.ts';
 import type { MakeMemoryFile, MemoryFile } from '../../system/memory-file.ts';
 import { type JobNetwork, type JobNetworks, NO_NETWORK, wantedNetwork, withApi } from '../network/job-networks.ts';
-import { type FolderRenames, mountInputs, withInputOverlay } from '../overlay/input-overlay.ts';
-import type { RenameTrap } from '../overlay/rename-trap.ts';
 import { accountVariables, findSandboxAccount } from '../users/job-account.ts';
 import { giveFolders, giveInputs } from '../users/job-folders.ts';
 import {
@@ -32,7 +30,6 @@ export interface SandboxDependencies {
   readonly makeMemoryFile: MakeMemoryFile;
   readonly openOwner: OpenOwner;
   readonly networks: Pick<JobNetworks, 'take'>;
-  readonly renames: FolderRenames;
 }
 
 const NAMESPACES = splitArguments('--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try');
@@ -44,11 +41,12 @@ const NETWORK = 5;
 const TMP = '/tmp';
 /** How bwrap reports the exit code for a program that does not exist. */
 const NOT_FOUND = '{ "exit-code": 127 }';
+/** How bwrap reports the first process of the pid namespace, before the job's program starts. */
+const FIRST_INSIDE = /^\{ "child-pid": (\d+)/m;
 /** The start of a sandbox needs fewer processes than this. With a lower limit, a failed fork is not the machine's fault. */
 const START_PROCESSES_MAX = 16;
 /** Matches the messages of bwrap and of shells for a fork that the kernel has refused. */
 const FAILED_FORK = /\bfork\b|Resource temporarily unavailable/;
-const OWN_MOUNTS = splitArguments('/usr/bin/unshare --mount --propagation slave --');
 
 /**
  * Runs a job in namespaces of its own, which bwrap creates: it sees the system of the machine, read-only, and of the
@@ -59,7 +57,7 @@ const OWN_MOUNTS = splitArguments('/usr/bin/unshare --mount --propagation slave 
  * included, because the group has the first process of the pid namespace.
  */
 export function createSandboxes(dependencies: SandboxDependencies): Enclose {
-  const { networks, renames } = dependencies;
+  const { networks } = dependencies;
   return (assignment, layout, wanted) => {
     const { command, stdin, groups } = wanted;
     const path = wanted.env['PATH'] ?? '';
@@ -87,19 +85,14 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
         ...groupOptions(groups),
         ...commandLineOptions(assignment),
       ];
-      const give = account === null ? [] : giveInputs(layout, assignment, account);
-      const mount = mountInputs(assignment, layout, renames);
-      // The files are given away before the mount, because those of the lower layer have their owners already.
-      const before = mount.length === 0 ? give : [...give, ...OWN_MOUNTS, ...mount];
+      const before = account === null ? [] : giveInputs(layout, assignment, account);
       const whyNotFound = () => {
         if (found.kind === 'notFound') return commandNotFound(name);
         return found.kind === 'found' ? whyHidden(found.executable, { system, layout }) : null;
       };
       const processLimit = assignment.limits?.processes ?? null;
       const program = { command, env, cwd, stdin, before, network, options, processLimit, whyNotFound };
-      const ready = prepareBwrap({ ...dependencies, account }, program, layout);
-      const trapped = mount.length > 0 && renames.kind === 'byTrap' ? startedBy(renames.trap, ready) : ready;
-      return withInputOverlay(trapped, assignment, layout, renames);
+      return prepareBwrap({ ...dependencies, account }, program, layout);
     } catch (error) {
       network?.opened();
       network?.release();
@@ -108,24 +101,11 @@ export function createSandboxes(dependencies: SandboxDependencies): Enclose {
   };
 }
 
-/** Lets the trap start all processes of the attempt, including those of clients, so that they inherit its filter. */
-function startedBy({ spawn }: RenameTrap, { request, enter, ...rest }: ReadyPreparation): ReadyPreparation {
-  const enterTrapped: ReadyPreparation['enter'] = (wanted, first) => {
-    const entry = enter?.(wanted, first) ?? { kind: 'notReady' };
-    return entry.kind === 'ready' ? { ...entry, request: { ...entry.request, spawn } } : entry;
-  };
-  return { ...rest, request: { ...request, spawn }, enter: enterTrapped };
-}
-
-/** Looks for the program among the machine's, and in both layers of the work folder. */
-function findProgram(name: string, { cwd, env }: WantedProcess, { work, keptInputs }: AttemptLayout): FoundCommand {
-  const findIn = (layer: string): FoundCommand => {
-    const onMachine = (path: string) => movePath(path, ISOLATED_PATHS.work, layer);
-    const path = (env['PATH'] ?? '').split(':').map(onMachine).join(':');
-    return findCommand(onMachine(name), { path, cwd: movePath(cwd, work, layer) });
-  };
-  const found = findIn(work);
-  return found.kind === 'notFound' ? findIn(keptInputs) : found;
+/** Looks for the program among the machine's, and in the work folder. */
+function findProgram(name: string, { cwd, env }: WantedProcess, { work }: AttemptLayout): FoundCommand {
+  const onMachine = (path: string): string => movePath(path, ISOLATED_PATHS.work, work);
+  const path = (env['PATH'] ?? '').split(':').map(onMachine).join(':');
+  return findCommand(onMachine(name), { path, cwd });
 }
 
 /** Returns the same path below `to` if it is below `from`, and otherwise the path unchanged. */
@@ -171,7 +151,7 @@ export function prepareBwrap(
     makeMemoryFile,
     openOwner,
     account,
-  }: Omit<SandboxDependencies, 'renames'> & { readonly account: SandboxAccount },
+  }: SandboxDependencies & { readonly account: SandboxAccount },
   { command, env, cwd, stdin, before, network, options, processLimit, whyNotFound }: Sandboxed,
   { outputs }: { readonly outputs: string },
 ): ReadyPreparation {
@@ -215,6 +195,10 @@ export function prepareBwrap(
     },
     enter: ({ command, env: more }, first) =>
       enterSandbox({ executable, seccomp, account, openOwner }, { command, env: { ...env, ...more }, cwd }, first),
+    namespaceOwners() {
+      const pid = FIRST_INSIDE.exec(errors.read())?.[1];
+      return pid === undefined ? null : [Number(pid)];
+    },
     failure() {
       const output = errors.read();
       if (processLimit !== null && processLimit < START_PROCESSES_MAX && FAILED_FORK.test(output))

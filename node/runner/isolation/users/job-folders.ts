@@ -99,16 +99,16 @@ export function giveFolders(
 
 /**
  * Returns the beginning of a command that gives the inputs to the user of a job, as root, and then runs the rest. A
- * command does this because there may be too many files for the runner process. It is empty for a job without inputs.
+ * command does this because there may be too many files for the runner process. It is empty if there is nothing to give.
  * @param mode the mode of the attempt's folder afterwards. Until then the folder must be closed to others, who could
  * replace folders by links.
  */
 export function giveInputs(
   { work }: Pick<AttemptLayout, 'work'>,
-  { inputs }: Pick<Assignment, 'inputs'>,
+  { inputs, inputsHaveOwner }: Pick<Assignment, 'inputs' | 'inputsHaveOwner'>,
   { uid, gid }: Owner,
   mode = OWN_FOLDER_MODE,
 ): readonly string[] {
   const values = [work, `${uid}:${gid}`, mode.toString(8)];
-  return inputs === undefined ? [] : ['/bin/sh', '-c', GIVE_INPUTS_SCRIPT, '/bin/sh', ...values];
+  return inputs === undefined || inputsHaveOwner ? [] : ['/bin/sh', '-c', GIVE_INPUTS_SCRIPT, '/bin/sh', ...values];
 }

@@ -1,10 +1,11 @@
-import { chmodSync, lstatSync, type Stats } from 'node:fs';
+import { chmodSync, type Stats } from 'node:fs';
 import { lstat, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import { UserOutputs } from '../../../blobs/job-files.ts';
+import { clockAt, showsAllChanges, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
 import {
   type CachePolicy,
@@ -13,7 +14,7 @@ import {
   cacheIdentityOf,
   type KeepFolder,
 } from './cache-policy.ts';
-import { findTouched, fingerprintOf, type CacheListing, listFolder, untilChangesShow } from './folder-listing.ts';
+import { findTouched, fingerprintOf, type CacheListing, listFolder } from './folder-listing.ts';
 import {
   applyAttributeList,
   copyHardLinks,
@@ -55,10 +56,8 @@ export class ExactCaches implements CachePolicy {
 
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const listing = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
-    await untilChangesShow(listing, () => {
-      chmodSync(staging, FOLDER_MODE);
-      return lstatSync(staging).ctimeMs;
-    });
+    chmodSync(staging, FOLDER_MODE);
+    await untilNextTick(clockAt(staging));
     await moveInto(used, staging);
     this.#lent.set(lentKey(used), { of: found, listing });
   }
@@ -103,10 +102,12 @@ export class ExactCaches implements CachePolicy {
   async #isUnchanged(used: CacheOfJob, lent: Copy, listing: CacheListing): Promise<boolean> {
     const touched = findTouched(lent.listing, listing);
     if (touched === null) return false;
+    const folder = cacheFolderOf(used);
+    const doubtful = showsAllChanges(folder)
+      ? touched
+      : [...listing.keys()].filter((path) => !listing.get(path)?.isDirectory());
     // A folder that cannot be compared counts as changed.
-    return await this.#dependencies.stored
-      .hasSameContents(lent.of.digest, cacheFolderOf(used), touched)
-      .catch(() => false);
+    return await this.#dependencies.stored.hasSameContents(lent.of.digest, folder, doubtful).catch(() => false);
   }
 
   /**

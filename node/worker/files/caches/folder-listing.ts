@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { sleep } from '../../../../src/async/sleep.ts';
 import { expectWithinTreeLimit } from '../../../../src/content/cas/tree.ts';
 import { descriptorPath, type UserOutputs } from '../../../blobs/job-files.ts';
 
@@ -15,9 +14,6 @@ export type CacheListing = ReadonlyMap<string, Stats>;
  */
 export const ENTRIES_PER_TURN = 256;
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
-const CLOCK_POLL_MS = 2;
-/** The tick of the coarsest clock that any file system has. */
-const CLOCK_TICK_MAX_MS = 2_000;
 
 /**
  * Lists all entries below a folder, without following symbolic links.
@@ -49,9 +45,8 @@ export async function listFolder(root: string, guard?: Pick<UserOutputs, 'expect
 }
 
 /**
- * Compares two listings of a folder. A process can set every time of a file except its ctime, so a file with the same
- * ctime is unchanged. A file with another ctime must be compared by its contents, since it may just have a new owner or
- * link. The times of folders do not count, because they change whenever a tool writes a temporary file.
+ * Compares two listings of a folder. A file with another ctime must be compared by its contents, since it may just have
+ * a new owner or link. The times of folders do not count, because they change whenever a tool writes a temporary file.
  * @returns the paths of the files and links that may have changed, or null if the folder has certainly changed
  */
 export function findTouched(before: CacheListing, after: CacheListing): readonly string[] | null {
@@ -84,19 +79,4 @@ export function fingerprintOf(listing: CacheListing, digest: string): string {
     .update([...listing.keys()].join('\0'))
     .update(numbers)
     .digest('hex');
-}
-
-/**
- * Waits until any change of a listed file will show in its ctime. The clock of a file system is coarse, so a file that
- * is changed again within one tick keeps its time.
- * @param readClock returns the time that a change would get now
- * @throws Error if the clock stands still
- */
-export async function untilChangesShow(listing: CacheListing, readClock: () => number): Promise<void> {
-  const times = new Set<number>();
-  for (const stats of listing.values()) if (!stats.isDirectory()) times.add(stats.ctimeMs);
-  for (let waitedMs = 0; times.has(readClock()); waitedMs += CLOCK_POLL_MS) {
-    if (waitedMs > CLOCK_TICK_MAX_MS) throw new Error('the clock of the file system does not advance');
-    await sleep(CLOCK_POLL_MS);
-  }
 }

@@ -119,8 +119,8 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
       for (const { root } of parts) entered.use(blobs.admit(root));
       return await trees.lendInputs(parts, folder, signal, terms);
     },
-    takeBackInputs: (loan, folders) => trees.takeBackInputs(loan, folders),
-    detachFolders: (loan, overlay, paths) => trees.detachFolders(loan, overlay, paths),
+    takeBackInputs: (loan, returned) => trees.takeBackInputs(loan, returned),
+    detachFolders: (overlay, paths) => trees.detachFolders(overlay, paths),
     keep: (outputs) => keep(outputs).catch(blameMachine),
     checkDisk: (removable) => trees.checkDisk(removable),
     call: (name, request, patienceMs) => calls.call(name, request, patienceMs),

@@ -130,8 +130,8 @@ function remoteTrees(remote: Remote): RemoteFiles['trees'] {
   return {
     materialise: (parts, folder, signal, sharing = 'shared') => transfers.materialise(parts, folder, sharing, signal),
     lendInputs: (parts, folder, signal, terms) => transfers.lendInputs(parts, folder, signal, terms),
-    takeBackInputs: (loan, places) => transfers.takeBackInputs(loan, places),
-    detachFolders: (loan, overlay, paths) => transfers.detachFolders(loan, overlay, paths),
+    takeBackInputs: (loan, returned) => transfers.takeBackInputs(loan, returned),
+    detachFolders: (overlay, paths) => transfers.detachFolders(overlay, paths),
     async keep(places) {
       const kept = await transfers.keep(places);
       if (kept?.sealed && places.owner) remote.seals.set(sealKey(places.owner, kept.sealed.root), kept.sealed.seal);

@@ -1,4 +1,19 @@
-import { chmodSync, existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -84,15 +99,16 @@ class Machine {
     return buildTree(entriesOf(tree, ''), put).root;
   }
 
-  async lendParts(parts: readonly TreePart[], sharing: InputSharing = 'own') {
+  async lendParts(parts: readonly TreePart[], sharing: InputSharing = 'own', borrowers = 'team') {
     const loan = `job-${(this.#loans += 1)}`;
     const path = join(this.root, loan);
-    const isLent = await this.trees.lendInputs(parts, path, never, { loan, sharing, owner: null });
-    return { path, isLent, giveBack: () => this.trees.takeBackInputs(loan, [path]) };
+    const isLent = await this.trees.lendInputs(parts, path, never, { loan, borrowers, sharing, owner: null });
+    const scratch = mkdtempSync(`${path}-scratch`);
+    return { path, isLent, giveBack: () => this.trees.takeBackInputs(loan, { work: path, scratch }) };
   }
 
-  lend(tree: ModelFolder, sharing?: InputSharing) {
-    return this.lendParts([{ root: this.store({ ...tree, ballast: BALLAST }), at: '' }], sharing);
+  lend(tree: ModelFolder, sharing?: InputSharing, borrowers?: string) {
+    return this.lendParts([{ root: this.store({ ...tree, ballast: BALLAST }), at: '' }], sharing, borrowers);
   }
 
   /** Runs a job. @returns the inode of each of its files, which stays the same while the file is kept */
@@ -200,6 +216,71 @@ describe('the work for a job follows what has changed', () => {
     expect(readModel(path)).toEqual({ a: file('a') });
     expect(machine.keptFolders).toEqual([]);
   });
+});
+
+describe('what a job has done to its folder', () => {
+  const tree = {
+    a: folder({ same: file('first'), deep: folder({ x: file('x') }) }),
+    b: folder({ same: file('other'), link: { kind: 'link', target: 'same' } }),
+  } as const;
+  const CHANGES: Record<string, (at: (path: string) => string) => void> = {
+    'a write that keeps the size, mode and time': (at) => {
+      const { mode, mtime } = lstatSync(at('a/same'));
+      chmodSync(at('a/same'), 0o644);
+      writeFileSync(at('a/same'), 'wrong');
+      chmodSync(at('a/same'), mode);
+      utimesSync(at('a/same'), mtime, mtime);
+    },
+    'folders that have changed places': (at) => {
+      renameSync(at('a'), at('c'));
+      renameSync(at('b'), at('a'));
+      renameSync(at('c'), at('b'));
+    },
+    'a link in place of a folder': (at) => {
+      renameSync(at('a/deep'), at('elsewhere'));
+      symlinkSync('../elsewhere', at('a/deep'));
+    },
+    'a folder in place of a file': (at) => {
+      rmSync(at('b/same'));
+      mkdirSync(at('b/same'));
+    },
+    'another target of a link': (at) => {
+      rmSync(at('b/link'));
+      symlinkSync('none', at('b/link'));
+    },
+    'new entries, in folders without permissions': (at) => {
+      mkdirSync(at('a/deep/new'), 0o500);
+      writeFileSync(Buffer.concat([Buffer.from(at('b/name')), Buffer.of(0xff)]), '');
+      chmodSync(at('a/deep'), 0);
+    },
+  };
+
+  it.each(Object.entries(CHANGES))('is undone: %s', async (_, change) => {
+    const machine = await Machine.start();
+    const first = await machine.lend(tree);
+    const inodeOfBallast = (root: string) => lstatSync(join(root, 'ballast')).ino;
+    const before = { ballast: inodeOfBallast(first.path), mode: lstatSync(join(first.path, 'a/deep')).mode };
+    change((path) => join(first.path, path));
+    await first.giveBack();
+    const { path } = await machine.lend(tree);
+    expect(readModel(path)).toEqual({ ...tree, ballast: BALLAST });
+    expect({ ballast: inodeOfBallast(path), mode: lstatSync(join(path, 'a/deep')).mode }).toEqual(before);
+  });
+
+  it('leaves no hard link that leads out of it', async () => {
+    const machine = await Machine.start();
+    const first = await machine.lend(tree);
+    linkSync(join(first.path, 'a/same'), join(machine.root, 'outside'));
+    await first.giveBack();
+    expect(lstatSync(join((await machine.lend(tree)).path, 'a/same')).nlink).toBe(1);
+  });
+});
+
+it('a folder does not pass to other borrowers', async () => {
+  const machine = await Machine.start();
+  await (await machine.lend({}, 'own', 'one team')).giveBack();
+  await machine.lend({}, 'own', 'another team');
+  expect(machine.keptFolders).toHaveLength(1);
 });
 
 it('a plain process that changes a shared file does not change a kept one', async () => {

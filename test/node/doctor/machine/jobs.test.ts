@@ -23,6 +23,7 @@ function facts(changes: Partial<JobFacts>): JobFacts {
     tried: WORKS,
     running: null,
     failedAtStart: [],
+    canKeepInputs: true,
     has: () => false,
     ...changes,
   };
@@ -37,10 +38,9 @@ it('a missing isolation is a problem only if --isolation names it', () => {
   expect(sandbox({ runner: runnerConfigOf({ isolation: ['process'] }) })).toMatch(/^skipped/);
 });
 
-it('an isolation that cannot mount inputs is a warning with the cause', () => {
-  expect(sandbox({ tried: { ...WORKS, overlays: { sandbox: true } } })).toMatch(/^ok: .*on an overlay/);
-  const tried = { ...WORKS, overlays: { sandbox: 'no such device' } };
-  expect(sandbox({ tried })).toMatch(/^warning: .*again for each job.*: no such device.*--data FOLDER$/);
+it('a file system that cannot keep inputs is a warning', () => {
+  expect(sandbox({})).toMatch(/^ok/);
+  expect(sandbox({ canKeepInputs: false })).toMatch(/^warning: .*again for each job.*--data FOLDER$/);
 });
 
 it('a trial that did not end has not passed', () => {

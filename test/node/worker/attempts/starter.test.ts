@@ -12,7 +12,7 @@ import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
 import { amounts, assign, FAILED, I1, R1, register, submit, TestReplica } from '../../../src/builders.ts';
 
 const inputs = { rootDigest: `sha256:${'ab'.repeat(32)}` };
-const READY: PreparedInputs = { kind: 'ready', folder: '/staging/x' };
+const READY: PreparedInputs = { kind: 'ready', folder: '/staging/x', hasOwner: false };
 const IMAGES = {
   job: { id: 'i', layers: [], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] },
   services: [],
@@ -66,7 +66,6 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
     },
     {
       isolation: ({ isolation }) => (isolation === 'sandbox' ? 'sandbox' : 'process'),
-      hasOverlay: () => false,
       jobUser: 'ci',
       devices: [],
       incarnation: () => session.incarnation,

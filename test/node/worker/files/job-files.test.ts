@@ -74,7 +74,7 @@ describe('the inputs of an attempt', () => {
     const outputsOf = [{ job: jobId(2) }, { job: jobId(3), at: 'deep' }];
     const prepared = await files.prepare(live({ rootDigest: ROOT, outputsOf }));
     const folder = join(temp.path, 'staging', `${jobId(1)}-2`);
-    expect(prepared).toEqual({ kind: 'ready', folder });
+    expect(prepared).toEqual({ kind: 'ready', folder, hasOwner: false });
     const parts = [
       { root: parseName(ROOT), at: '' },
       { root: parseName(OTHER), at: '' },
