@@ -20,7 +20,6 @@ export type {
   VerifyOptions,
 } from './api/bucket.ts';
 export type {
-  FileOwner,
   InputSharing,
   JobTreeStore,
   KeepOptions,

@@ -1,6 +1,5 @@
 // Lays out the inputs of a job on a machine, and finds its outputs.
 export { type FileKind, fileMode, modificationTime } from './trees/file-kinds.ts';
 export { findOutputs } from './trees/find-outputs.ts';
-export { ifExists } from './trees/inspector.ts';
 export { descriptorPath, UserOutputs } from './trees/user-outputs.ts';
 export type { BlobAhead } from './workers/read-ahead.ts';

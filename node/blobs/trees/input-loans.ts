@@ -1,5 +1,6 @@
 import { chownSync, mkdirSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Semaphore } from '../../../src/async/semaphore.ts';
 import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
 import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
 import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
@@ -41,6 +42,8 @@ export class InputLoans {
   readonly #lent = createLru<string, Loan>(LOANS_MAX);
   /** The checks of returned folders that are in progress, with the style of each. */
   readonly #checks = new Map<Promise<void>, string>();
+  /** Concurrent checks would all end late, and the jobs that start meanwhile would need further folders. */
+  readonly #oneAtATime = new Semaphore(1);
   #attributes: Promise<ExtendedAttributes> | null = null;
 
   constructor(dependencies: InputLoansDependencies) {
@@ -92,7 +95,7 @@ export class InputLoans {
     const loan = this.#lent.get(name);
     this.#lent.delete(name);
     if (loan === undefined || returned === null) return;
-    const check = this.#keepUnchanged(loan, returned);
+    const check = this.#oneAtATime.run(() => this.#keepUnchanged(loan, returned));
     this.#checks.set(check, styleOf(loan.terms));
     await check.finally(() => this.#checks.delete(check));
     kept.trim(Date.now());

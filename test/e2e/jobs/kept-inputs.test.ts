@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -12,6 +12,8 @@ import { hostSystem } from '../../node/runner/isolation/host-image.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { NodeProcess } from '../../support/nodes/node-process.ts';
+import { unpackRelease } from '../../support/nodes/other-versions.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
 import { randomRuns, SEED } from '../../support/random-runs.ts';
 import { ballast, type ModelEntry, type ModelFolder, RELATED_TREES, writeModel } from '../../support/random-trees.ts';
 import { makeTempFolder, type TempFolder } from '../../support/temp-folder.ts';
@@ -29,15 +31,22 @@ const PROJECT = { lib: folder({ deep: folder({ a: file('a'), b: file('b') }), c:
 describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('containers'), (root) => {
   const system = needs('containers').skip ? '' : hostSystem();
   let temp: TempFolder;
+  let data: string;
   let node: NodeProcess;
   let client: QuorateClient;
 
-  async function startNode(): Promise<void> {
+  function makeDataFolder(): void {
+    data = mkdtempSync(join(temp.path, 'node-'));
+    if (root === 'without') chownSync(data, USER.uid, USER.uid);
+  }
+
+  async function startNode(program = QUORATE): Promise<void> {
     const place = mkdtempSync(join(temp.path, 'place-'));
     chmodSync(place, 0o755);
     const env = { CONTAINERS_REGISTRIES_CONF: join(temp.path, 'registries.conf') };
     const prefix = root === 'with' ? [] : asUserWithoutRoot(place);
-    node = new NodeProcess({ name: 'node', folder: join(temp.path, 'node'), place: { prefix, env, socketPath: null } });
+    node = new NodeProcess({ name: 'node', folder: data, place: { prefix, env, socketPath: null } });
+    node.program = program;
     await node.start('dev', ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0']);
     client = new QuorateClient({
       urls: [(await node.requireFile()).http],
@@ -48,8 +57,7 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
   beforeAll(async () => {
     temp = await makeTempFolder('kept');
     chmodSync(temp.path, 0o755);
-    mkdirSync(join(temp.path, 'node'));
-    if (root === 'without') chownSync(join(temp.path, 'node'), USER.uid, USER.uid);
+    makeDataFolder();
     writeFileSync(join(temp.path, 'registries.conf'), '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
     await startNode();
   });
@@ -220,6 +228,25 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     );
     expect((await node.api.waitFinal(id)).state).toBe('succeeded');
     expect(await pathsOf(id)).toEqual(['moved', 'moved/a', 'moved/b', 'moved/go', 'renamed', 'renamed/c']);
+  });
+
+  it('of a job that version 0.5 has started on an overlay are among its outputs and caches after an upgrade', async () => {
+    node.destroy();
+    makeDataFolder();
+    await startNode(await unpackRelease('ec2a9d79', temp.path));
+    const script = `grep -q " /quorate/work .* overlay " /proc/self/mountinfo
+      mkdir cache; rm lib/deep/a; mv lib/deep cache/deep; echo started; until [ -e go ]; do sleep 0.1; done`;
+    const caches = [{ key: 'moved', path: 'cache' }];
+    const inputs = { rootDigest: await upload(PROJECT) };
+    const spec = { command: ['sh', '-ec', script], isolation: 'sandbox', inputs, caches, outputs: ['lib'] } as const;
+    const { id } = await node.api.submit(spec);
+    await untilLogged(id, 'started');
+    await node.killNode();
+    await startNode();
+    await Array.fromAsync((await client.jobs.exec(id, { command: ['touch', 'go'] })).output);
+    expect((await node.api.waitFinal(id)).state).toBe('succeeded');
+    expect(await pathsOf(id)).toEqual(['lib', 'lib/c']);
+    expect((await run('find cache -type f', { caches })).log).toBe('cache/deep/b\n');
   });
 
   function untilLogged(id: string, text: string): Promise<unknown> {

@@ -267,6 +267,14 @@ describe('what a job has done to its folder', () => {
     expect({ ballast: inodeOfBallast(path), mode: lstatSync(join(path, 'a/deep')).mode }).toEqual(before);
   });
 
+  it('does not leave the time that it has given to a folder', async () => {
+    const machine = await Machine.start();
+    const first = await machine.lend(tree);
+    utimesSync(join(first.path, 'a'), 1, 1);
+    await first.giveBack();
+    expect(lstatSync(join((await machine.lend(tree)).path, 'a')).mtimeMs).toBeGreaterThan(1000);
+  });
+
   it('leaves no hard link that leads out of it', async () => {
     const machine = await Machine.start();
     const first = await machine.lend(tree);
