@@ -21,6 +21,7 @@ from typing import Any, TypeVar
 from ._client import Client
 from ._dispatcher import Dispatcher
 from ._future import Call
+from ._generators import CopiedGenerators
 from ._lease import Default, create_with_lease
 from ._packing import Packer
 from ._pickling import pickle_call
@@ -78,6 +79,7 @@ class Executor(concurrent.futures.Executor):
                 raise ValueError(f"the spec of an executor must not have the field {name}")
         client = client or Client()
         self._runtimes = Runtimes()
+        self._generators = CopiedGenerators()
         sharing: Sharing = "job" if reuse is DefaultReuse.FORK else "interpreter"
         packer = Packer(client, spec, python, self._runtimes.current(), sharing)
         request: GroupSpec = {"name": spec.get("name", "python")}
@@ -130,7 +132,7 @@ class Executor(concurrent.futures.Executor):
         name = _name_of(fn)
         self._dispatcher.wait_for_room()
         try:
-            data = pickle_call(fn, args, kwargs)
+            data = pickle_call(fn, args, kwargs, self._generators.observer(name))
         except Exception as error:
             raise pickle.PicklingError(f"cannot serialize {name}, its arguments or what it uses: {error}") from error
         return self._dispatcher.add(name, data, runtime)

@@ -53,22 +53,20 @@ def main() -> None:
     inline = base64.b85decode(sys.stdin.readline().strip())
     options = json.loads(sys.stdin.readline())
     with without_work_folder(), without_package_init():
-        from quorate._task import CALL_FOLDER, Task, flush_streams
+        from quorate._task import CALL_FOLDER, MODULE_FOLDER, Task, flush_streams
 
         if options["sharing"] != "nothing":
             from quorate._warm import run_calls
-
-        task = Task()
-        modules = task.place_modules()
 
     # This handler runs after the threads of a call have ended, and after the handlers that the call registers.
     atexit.register(flush_streams)
     call = inline or b"".join(read_pieces(CALL_FOLDER))
     for name in THREAD_VARIABLES:
         os.environ.setdefault(name, str(options["threads"]))
+    task = Task()
     sys.path.insert(1, task.work)
     # An installed package comes first, because it also has its data and its compiled parts.
-    sys.path.append(modules)
+    sys.path.append(os.path.join(task.runtime, MODULE_FOLDER))
     if options["sharing"] == "nothing":
         task.finish(task.run(call, 0))
     run_calls(task, call, options["sharing"])

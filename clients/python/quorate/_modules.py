@@ -25,8 +25,14 @@ IMPORT_LINE = re.compile(rb"^[^#\n]*import[^#\n]*", re.MULTILINE)
 FROM_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*from[ \t]+([\w.]+)[ \t]+import\b", re.MULTILINE)
 IMPORT_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*import[ \t]+([\w., \t]+)", re.MULTILINE)
 IMPORT_CALL = re.compile(r"""(?:import_module|__import__)\([ \t]*["']([\w.]+)""")
+OWN_PLACE = re.compile(rb"__file__|__path__")
+LISTING = re.compile(rb"glob\(|listdir\(|scandir\(|iterdir\(|walk\(")
 BYTECODE_HEADER = struct.Struct("<4xIII")
 EDIT_WARNING = "{} has changed, but calls run its earlier code until this program imports or reloads it"
+LISTING_WARNING = (
+    "{} may list files beside itself, but calls import it from an archive and find none there; "
+    "use `pkgutil.iter_modules`, or put the package into the `inputs` of the executor's spec"
+)
 
 log = logging.getLogger("quorate")
 
@@ -138,6 +144,8 @@ class LocalModules:
         if self._imported and loaded is not None and not loaded.is_assumed:
             return Source(loaded, loaded, _imported_by(loaded.content))
         version = Version.read(module, path)
+        if OWN_PLACE.search(version.content) and LISTING.search(version.content):
+            self._warn(LISTING_WARNING.format(path))
         spec = spec_of(module)
         if spec is not None:
             if loaded is None:

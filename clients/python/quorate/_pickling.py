@@ -10,7 +10,7 @@ import pickle
 import sys
 import typing
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -18,9 +18,6 @@ import cloudpickle
 
 CACHED = type(functools.cache(len))
 NAMED_TYPES = [getattr(typing, name, None) for name in ("NewType", "ParamSpec", "TypeVarTuple")]
-# The functions of these modules are methods of one generator, which pickle would copy with its state.
-RANDOM_MODULES = ("random", "numpy.random")
-METHOD_TYPES = ("method", "builtin_function_or_method", "cython_function_or_method")
 
 
 class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
@@ -74,27 +71,26 @@ def dumps(value: object) -> bytes:
 
 
 class _CallPickler(Pickler):
-    """Lets each call draw its own random numbers, and notes the functions that it sends with their code."""
+    """Notes the functions that it sends with their code, and shows each other object to an observer."""
 
-    def __init__(self, file: io.BytesIO) -> None:
+    def __init__(self, file: io.BytesIO, observe: Callable[[object], None]) -> None:
         super().__init__(file)
         self.functions: list[FunctionType] = []
+        self._observe = observe
 
     def reducer_override(self, value: Any) -> Any:
-        if type(value).__name__ in METHOD_TYPES:
-            name = getattr(value, "__name__", "")
-            for module in filter(None, map(sys.modules.get, RANDOM_MODULES)):
-                if vars(module).get(name) is value:
-                    return getattr, (module, name)
+        self._observe(value)
         reduced = super().reducer_override(value)
         if reduced is not NotImplemented and isinstance(value, FunctionType):
             self.functions.append(value)
         return reduced
 
 
-def pickle_call(function: object, args: object, kwargs: object) -> bytes:
+def pickle_call(
+    function: object, args: object, kwargs: object, observe: Callable[[object], None] = lambda _: None
+) -> bytes:
     data = io.BytesIO()
-    pickler = _CallPickler(data)
+    pickler = _CallPickler(data, observe)
     try:
         pickler.dump((function, args, kwargs))
     except Exception as error:

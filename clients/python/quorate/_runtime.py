@@ -14,15 +14,13 @@ from importlib import resources
 from pathlib import Path, PurePosixPath
 
 from ._modules import LocalModules
-from ._task import MODULE_FOLDER, RUNTIME_FILE, UNPACK_FILE
+from ._task import MODULE_FOLDER, RUNTIME_FILE
 from ._trees import Blob, blob_of
 
 STRING_OR_COMMENT = re.compile(
     rb"""(?P<indent>^ *)?(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote)|(?P<comment>#[^\n]*)""",
     re.MULTILINE | re.DOTALL,
 )
-OWN_PLACE = re.compile(rb"__file__|__path__")
-LISTING = re.compile(rb"glob\b|listdir|scandir|iterdir|walk\b")
 
 
 class Runtime:
@@ -104,9 +102,6 @@ def _with_modules(sources: Mapping[str, bytes]) -> bytes:
     files = {f"{MODULE_FOLDER}/{path}": source for path, source in sources.items()}
     # Python finds a package without `__init__.py` only if its folder has an entry.
     folders = {f"{folder}/": b"" for path in files for folder in PurePosixPath(path).parents if folder.name}
-    # A package that lists its own folder, as a loader of plugins does, would find nothing in an archive.
-    if all(any(map(pattern.search, sources.values())) for pattern in (OWN_PLACE, LISTING)):
-        files[UNPACK_FILE] = b""
     return _extended(_packages(), {**files, **folders}, zipfile.ZIP_DEFLATED)
 
 

@@ -19,7 +19,6 @@ from ._pickling import dumps
 
 RUNTIME_FILE = ".quorate-runtime.zip"
 MODULE_FOLDER = "modules"
-UNPACK_FILE = "unpack"
 CALL_FOLDER = ".quorate-call"
 RESULT_FILE = "quorate-result"
 
@@ -60,21 +59,6 @@ class Task:
         self.result_path = os.path.join(self.outputs, RESULT_FILE)
         self.runtime = os.path.join(self.work, RUNTIME_FILE)
         self._archive = zipimport.zipimporter(self.runtime)
-
-    def place_modules(self) -> str:
-        """Returns the entry of `sys.path` for the modules that were sent, and unpacks them if the archive asks for it."""
-        try:
-            self._archive.get_data(UNPACK_FILE)
-        except OSError:
-            return os.path.join(self.runtime, MODULE_FOLDER)
-        # These take long to import, and few jobs need them.
-        import tempfile
-        import zipfile
-
-        folder = tempfile.mkdtemp(prefix=".quorate-", dir=os.environ.get("TMPDIR"))
-        with zipfile.ZipFile(self.runtime) as archive:
-            archive.extractall(folder, [name for name in archive.namelist() if name.startswith(f"{MODULE_FOLDER}/")])
-        return os.path.join(folder, MODULE_FOLDER)
 
     def run(self, call: bytes, number: int) -> Result:
         pid = os.getpid()

@@ -28,7 +28,6 @@ from concurrent.futures import (
     wait,
 )
 from pathlib import Path
-from random import randint, random
 from typing import Any
 
 import quorate
@@ -99,24 +98,6 @@ def classes(executor: Executor) -> Iterable[object]:
 
 def required_fields() -> list[str]:
     return [field.name for field in dataclasses.fields(Item) if field.default is dataclasses.MISSING]
-
-
-def draw() -> tuple[float, int]:
-    return random(), randint(0, 2**64)
-
-
-def random_numbers(executor: Executor) -> Iterable[object]:
-    yield len({number for _ in range(3) for number in executor.submit(draw).result()})
-
-
-def package_that_lists_itself(executor: Executor) -> Iterable[object]:
-    (HERE / "rules").mkdir()
-    (HERE / "rules/first.py").touch()
-    (HERE / "rules/__init__.py").write_text(
-        "import pathlib\ndef names(): return sorted(file.name for file in pathlib.Path(__file__).parent.glob('*.py'))"
-    )
-    importlib.invalidate_caches()
-    yield executor.submit(importlib.import_module("rules").names).result()
 
 
 def exceptions(executor: Executor) -> Iterable[object]:
@@ -242,8 +223,7 @@ def changing_code(executor: Executor) -> Iterable[object]:
 
 SCENARIOS = [
     *(values, classes, exceptions, maps, threads_and_children, exit_code, exit_by_signal, cancelling, waiting),
-    *(shutdown_with_cancelling, shutdown_without_waiting, collected_executor, changing_code, random_numbers),
-    package_that_lists_itself,
+    *(shutdown_with_cancelling, shutdown_without_waiting, collected_executor, changing_code),
 ]
 
 

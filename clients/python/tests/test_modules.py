@@ -161,3 +161,13 @@ importlib.import_module("g.part"), __import__('h')
 print("we import words from text")
 """
     assert _imported_by(source.encode()) == set("abcdefgh")
+
+
+def test_warns_of_a_module_that_may_list_its_folder(tmp_path: Path) -> None:
+    (tmp_path / "rules.py").write_text("import os\nNAMES = os.listdir(os.path.dirname(__file__))")
+    (tmp_path / "main.py").write_text(
+        f"import sys, rules\nsys.path.append({str(Path(quorate.__file__).parents[1])!r})\n"
+        "from quorate import _modules\n_modules.LocalModules().sources()"
+    )
+    said = subprocess.run([sys.executable, tmp_path / "main.py"], capture_output=True, text=True, check=True).stderr
+    assert "rules.py may list files beside itself" in said

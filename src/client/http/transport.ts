@@ -14,6 +14,7 @@ import {
 } from './client-error.ts';
 import { failureOf, type NetworkFailure, TIMED_OUT } from './network-failure.ts';
 import type { FetchedResponse } from './read-body.ts';
+import { watchForStall } from './stall-watch.ts';
 
 /** What the client uses of `fetch`. */
 export type Fetch = (url: string, init: FetchInit) => Promise<FetchedResponse>;
@@ -22,7 +23,7 @@ export interface FetchInit {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly signal: AbortSignal;
-  readonly redirect: 'error';
+  readonly redirect: 'error' | 'manual';
   readonly body?: RequestBody;
   readonly duplex?: 'half';
 }
@@ -89,12 +90,6 @@ const TRIES_MIN = 5;
 const SHORT_TRY_MS = 1_500;
 /** The factor by which `sendsMs` grows after each timeout. */
 const SENDS_GROWTH = 4;
-/**
- * A request counts as stalled after this many steps without an answer, in addition to its `waitsMs` and `sendsMs`. The
- * time in which the program blocks its thread counts as only one step.
- */
-const STALL_STEPS = 4;
-const STALL_STEP_MS = 500;
 const FIRST_PAUSE_MS = 50;
 const LAST_PAUSE_MS = 1_000;
 /** The longest body of an error that is read. */
@@ -230,16 +225,18 @@ export class Transport {
       if (!isOver) timer = setTimeout(expire, Math.max(timeoutMs, this.#options.answerTimeoutMs));
     };
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
-    const endWatch = this.#watchForStall(request);
+    const endWatch = watchForStall((request.waitsMs ?? 0) + (request.sendsMs ?? 0), () => this.#reportStall());
     try {
       const response = await this.#fetch(url + request.path, {
         method: request.method,
         headers: this.#headers(request),
         signal: AbortSignal.any(signals),
-        redirect: 'error',
+        // With `error`, the `fetch` of Node.js 20 and 22 ignores the signal after a garbage collection.
+        redirect: 'manual',
         ...(request.body === undefined ? {} : { body: request.body(progressed), duplex: 'half' }),
       });
       endWatch();
+      await refuseRedirect(response);
       if (timeoutMs < this.#options.answerTimeoutMs) progressed();
       if (response.ok && isPage(response) && request.headers?.['accept'] !== 'application/octet-stream') {
         await response.body?.getReader().cancel();
@@ -260,18 +257,9 @@ export class Transport {
     }
   }
 
-  /** Returns the function that ends the watch. */
-  #watchForStall({ waitsMs = 0, sendsMs = 0 }: ApiRequest): () => void {
-    let steps = 0;
-    const step = (): void => {
-      timer = setTimeout(step, STALL_STEP_MS);
-      steps += 1;
-      if (steps % STALL_STEPS !== 0) return;
-      this.#stalled.abort();
-      this.#stalled = new AbortController();
-    };
-    let timer = setTimeout(step, waitsMs + sendsMs + STALL_STEP_MS);
-    return () => clearTimeout(timer);
+  #reportStall(): void {
+    this.#stalled.abort();
+    this.#stalled = new AbortController();
   }
 
   #headers(request: ApiRequest): Record<string, string> {
@@ -332,6 +320,16 @@ const CODES_BY_STATUS: Readonly<Record<number, string>> = {
   429: 'tooManyRequests',
   503: 'overloaded',
 };
+
+/** The statuses of a redirect. A browser hides them behind 0. */
+const REDIRECTS: ReadonlySet<number> = new Set([0, 301, 302, 303, 307, 308]);
+
+/** Fails as a lost connection does, so that the next address is tried. */
+async function refuseRedirect({ status, body }: FetchedResponse): Promise<void> {
+  if (!REDIRECTS.has(status)) return;
+  await body?.getReader().cancel();
+  throw new TypeError('unexpected redirect');
+}
 
 /** Returns whether the response is HTML. A node's API sends HTML only as the content of a downloaded file. */
 function isPage({ headers }: FetchedResponse): boolean {

@@ -4,6 +4,7 @@ import { backoffMs } from '../../base/backoff.ts';
 import { renewalIntervalMs } from '../../jobs/group.ts';
 import type { BodyOf, Calls } from '../http/calls.ts';
 import { ApiError } from '../http/client-error.ts';
+import { watchForStall } from '../http/stall-watch.ts';
 
 type GroupRequest = BodyOf<'POST /v1/groups'>;
 
@@ -67,23 +68,56 @@ export async function keepAlive(calls: Calls, group: GroupView, stop: AbortSigna
 
 /**
  * Keeps a `keep-alive` request open until the signal aborts or a node refuses it. It never rejects. The program may
- * limit its connections, so this one is closed for a while when another request is stalled.
+ * limit its connections, so this one is closed for a while when no other is free.
  */
 async function holdConnection(calls: Calls, id: string, signal: AbortSignal): Promise<void> {
-  let stalls = 0;
+  let shortages = 0;
   while (!signal.aborted) {
-    const { nextStall } = calls.transport;
+    const closed = new AbortController();
+    const open = AbortSignal.any([signal, closed.signal]);
+    void untilNoneIsFree(calls, id, open).then(() => closed.abort());
     try {
-      const request = { params: { id }, repeat: 'always', signal: AbortSignal.any([signal, nextStall]) } as const;
+      const request = { params: { id }, repeat: 'always', signal: open } as const;
       // The lines are read only to notice the end of the connection.
       for await (const _ of await calls.bytes('POST /v1/groups/:id/keep-alive', request));
     } catch (error) {
       // Either the node is too old to know the route, or the ordinary renewals report the same refusal.
-      if (isRefusal(error)) return;
+      if (isRefusal(error)) return closed.abort();
     }
-    await sleepOrAbort(backoffMs(stalls, RECONNECT_PAUSE), { signal });
-    stalls = nextStall.aborted ? stalls + 1 : 0;
+    const wasShort = closed.signal.aborted;
+    closed.abort();
+    await sleepOrAbort(backoffMs(shortages, RECONNECT_PAUSE), { signal });
+    shortages = wasShort ? shortages + 1 : 0;
   }
+}
+
+/**
+ * Resolves when the program seems to have no free connection, or the signal aborts. A stalled request may only be slow,
+ * so a renewal is sent after it, and must stall too.
+ */
+async function untilNoneIsFree(calls: Calls, id: string, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await untilAnyAborts([signal, calls.transport.nextStall]);
+    const ended = new AbortController();
+    const stalled = AbortSignal.any([signal, ended.signal]);
+    const request = { params: { id }, repeat: 'always', signal: stalled } as const;
+    const endWatch = watchForStall(0, () => ended.abort());
+    // The ordinary renewals report the errors.
+    await calls.call('POST /v1/groups/:id/renew', request).catch(() => undefined);
+    endWatch();
+    if (stalled.aborted) return;
+  }
+}
+
+/** None of the signals may have aborted yet. */
+function untilAnyAborts(signals: readonly AbortSignal[]): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = (): void => {
+      for (const signal of signals) signal.removeEventListener('abort', wake);
+      resolve();
+    };
+    for (const signal of signals) signal.addEventListener('abort', wake);
+  });
 }
 
 /**

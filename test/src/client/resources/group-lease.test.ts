@@ -5,7 +5,8 @@ import type { MapOptions } from '../../../../src/client/resources/map-jobs.ts';
 import { answerJson, answerProblem, FakeApi, type FakeHandler } from '../../../support/command-line/fake-api.ts';
 
 const PLAIN = { id: 'group', cancelledBy: null, counts: {}, index: 1 };
-const withLease = (state: string) => ({ ...PLAIN, lease: { durationMs: 400, state } }) as unknown as GroupView;
+const withLease = (state: string, durationMs = 400) =>
+  ({ ...PLAIN, lease: { durationMs, state } }) as unknown as GroupView;
 
 async function clientOf(...handlers: readonly FakeHandler[]): Promise<QuorateClient> {
   const apis = await Promise.all(handlers.map((handler) => FakeApi.start(handler)));
@@ -52,19 +53,39 @@ describe('keeping a lease alive', () => {
     expect(connections).toBe(2);
   });
 
-  it('gives up its connection for a request that is stalled', async () => {
+  it('gives up its connection if no request is answered while it is open', async () => {
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();
     const client = await clientOf(async ({ path }, response) => {
       if (path.endsWith('/keep-alive'))
         return response.on('close', closed.resolve).write('{}\n', () => opened.resolve());
-      if (!path.endsWith('/renew')) await closed.promise;
+      await closed.promise;
       return answerJson(response, withLease('held'));
     });
     const stop = new AbortController();
     const keeping = client.groups.keepAlive(withLease('held'), { signal: stop.signal });
     await opened.promise;
     await expect(client.groups.get('group')).resolves.toMatchObject({ id: 'group' });
+    stop.abort();
+    await keeping;
+  });
+
+  it('keeps its connection while another request is only slow', async () => {
+    const probed = Promise.withResolvers<void>();
+    const connections = { opened: 0, closed: 0, renewals: 0 };
+    const client = await clientOf(async ({ path }, response) => {
+      if (path.endsWith('/keep-alive')) {
+        connections.opened += 1;
+        return response.on('close', () => (connections.closed += 1)).write('{}\n');
+      }
+      if (!path.endsWith('/renew')) await probed.promise;
+      else if ((connections.renewals += 1) === 2) probed.resolve();
+      return answerJson(response, withLease('held'));
+    });
+    const stop = new AbortController();
+    const keeping = client.groups.keepAlive(withLease('held', 600_000), { signal: stop.signal });
+    await client.groups.get('group');
+    expect(connections).toMatchObject({ opened: 1, closed: 0 });
     stop.abort();
     await keeping;
   });
