@@ -39,6 +39,8 @@ export interface BucketObjectsDependencies {
   readonly signal: AbortSignal;
   /** Called when the prefix has its owner again after it was lost, as when an emptied bucket is claimed again. */
   readonly onPrefixFound?: () => void;
+  /** Called when `hasPreviousFailed` becomes true. */
+  readonly onPreviousFailure?: () => void;
   /** Called when a read fails, unless the one before it has failed too. */
   readonly onReadFailure?: (failure: BucketFailure) => void;
   /** A monotonic clock in milliseconds. */
@@ -69,6 +71,7 @@ export class BucketObjects {
   #bytesWritten = 0;
   #bytesRead = 0;
   #isPrefixLost = false;
+  #hasPreviousFailed = false;
   #readFailure: BucketFailure | null = null;
   #noRangeTestUntil = Number.NEGATIVE_INFINITY;
 
@@ -88,6 +91,11 @@ export class BucketObjects {
 
   get isMoving(): boolean {
     return (this.#dependencies.previous?.() ?? null) !== null;
+  }
+
+  /** Whether the latest read from the previous bucket of a move has failed. */
+  get hasPreviousFailed(): boolean {
+    return this.#hasPreviousFailed && this.isMoving;
   }
 
   get bytesRead(): number {
@@ -307,8 +315,13 @@ export class BucketObjects {
       if (result === TIMED_OUT)
         throw new Fault('bucketUnavailable', `the bucket did not answer in ${bucketAnswerMs} ms`);
       this.#readFailure = null;
+      if (source === 'previous') this.#hasPreviousFailed = false;
       return result;
     } catch (error) {
+      if (source === 'previous' && !this.#hasPreviousFailed) {
+        this.#hasPreviousFailed = true;
+        this.#dependencies.onPreviousFailure?.();
+      }
       request.abort(error);
       throw this.#failRead(error);
     }
@@ -397,6 +410,7 @@ export function objectKey(origin: string, folder: ObjectFolder | typeof MARKS, n
   return `${origin}/${folder}/${name}`;
 }
 
-function roundOf(id: string): Timestamp {
+/** Returns the round in which the upload of an object began. */
+export function roundOf(id: string): Timestamp {
   return Number.parseInt(id.slice(0, ROUND_DIGITS), 16);
 }

@@ -10,7 +10,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import { BucketConnection } from './bucket-connection.ts';
 import type { BucketDependencies } from './bucket-dependencies.ts';
-import { BucketObjects } from './bucket-objects.ts';
+import { BucketObjects, roundOf } from './bucket-objects.ts';
 import { BucketReader } from './bucket-reader.ts';
 import type { CatalogEntry } from './catalog-format.ts';
 import { BucketCatalog, type EntryChange } from './bucket-catalog.ts';
@@ -26,7 +26,7 @@ import { type BucketUpkeep, createUpkeep } from './upkeep.ts';
  * Whether the bucket has a blob.
  * - `kept`: a client may rely on the blob.
  * - `condemned`: the blob can be read, but needs copies on the disks before a client relies on it.
- * - `absent`: the bucket has no intact copy of the blob.
+ * - `absent`: the bucket has no intact copy of the blob, or may have lost it.
  */
 export type Presence = 'kept' | 'condemned' | 'absent';
 
@@ -62,6 +62,7 @@ export class Bucket {
         previous: () => connection.previous(),
         owner: () => connection.settings,
         onPrefixFound: () => this.#startOver(),
+        onPreviousFailure: () => this.#upkeep.duties.sweepAll(),
         onReadFailure: ({ message }) => logger.warn({ reason: message }, 'a read from the bucket has failed'),
       },
       limits,
@@ -119,6 +120,7 @@ export class Bucket {
   /** Starts the background work: uploads and, while this member is the leader, garbage collection. */
   start(): void {
     this.#running = this.#upkeep.duties.run();
+    this.#askPrevious();
   }
 
   update(settings: BucketSettings): void {
@@ -188,13 +190,17 @@ export class Bucket {
    */
   async knownSize(name: BlobName): Promise<number | null> {
     const [entry = null] = await this.#journal.findKnown([name]);
-    return entry === null || entry.isDamaged ? null : entry.size;
+    return entry === null || entry.isDamaged || this.#isInDoubt(entry) ? null : entry.size;
   }
 
   /** Returns the size as `knownSize` does, but is certain to find every blob that had left a disk before the call. */
   async size(name: BlobName): Promise<number | null> {
     const entry = await this.#find(name);
-    return entry === null || entry.isDamaged ? null : entry.size;
+    if (entry === null || entry.isDamaged) return null;
+    // A client that is told the size does not upload the blob, so the bucket must first show that it is back.
+    const objects = this.#objects;
+    if (this.#isInDoubt(entry)) await (objects.isPrefixLost ? objects.expectOwner() : objects.expectPrevious());
+    return entry.size;
   }
 
   /**
@@ -206,6 +212,7 @@ export class Bucket {
       const entry = entries[at] ?? null;
       if (entry === null || entry.isDamaged || !isWanted(name, entry.size)) return 'absent';
       this.#observations.recordUse(entry, this.#dependencies.now());
+      if (this.#isInDoubt(entry)) return 'absent';
       return entry.condemnedAt === null ? 'kept' : 'condemned';
     });
   }
@@ -329,6 +336,17 @@ export class Bucket {
     return entry;
   }
 
+  /** Whether the bucket was found emptied, or the object is older than a move whose previous bucket fails. */
+  #isInDoubt({ object }: CatalogEntry): boolean {
+    const { isPrefixLost, hasPreviousFailed } = this.#objects;
+    return isPrefixLost || (hasPreviousFailed && roundOf(object) < (this.#connection.settings.movedIn ?? 0));
+  }
+
+  /** Finds out in the background whether the previous bucket of a move works. `BucketObjects` records a failure. */
+  #askPrevious(): void {
+    if (this.#objects.isMoving) this.#objects.expectPrevious().catch(() => {});
+  }
+
   async #recordUses(entries: readonly CatalogEntry[]): Promise<void> {
     const { local, now } = this.#dependencies;
     for (const entry of entries) this.#observations.recordUse(entry, now());
@@ -340,6 +358,7 @@ export class Bucket {
   #startOver(): void {
     const { duties, refused } = this.#upkeep;
     this.#distrust();
+    this.#askPrevious();
     refused.clear();
     duties.checkOwner();
     duties.wakeCollector();

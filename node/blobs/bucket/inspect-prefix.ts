@@ -1,12 +1,20 @@
 // What the main thread asks of a prefix before it makes the cluster use it, or leave it.
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BUCKET_HOLDS } from '../api/bucket.ts';
-import { objectKey, randomDigits } from './bucket-objects.ts';
+import { objectKey, randomDigits, roundOf } from './bucket-objects.ts';
 import { fenceName, holdName } from './journal-marks.ts';
 import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 export async function hasJournalObject(target: StorageTarget, origin: string, id: string): Promise<boolean> {
   return await exists(target, objectKey(origin, 'catalog', id));
+}
+
+/** Returns whether a prefix has a part of the journal that was written in this round or later. */
+export async function hasJournalSince(target: StorageTarget, origin: string, round: Timestamp): Promise<boolean> {
+  const folder = objectKey(origin, 'catalog', '');
+  for await (const { key } of target.list(folder)) if (roundOf(key.slice(folder.length)) >= round) return true;
+  return false;
 }
 
 export async function hasHold(target: StorageTarget, origin: string): Promise<boolean> {

@@ -31,7 +31,8 @@ interface Probe {
   readonly test: (blob: CatalogedBlob) => Promise<boolean>;
   /** Whether the test verifies bytes, instead of only counting them. */
   readonly verifies: boolean;
-  readonly onMissing: 'report' | 'ignore';
+  /** Called with the blobs of an object that has failed the test. */
+  readonly onMissing: (blobs: readonly CatalogedBlob[]) => Promise<void> | void;
 }
 
 /**
@@ -82,14 +83,19 @@ export class ObjectEvidence {
   /**
    * Reads the last byte of each object that this member has not seen yet. That finds a lost upload while the disks still
    * have its blobs, and lets the member make room during an outage.
+   * @returns during a move, the blobs that the current bucket lacks
    * @throws Fault `bucketUnavailable` if the bucket does not answer
    */
-  async look(blobs: readonly CatalogedBlob[]): Promise<void> {
+  async look(blobs: readonly CatalogedBlob[]): Promise<readonly CatalogedBlob[]> {
     const { objects } = this.#dependencies;
     const unseen = blobs.filter((blob) => this.#sightingOf(blob) === null);
     // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost.
-    const onMissing = objects.isMoving ? 'ignore' : 'report';
+    const unmoved: CatalogedBlob[] = [];
+    const onMissing: Probe['onMissing'] = objects.isMoving
+      ? (some) => some.forEach((blob) => unmoved.push(blob))
+      : (some) => this.#reportLoss(some);
     await this.#probe(unseen, { test: (blob) => hasEnd(objects, blob, 'current'), verifies: false, onMissing });
+    return unmoved;
   }
 
   async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {
@@ -100,7 +106,7 @@ export class ObjectEvidence {
       answers += 1;
       return isRight;
     };
-    const probing = this.#probe(blobs, { test, verifies: true, onMissing: 'report' });
+    const probing = this.#probe(blobs, { test, verifies: true, onMissing: (lost) => this.#reportLoss(lost) });
     const isSilent = await withTimeout(probing, bucketProbeMs).then(
       // Slow reads continue, and the next eviction has their results. Only a read that has failed shows an outage.
       (result) => result === TIMED_OUT && answers === 0 && this.#dependencies.objects.readFailure !== null,
@@ -125,7 +131,7 @@ export class ObjectEvidence {
         if ((await test(last)) || (await test(last))) {
           const { end = 0, verified = null } = sightings.get(last.object) ?? {};
           sightings.set(last.object, { end: Math.max(end, read.end), verified: verifies ? read : verified });
-        } else if (onMissing === 'report') await this.#reportLoss(inside);
+        } else await onMissing(inside);
       } catch (error) {
         if (!isRefusal(error)) throw error;
         sightings.delete(last.object);

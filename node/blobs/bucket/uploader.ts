@@ -59,9 +59,14 @@ export interface SweepOptions {
   readonly giveWay: () => Promise<void>;
 }
 
+interface DueBlob extends UsedBlob {
+  /** The blob's object in the previous bucket of a move, if that bucket fails. */
+  readonly replaces?: string;
+}
+
 /** What one sweep has gathered and not committed yet. */
 interface Batch {
-  readonly uploads: UsedBlob[];
+  readonly uploads: DueBlob[];
   readonly uses: CatalogChange[];
   bytes: number;
 }
@@ -148,11 +153,11 @@ export class Uploader {
   }
 
   /** Returns the blobs that the bucket lacks, and adds the new uses of the other blobs to the batch. */
-  async #findDue(blobs: readonly UsedBlob[], batch: Batch): Promise<readonly UsedBlob[]> {
-    const { local, journal, evidence, now } = this.#dependencies;
+  async #findDue(blobs: readonly UsedBlob[], batch: Batch): Promise<readonly DueBlob[]> {
+    const { local, objects, journal, evidence, now } = this.#dependencies;
     if (blobs.length === 0) return [];
     const entries = await journal.findCurrent(blobs.map(({ name }) => name));
-    const due: UsedBlob[] = [];
+    const due: DueBlob[] = [];
     const retained: UsedBlob[] = [];
     for (const [at, blob] of blobs.entries()) {
       const { name, lastUse, account } = blob;
@@ -165,7 +170,14 @@ export class Uploader {
     // The bucket keeps these outputs and logs now, so their retention on the disk ends. Otherwise blobs that are in use
     // would be evicted before them.
     await local.endRetention(retained);
-    await evidence.look(entries.filter((entry) => entry !== null).filter(({ isDamaged }) => !isDamaged));
+    const listed = entries.filter((entry) => entry !== null).filter(({ isDamaged }) => !isDamaged);
+    const unmoved = new Set(await evidence.look(listed));
+    // The leader copies these from the previous bucket, as long as that works.
+    if (!objects.hasPreviousFailed) return due;
+    for (const [at, blob] of blobs.entries()) {
+      const entry = entries[at] ?? null;
+      if (entry !== null && unmoved.has(entry)) due.push({ ...blob, replaces: entry.object });
+    }
     return due;
   }
 
@@ -192,7 +204,7 @@ export class Uploader {
         failed.push(...blobs);
       }
     });
-    await journal.append([...changes, ...added.map(additionOf)], round);
+    await journal.append([...changes, ...changesFor(added, uploads)], round);
     await evidence.look(added);
     return failed;
   }
@@ -275,6 +287,16 @@ export class Uploader {
       return null;
     }
   }
+}
+
+/** Returns the changes that list the blobs which were uploaded. */
+function changesFor(uploaded: readonly CatalogedBlob[], due: readonly DueBlob[]): readonly CatalogChange[] {
+  const replaced = new Map(due.map(({ name, replaces }) => [formatName(name), replaces]));
+  return uploaded.map((blob) => {
+    const { name, object, offset, checksums } = blob;
+    const from = replaced.get(formatName(name));
+    return from === undefined ? additionOf(blob) : { kind: 'move', name, from, to: { object, offset, checksums } };
+  });
 }
 
 function emptyBatch(): Batch {

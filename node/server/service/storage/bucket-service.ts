@@ -15,6 +15,7 @@ import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-
 import {
   hasHold,
   hasJournalObject,
+  hasJournalSince,
   holdUntilVerified,
   isFenced,
   liesWithin,
@@ -140,9 +141,10 @@ export class BucketService {
       throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}`);
     }
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
-    if (isHeld === true)
+    // The way back must stay open, because it is the only way to give the previous bucket a new key.
+    if (isHeld === true && !isReturn)
       throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
-    if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
+    if (isHeld !== false) await holdUntilVerified(limited(target), bucket.origin);
     return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn };
   }
 
@@ -159,6 +161,9 @@ export class BucketService {
       throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
     if (await this.#liesWithin(bucket, access, target)) return { kind: 'setBucket' };
+    // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
+    if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
+      throw lacking('it is from before the last move; check AWS_ENDPOINT_URL, or add --move to move there');
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true)
       return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
@@ -170,10 +175,12 @@ export class BucketService {
   }
 
   /** Returns whether a target is known to be the present prefix under another name, or to lie below it. */
-  async #liesWithin(bucket: BucketRecord, { address }: BucketAccess, target: StorageTarget): Promise<boolean> {
-    const outer = parseS3Address(bucket.address)?.prefix ?? '';
-    const inner = parseS3Address(address)?.prefix ?? '';
+  async #liesWithin(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<boolean> {
+    const [ofBucket, ofTarget] = [bucket, access].map(({ address }) => parseS3Address(address));
+    const outer = ofBucket?.prefix ?? '';
+    const inner = ofTarget?.prefix ?? '';
     if (!inner.startsWith(outer)) return false;
+    if (ofBucket?.bucket === ofTarget?.bucket && (await this.#hasEndpointOf(bucket, access))) return true;
     const place = { origin: bucket.origin, path: inner.slice(outer.length) };
     return (await this.#askPresent(bucket, (present) => liesWithin(limited(target), present, place))) === true;
   }

@@ -73,6 +73,17 @@ describe('outputs that have never reached the bucket', () => {
   });
 });
 
+it('no client relies on the catalog of a bucket that was found emptied', async () => {
+  const cluster = await BucketCluster.start();
+  await cluster.store([LARGE]);
+  await cluster.loseDisks();
+  await cluster.uploaded();
+  cluster.bucket.objects.clear();
+  await expect(read(cluster.a, LARGE)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
+  await expect(cluster.a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+});
+
 describe('a lost journal', () => {
   it('is written again by a member that has the catalog, although it does not lead', async () => {
     const cluster = await BucketCluster.start({ members: ['a', 'b'], limits: { bucketSegmentCacheBytes: 1 } });
@@ -357,6 +368,21 @@ describe('a move', () => {
     await cluster.store(blobsOf(1, KIB, 31));
     await cluster.leadUntil(() => cluster.log.view.segments.length < 2);
     await expectReadable(cluster.a, SMALL);
+  });
+
+  it('saves the copies on the disks from a previous bucket that fails, and asks clients for the rest', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    await cluster.loseDisks();
+    await cluster.store(SMALL);
+    cluster.bucket.isDown = true;
+    await cluster.moveTo();
+    await expect.poll(() => cluster.objects).toHaveLength(1);
+    await cluster.uploaded();
+    const names = BLOBS.map(({ name }) => name);
+    await expect.poll(() => cluster.a.store.missing(names, 'durable')).toEqual([LARGE.name]);
+    await expect(cluster.a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ lostBlobs: 1, blobsOnDisks: 0 });
   });
 
   it('copies all other objects if one is refused, and ends without it only if that loss is accepted', async () => {

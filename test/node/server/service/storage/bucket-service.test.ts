@@ -156,6 +156,34 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
   });
 
+  it('goes back in spite of that hold, and takes it along', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    buckets.first.isDown = true;
+    await set({ address: 's3://other', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    buckets.first.isDown = false;
+    expect(await set({ move: true })).toMatchObject({ address: ADDRESS });
+    expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(1);
+  });
+
+  it('returns to the endpoint that it has left only if asked to move', async () => {
+    const { log, set } = setUp();
+    await set();
+    await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    log.system({ kind: 'endBucketMove', movedIn: bucketOf(log.state)?.movedIn ?? 0 });
+    await expect(set()).rejects.toThrow('from before the last move');
+    expect(await set({ move: true })).toMatchObject({ movingFrom: ADDRESS });
+  });
+
+  it('does not move into its own prefix while the stored key is refused', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    buckets.first.beforeRequest = ({ key }) => {
+      if (key.startsWith('inner/')) throw new Rejection('forbidden', 'InvalidAccessKeyId');
+    };
+    await expect(set({ address: `${ADDRESS}/inner`, move: true })).rejects.toThrow('lies within it');
+  });
+
   it('does not move to another name of the same objects', async () => {
     const { buckets, set } = setUp();
     await set();
