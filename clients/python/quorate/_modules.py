@@ -27,12 +27,15 @@ IMPORT_STATEMENT = re.compile(r"(?:^|[:;])[ \t]*import[ \t]+([\w., \t]+)", re.MU
 IMPORT_CALL = re.compile(r"""(?:import_module|__import__)\([ \t]*["']([\w.]+)""")
 OWN_PLACE = re.compile(rb"__file__|__path__")
 LISTING = re.compile(rb"glob\(|listdir\(|scandir\(|iterdir\(|walk\(")
+READS_ARGUMENTS = re.compile(rb"^[^\s#].*(?:sys\.argv|parse_(?:known_)?args\()", re.MULTILINE)
 BYTECODE_HEADER = struct.Struct("<4xIII")
 EDIT_WARNING = "{} has changed, but calls run its earlier code until this program imports or reloads it"
 LISTING_WARNING = (
     "{} may list files beside itself, but calls import it from an archive and find none there; "
     "use `pkgutil.iter_modules`, or put the package into the `inputs` of the executor's spec"
 )
+ARGUMENTS_WARNING = "{} reads the command line when it is imported, but calls import it without your arguments"
+WITHHELD_WARNING = "{} imports {}, which is not sent with the calls because its name suggests secrets"
 
 log = logging.getLogger("quorate")
 
@@ -144,8 +147,8 @@ class LocalModules:
         if self._imported and loaded is not None and not loaded.is_assumed:
             return Source(loaded, loaded, _imported_by(loaded.content))
         version = Version.read(module, path)
-        if OWN_PLACE.search(version.content) and LISTING.search(version.content):
-            self._warn(LISTING_WARNING.format(path))
+        for difference in _differences_in_calls(folder, path, version.content):
+            self._warn(difference)
         spec = spec_of(module)
         if spec is not None:
             if loaded is None:
@@ -154,6 +157,18 @@ class LocalModules:
             if loaded.content != version.content or (loaded.is_assumed and _has_other_bytecode(spec, version)):
                 self._warn(f"{path} has changed since it was imported, so calls may run other code than this program")
         return Source(version, loaded, _imported_by(version.content))
+
+
+def _differences_in_calls(folder: Path, path: Path, source: bytes) -> Iterator[str]:
+    """Yields a warning for each sign that a module behaves differently when a call imports it."""
+    if OWN_PLACE.search(source) and LISTING.search(source):
+        yield LISTING_WARNING.format(path)
+    if len(sys.argv) > 1 and READS_ARGUMENTS.search(source):
+        yield ARGUMENTS_WARNING.format(path)
+    words = set(re.findall(r"\w+", b" ".join(IMPORT_LINE.findall(source)).decode(errors="replace")))
+    for name in sorted(filter(LIKELY_SECRET.search, words)):
+        if any((place / f"{name}.py").exists() for place in (folder, path.parent)):
+            yield WITHHELD_WARNING.format(path, name)
 
 
 def _has_other_bytecode(spec: ModuleSpec, version: Version) -> bool:

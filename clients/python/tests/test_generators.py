@@ -8,7 +8,7 @@ from quorate._generators import CopiedGenerators
 from quorate._pickling import pickle_call
 
 
-def send(*calls):
+def send(*calls: list[object]) -> list[bytes]:
     generators = CopiedGenerators()
     return [pickle_call(len, arguments, {}, generators.observer("draw")) for arguments in calls]
 

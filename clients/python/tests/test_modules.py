@@ -163,11 +163,23 @@ print("we import words from text")
     assert _imported_by(source.encode()) == set("abcdefgh")
 
 
-def test_warns_of_a_module_that_may_list_its_folder(tmp_path: Path) -> None:
-    (tmp_path / "rules.py").write_text("import os\nNAMES = os.listdir(os.path.dirname(__file__))")
+@pytest.mark.parametrize(
+    ("source", "warning"),
+    [
+        ("import os\nNAMES = os.listdir(os.path.dirname(__file__))", "rules.py may list files beside itself"),
+        ("import sys\nRATE = sys.argv[1]", "rules.py reads the command line"),
+        ("from local_settings import *", "rules.py imports local_settings, which is not sent"),
+        ("import secrets, sys\nif __name__ == '__main__':\n    print(sys.argv, __file__)", ""),
+    ],
+)
+def test_warns_of_a_module_that_behaves_differently_in_calls(tmp_path: Path, source: str, warning: str) -> None:
+    (tmp_path / "rules.py").write_text(source)
+    (tmp_path / "local_settings.py").touch()
     (tmp_path / "main.py").write_text(
         f"import sys, rules\nsys.path.append({str(Path(quorate.__file__).parents[1])!r})\n"
         "from quorate import _modules\n_modules.LocalModules().sources()"
     )
-    said = subprocess.run([sys.executable, tmp_path / "main.py"], capture_output=True, text=True, check=True).stderr
-    assert "rules.py may list files beside itself" in said
+    command = [sys.executable, str(tmp_path / "main.py"), "5"]
+    said = subprocess.run(command, capture_output=True, text=True, check=True).stderr
+    assert warning in said
+    assert len(said.splitlines()) == bool(warning)

@@ -51,7 +51,7 @@ Until version 0.4, the project was in a folder named \`build\`. In every image a
 
 \`../build\` and \`$CI_BUILDS_DIR/build\` are free for a build outside the sources, which would overwrite the project if they led there. So such a path becomes a link to the project only just before a line of \`script\` that would otherwise fail the job:
 
-- The line is a single command. It starts a file below that path, or passes it as the first argument to \`ls\`, \`cat\`, \`sh\`, \`bash\`, \`source\` or \`.\`, as in \`sh ../build/ci/run.sh\`.
+- The line is a single command, and does not redirect with \`&>\`. It starts a file below that path, or passes it as the first argument to \`ls\`, \`cat\`, \`sh\`, \`bash\`, \`source\` or \`.\`, as in \`sh ../build/ci/run.sh\`.
 - The checkout has that file, and nothing exists at the path.
 
 For other uses, such as \`cd ../build\` or the path in a script of the repository, begin the job with \`ln -s "$CI_PROJECT_DIR" ../build\`, or likewise for \`$CI_BUILDS_DIR/build\`. In the \`paths\` of artifacts and caches, use paths within the project.
