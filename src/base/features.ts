@@ -172,6 +172,8 @@ export const FEATURES = {
   interruptions: 4,
   /** The limit `plannedEnds` applies only on the machines of pools, and at the end of a worker's lifetime. */
   plannedEndsByCause: 5,
+  /** Jobs are accepted for any worker that has just left, and not only for a privileged one. */
+  restartingWorkers: 6,
   /** A submitted job must fit into the lifetime of a machine with a margin. */
   lifetimeMargin: 4,
   /** A machine that lacks what its pool declares gets no job. */

@@ -307,7 +307,7 @@ export interface ClusterRecord {
   readonly audit?: AuditEnds;
   /** The rotations of the cluster key. They are absent if the key was never rotated. */
   readonly keys?: KeysRecord;
-  /** The privileged workers that have just left, if any (restarting-workers.ts). */
+  /** The workers that have just left, if any (restarting-workers.ts). */
   readonly restarting?: readonly RestartingWorker[];
 }
 

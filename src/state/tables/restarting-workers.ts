@@ -5,8 +5,8 @@ import type { ClusterRecord, RestartingWorker, RunnerRecord } from './records.ts
 import type { ClusterState } from './state.ts';
 
 /**
- * A worker that stops leaves the cluster, and returns as a new one. A project often has only one privileged worker, so
- * its jobs are still accepted for as long as a restart may take.
+ * A worker that stops leaves the cluster, and returns as a new one. It may be the only one that can run some jobs,
+ * so these are still accepted for as long as a restart may take.
  */
 
 const RESTART_MS = 5 * 60 * 1000;
@@ -20,12 +20,21 @@ export function expectRestart(state: ClusterState, { total, labels, worker }: Ru
   const { cluster } = state;
   if (cluster === null || !clusterHas(state, 'spec.services.privileged')) return;
   // Workers of managed pools need not be remembered, because the pool declares what its future machines offer.
-  if (worker === undefined || state.pools.has(worker.pool) || !(isolationLabel('privileged') in labels)) return;
+  if (worker === undefined || state.pools.has(worker.pool)) return;
+  const remembersAll = clusterHas(state, 'restartingWorkers');
+  if (!remembersAll && !(isolationLabel('privileged') in labels)) return;
   const others = restartingWorkers(cluster, now).filter(
     ({ worker: { name, pool } }) => name !== worker.name || pool !== worker.pool,
   );
-  const restarting = [...others, { total, labels, worker, until: now + RESTART_MS }].slice(-REMEMBERED_MAX);
+  const all = [...others, { total, labels, worker, until: now + RESTART_MS }];
+  const restarting = all.length > REMEMBERED_MAX ? all.toSpliced(remembersAll ? mostDispensable(all) : 0, 1) : all;
   state.cluster = { ...cluster, restarting };
+}
+
+/** Returns the position of the oldest worker of the largest pool, so that a fleet does not displace a rare machine. */
+function mostDispensable(workers: readonly RestartingWorker[]): number {
+  const sizes = workers.map(({ worker }) => workers.filter((other) => other.worker.pool === worker.pool).length);
+  return sizes.indexOf(Math.max(...sizes));
 }
 
 export function restartingWorkers(cluster: ClusterRecord | null, now: Timestamp): readonly RestartingWorker[] {

@@ -13,7 +13,7 @@ import type {
   Command,
   RequestMetadata,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
-import { specOfPlatform } from './platform.ts';
+import { type Property, specOfPlatform, withoutNetworkLabel } from './platform.ts';
 
 export interface ActionRequest {
   readonly action: Action;
@@ -44,12 +44,29 @@ export interface ActionOptions {
  * Translates an action to a job.
  * @throws Rejection `invalidRequest` for an action that cannot be expressed as a job, `tooLarge`
  */
-export function specOfAction(request: ActionRequest, { cacheProperties }: ActionOptions): JobSpec {
+export function specOfAction(request: ActionRequest, options: ActionOptions): JobSpec {
+  return specWithProperties(request, propertiesOf(request, options));
+}
+
+/**
+ * Returns the job for an action if no runner can run that of `specOfAction`, or null if there is no other.
+ * @throws as `specOfAction`
+ */
+export function secondSpecOfAction(request: ActionRequest, options: ActionOptions): JobSpec | null {
+  const properties = withoutNetworkLabel(propertiesOf(request, options));
+  return properties === null ? null : specWithProperties(request, properties);
+}
+
+function propertiesOf({ action, command }: ActionRequest, { cacheProperties }: ActionOptions): readonly Property[] {
+  const { properties = [] } = action.platform ?? command.platform ?? {};
+  return properties.filter(({ name }) => !cacheProperties.includes(name));
+}
+
+function specWithProperties(request: ActionRequest, properties: readonly Property[]): JobSpec {
   const { action, command, args, inputRoot, instance } = request;
   const workdir = joinInInputRoot('', command.workingDirectory);
-  const platform = action.platform ?? command.platform;
   const timeoutMs = timeoutOf(action);
-  const ofPlatform = specOfPlatform((platform?.properties ?? []).filter(({ name }) => !cacheProperties.includes(name)));
+  const ofPlatform = specOfPlatform(properties);
   return checkSpec({
     command: args,
     name: nameOf(request),

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { formatConstraint, parseConstraint, platformName } from '../../../../src/resources/constraint.ts';
 
-interface Property {
+export interface Property {
   readonly name: string;
   readonly value: string;
 }
@@ -66,6 +66,20 @@ export function specOfPlatform(properties: readonly Property[]): Partial<JobSpec
     ...(queue === null ? {} : { queue }),
     ...(constraints.size === 0 ? {} : { constraints: [...constraints] }),
   };
+}
+
+/**
+ * Returns the properties of an action that names a network but no isolation, with a sandbox if it wants no network.
+ * Returns null for other actions. Such a property is first taken for a label, which operators may have given to runners.
+ */
+export function withoutNetworkLabel(properties: readonly Property[]): readonly Property[] | null {
+  const isSet = (wanted: string): boolean => properties.some(({ name, value }) => name === wanted && value !== '');
+  const networkOf = ({ name, value }: Property): Details['network'] => detailOf(name, value, 'sandbox')?.network;
+  const image = imageOf(properties.find(({ name }) => name === IMAGE)?.value ?? '');
+  if (image !== null || isSet(ISOLATION) || !properties.some(networkOf)) return null;
+  if (!properties.some((property) => networkOf(property) === 'none'))
+    return properties.filter((property) => networkOf(property) === undefined);
+  return [{ name: ISOLATION, value: 'sandbox' }, ...properties];
 }
 
 /** Returns the name of the image in the property `container-image`, or null if it names none. */

@@ -2,6 +2,7 @@ import type { Config } from '../config/config.ts';
 import { Variables } from '../../rules/job/variables.ts';
 import type { CacheKeys } from './cache-keys.ts';
 import type { Definition, JobInstance } from './definitions.ts';
+import { withDependencyProxy } from './dependency-proxy.ts';
 import { durationMs } from './duration.ts';
 import { jobVariables, type VariableContext, variablesForRules } from './job-variables.ts';
 import { type JobKeywords, listOf, type Rule, triggerOf } from './keywords.ts';
@@ -41,7 +42,7 @@ export async function planJob(
   inclusion: Inclusion,
 ): Promise<UnlinkedJob> {
   const { definition } = instance;
-  const own = jobVariables(context, instance, inclusion.rule);
+  const own = withDependencyProxy(context.given, jobVariables(context, instance, inclusion.rule), definition.keywords);
   const variables = Variables.ofJob(context.given, own);
   checkVariables(context, definition, variables);
   const specific =

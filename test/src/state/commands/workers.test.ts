@@ -258,6 +258,18 @@ it('accepts the jobs of a privileged worker for as long as it may be restarting'
   expect(replica.state.cluster).not.toHaveProperty('restarting');
 });
 
+it.each([
+  { level: 5, code: 'infeasible' },
+  { level: 6, code: 'ok' },
+])('answers $code at level $level while any worker may be restarting', ({ level, code }) => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level });
+  replica.local(poolToken());
+  replica.system(admit(1), connect(W1, { labels: { kind: 'rare' } }), about('leaveRunner'));
+  const spec = { command: ['true'], constraints: ['kind == rare'], infeasible: 'refuse' as const };
+  expect(codesOf(replica.local(submit(1, { spec })))).toEqual([code]);
+});
+
 describe('a job whose workers are stopped as planned, outside the machines of pools', () => {
   it.each([
     { level: 4, lifetime: {}, state: 'lost' },

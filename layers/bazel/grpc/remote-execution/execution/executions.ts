@@ -5,6 +5,7 @@ import type { Identity } from '../../../../../src/access/auth.ts';
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
 import { isFinalView } from '../../../../../src/api/views/views.ts';
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
+import { Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
@@ -25,7 +26,7 @@ import {
   RequestMetadataSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import { specOfAction } from '../../translation/action-spec.ts';
+import { secondSpecOfAction, specOfAction } from '../../translation/action-spec.ts';
 import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
 import { resultKey, type ResultCache, type ClientArrival } from '../action-cache/result-cache.ts';
@@ -153,7 +154,15 @@ export class Executions {
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
     const key = isUnshared ? randomUUID() : resultKey(place, action.digest);
-    return await this.#dependencies.core.share(identity, spec, key, signal);
+    const { core } = this.#dependencies;
+    try {
+      return await core.share(identity, spec, key, signal);
+    } catch (error) {
+      const isInfeasible = error instanceof Rejection && error.code === 'infeasible';
+      const second = isInfeasible ? secondSpecOfAction(actionRequest, this.#dependencies) : null;
+      if (second === null) throw error;
+      return await core.share(identity, second, key, signal);
+    }
   }
 
   async *#follow(

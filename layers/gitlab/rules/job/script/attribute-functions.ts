@@ -85,9 +85,8 @@ exit 0`;
 
 /**
  * `_list_attributes FOLDER LIST` records the modes and times that the files of the folder have in the project,
- * and `_set_attributes LIST` restores them, in sh because dash is faster than bash. `_make_recent FOLDER` gives inputs
- * the time of the job's start, as a clone does. An image may lack the programs for this. Then files are passed on
- * without a list, and the log says so once.
+ * and `_set_attributes LIST` restores them, in sh because dash is faster than bash. An image may lack the programs
+ * for this. Then files are passed on without a list, and the log says so once.
  */
 const ATTRIBUTES = `_has_warned=
 _has_programs() {
@@ -97,10 +96,6 @@ _has_programs() {
     _has_warned=1
     return 1
   done
-}
-_make_recent() {
-  [ -d "$1" ] && command -v touch >/dev/null || return 0
-  _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
 }
 _list_attributes() {
   [ -d "$1" ] || return 0
@@ -117,4 +112,11 @@ _set_attributes() {
   )
 }`;
 
-export const ATTRIBUTE_FUNCTIONS = [FOR_TREE, ATTRIBUTES].join('\n');
+/** `_make_recent FOLDER` gives inputs the time of the job's start, as a clone does. */
+const MAKE_RECENT = `_make_recent() {
+  [ -d "$1" ] && command -v touch >/dev/null || return 0
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
+}`;
+
+export const CHECKOUT_TIME_FUNCTIONS = [FOR_TREE, MAKE_RECENT].join('\n');
+export const ATTRIBUTE_FUNCTIONS = [CHECKOUT_TIME_FUNCTIONS, ATTRIBUTES].join('\n');

@@ -25,7 +25,7 @@ export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean
 export function touchInputs(job: CiJob, { project }: ScriptContents): readonly string[] {
   const touchCheckout = `_make_recent ${quote(checkoutFolder(project))} || _fail 1`;
   return [
-    ...(job.sources.kind === 'uploaded' && sharesFiles(job) ? [touchCheckout] : []),
+    ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
     // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
     ...job.dependencies.map(
       (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,

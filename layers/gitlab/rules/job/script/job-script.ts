@@ -4,7 +4,7 @@ import { MASKED_VARIABLES } from '../../../../../src/jobs/masked-variables.ts';
 import { type CiJob, FOLDERS } from '../ci-job.ts';
 import { FIND_REGISTRY, RECORD_REGISTRY } from '../cluster-registry.ts';
 import type { Variables } from '../variables.ts';
-import { ATTRIBUTE_FUNCTIONS } from './attribute-functions.ts';
+import { ATTRIBUTE_FUNCTIONS, CHECKOUT_TIME_FUNCTIONS } from './attribute-functions.ts';
 import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
 import { linkEarlierPaths } from './earlier-paths.ts';
@@ -56,7 +56,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     FIND_REGISTRY,
     RUN_STEP,
     FILE_FUNCTIONS,
-    ...(sharesFiles(job) ? [ATTRIBUTE_FUNCTIONS] : []),
+    sharesFiles(job) ? ATTRIBUTE_FUNCTIONS : CHECKOUT_TIME_FUNCTIONS,
     ...(caches.some(({ spec }) => spec.keepTimes === true) ? [CACHE_FUNCTIONS] : []),
     TIMER_FUNCTIONS,
     defineVariables(variables, Object.keys(job.identities)),

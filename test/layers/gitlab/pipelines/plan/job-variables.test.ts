@@ -52,3 +52,14 @@ test.each([
     CI_ENVIRONMENT_ACTION: 'start',
   });
 });
+
+test('only a job whose image needs the dependency proxy gets its prefix', async () => {
+  const key = 'CI_DEPENDENCY_PROXY_GROUP_IMAGE_PREFIX';
+  const jobs = await jobsOf({
+    variables: { DATABASE: `\${${key}}/postgres` },
+    own: job({ image: `$${key}/alpine` }),
+    service: job({ image: 'alpine', services: [{ name: '$DATABASE' }] }),
+    other: job({ image: `\${${key}}alpine`, script: [`echo $${key}`] }),
+  });
+  expect(jobs.map(({ predefined }) => valuesOf(predefined)[key])).toEqual(['docker.io', 'docker.io', undefined]);
+});
