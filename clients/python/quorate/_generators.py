@@ -10,7 +10,6 @@ from __future__ import annotations
 import logging
 import pickle
 import random
-import sys
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -54,6 +53,5 @@ class CopiedGenerators:
 
 def _is_generator(value: object) -> bool:
     kind = type(value)
-    # Each generator of NumPy keeps its state in a `BitGenerator`.
-    of_numpy = getattr(sys.modules.get("numpy.random"), "BitGenerator", random.Random)
-    return issubclass(kind, (random.Random, of_numpy))
+    is_of_numpy = kind.__name__ in ("Generator", "RandomState") and kind.__module__.startswith("numpy.random")
+    return is_of_numpy or issubclass(kind, random.Random)

@@ -72,6 +72,7 @@ export class BucketObjects {
   #bytesRead = 0;
   #isPrefixLost = false;
   #hasPreviousFailed = false;
+  #noWatchUntil = Number.NEGATIVE_INFINITY;
   #readFailure: BucketFailure | null = null;
   #noRangeTestUntil = Number.NEGATIVE_INFINITY;
 
@@ -93,7 +94,7 @@ export class BucketObjects {
     return (this.#dependencies.previous?.() ?? null) !== null;
   }
 
-  /** Whether the latest read from the previous bucket of a move has failed. */
+  /** Whether the latest `expectPrevious` of a move has failed. */
   get hasPreviousFailed(): boolean {
     return this.#hasPreviousFailed && this.isMoving;
   }
@@ -251,10 +252,29 @@ export class BucketObjects {
 
   /** @throws Fault `bucketUnavailable` unless the previous bucket still has content of this cluster's origin */
   async expectPrevious(): Promise<void> {
-    await this.#read(async (target) => {
-      if ((await readOwner(target))?.origin === this.#dependencies.owner().origin) return;
+    const { owner, onPreviousFailure } = this.#dependencies;
+    const checkOwner = async (target: StorageTarget): Promise<void> => {
+      if ((await readOwner(target))?.origin === owner().origin) return;
       throw new Rejection('notFound', `${target.name} no longer has the content of this cluster`);
-    }, 'previous');
+    };
+    try {
+      await this.#read(checkOwner, 'previous');
+      this.#hasPreviousFailed = false;
+    } catch (error) {
+      const isNews = !this.#hasPreviousFailed;
+      this.#hasPreviousFailed = true;
+      if (isNews) onPreviousFailure?.();
+      throw error;
+    }
+  }
+
+  /** During a move, updates `hasPreviousFailed` in the background, unless that was begun a moment ago. */
+  watchPrevious(): void {
+    const now = this.#dependencies.clock();
+    if (!this.isMoving || now < this.#noWatchUntil) return;
+    this.#noWatchUntil = now + this.#limits.bucketAnswerMs;
+    // The failure is recorded, and has no other effect.
+    this.expectPrevious().catch(() => {});
   }
 
   async #getFromEither(
@@ -315,13 +335,8 @@ export class BucketObjects {
       if (result === TIMED_OUT)
         throw new Fault('bucketUnavailable', `the bucket did not answer in ${bucketAnswerMs} ms`);
       this.#readFailure = null;
-      if (source === 'previous') this.#hasPreviousFailed = false;
       return result;
     } catch (error) {
-      if (source === 'previous' && !this.#hasPreviousFailed) {
-        this.#hasPreviousFailed = true;
-        this.#dependencies.onPreviousFailure?.();
-      }
       request.abort(error);
       throw this.#failRead(error);
     }

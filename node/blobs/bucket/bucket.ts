@@ -1,6 +1,7 @@
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
+import { nullIfBucketFails } from '../../platform/object-storage/await-bucket.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type { OpenBlob } from '../api/blob-store.ts';
 import type { BucketSettings, BucketStatus, VerifyOptions, VerifyReport } from '../api/bucket.ts';
@@ -10,9 +11,9 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
 import { BucketConnection } from './bucket-connection.ts';
 import type { BucketDependencies } from './bucket-dependencies.ts';
-import { BucketObjects, roundOf } from './bucket-objects.ts';
+import { BucketObjects } from './bucket-objects.ts';
 import { BucketReader } from './bucket-reader.ts';
-import type { CatalogEntry } from './catalog-format.ts';
+import type { CatalogedBlob, CatalogEntry } from './catalog-format.ts';
 import { BucketCatalog, type EntryChange } from './bucket-catalog.ts';
 import { isCovered } from './coverage.ts';
 import { DiskCache } from './disk-cache.ts';
@@ -49,6 +50,8 @@ export class Bucket {
   readonly #reader: BucketReader;
   readonly #upkeep: BucketUpkeep;
   #running: Promise<void> = Promise.resolve();
+  /** After an emptied prefix was claimed again, the catalog may list lost objects until the leader has compared them. */
+  #refilledUntil = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: BucketDependencies, settings: BucketSettings, limits: BlobLimits) {
     const { peers, holders, table, logger } = dependencies;
@@ -61,7 +64,10 @@ export class Bucket {
         target: () => connection.current(),
         previous: () => connection.previous(),
         owner: () => connection.settings,
-        onPrefixFound: () => this.#startOver(),
+        onPrefixFound: () => {
+          this.#refilledUntil = dependencies.clock() + limits.bucketRoundMs;
+          this.#startOver();
+        },
         onPreviousFailure: () => this.#upkeep.duties.sweepAll(),
         onReadFailure: ({ message }) => logger.warn({ reason: message }, 'a read from the bucket has failed'),
       },
@@ -120,7 +126,6 @@ export class Bucket {
   /** Starts the background work: uploads and, while this member is the leader, garbage collection. */
   start(): void {
     this.#running = this.#upkeep.duties.run();
-    this.#askPrevious();
   }
 
   update(settings: BucketSettings): void {
@@ -190,16 +195,20 @@ export class Bucket {
    */
   async knownSize(name: BlobName): Promise<number | null> {
     const [entry = null] = await this.#journal.findKnown([name]);
-    return entry === null || entry.isDamaged || this.#isInDoubt(entry) ? null : entry.size;
+    return entry === null || entry.isDamaged || this.#isInDoubt ? null : entry.size;
   }
 
   /** Returns the size as `knownSize` does, but is certain to find every blob that had left a disk before the call. */
   async size(name: BlobName): Promise<number | null> {
     const entry = await this.#find(name);
     if (entry === null || entry.isDamaged) return null;
-    // A client that is told the size does not upload the blob, so the bucket must first show that it is back.
+    if (!this.#isInDoubt) return entry.size;
+    // A client that is told the size does not upload the blob, so one of the buckets must show that it has it.
     const objects = this.#objects;
-    if (this.#isInDoubt(entry)) await (objects.isPrefixLost ? objects.expectOwner() : objects.expectPrevious());
+    if (objects.isPrefixLost) await objects.expectOwner();
+    if ((await this.#evidence.look([entry])).length === 0) return entry.size;
+    if (!objects.isMoving) return null;
+    await objects.expectPrevious();
     return entry.size;
   }
 
@@ -208,11 +217,12 @@ export class Bucket {
    */
   async use(names: readonly WantedBlob[]): Promise<readonly Presence[]> {
     const entries = await this.#journal.findCurrent(names);
+    const unseen = await this.#unseenIfInDoubt(entries.filter((entry) => entry !== null));
     return names.map((name, at) => {
       const entry = entries[at] ?? null;
       if (entry === null || entry.isDamaged || !isWanted(name, entry.size)) return 'absent';
       this.#observations.recordUse(entry, this.#dependencies.now());
-      if (this.#isInDoubt(entry)) return 'absent';
+      if (unseen.has(entry)) return 'absent';
       return entry.condemnedAt === null ? 'kept' : 'condemned';
     });
   }
@@ -336,15 +346,17 @@ export class Bucket {
     return entry;
   }
 
-  /** Whether the bucket was found emptied, or the object is older than a move whose previous bucket fails. */
-  #isInDoubt({ object }: CatalogEntry): boolean {
+  /** Whether the catalog's word is not enough, because the bucket was emptied or the previous one of a move fails. */
+  get #isInDoubt(): boolean {
     const { isPrefixLost, hasPreviousFailed } = this.#objects;
-    return isPrefixLost || (hasPreviousFailed && roundOf(object) < (this.#connection.settings.movedIn ?? 0));
+    return isPrefixLost || hasPreviousFailed || this.#dependencies.clock() < this.#refilledUntil;
   }
 
-  /** Finds out in the background whether the previous bucket of a move works. `BucketObjects` records a failure. */
-  #askPrevious(): void {
-    if (this.#objects.isMoving) this.#objects.expectPrevious().catch(() => {});
+  /** Returns the blobs whose objects the current bucket does not show, or none if the catalog's word is enough. */
+  async #unseenIfInDoubt(entries: readonly CatalogEntry[]): Promise<ReadonlySet<CatalogedBlob>> {
+    if (!this.#isInDoubt) return new Set();
+    const lacking = this.#objects.isPrefixLost ? null : await this.#evidence.look(entries).catch(nullIfBucketFails);
+    return new Set(lacking ?? entries);
   }
 
   async #recordUses(entries: readonly CatalogEntry[]): Promise<void> {
@@ -358,7 +370,7 @@ export class Bucket {
   #startOver(): void {
     const { duties, refused } = this.#upkeep;
     this.#distrust();
-    this.#askPrevious();
+    this.#objects.watchPrevious();
     refused.clear();
     duties.checkOwner();
     duties.wakeCollector();

@@ -32,7 +32,7 @@ interface Probe {
   /** Whether the test verifies bytes, instead of only counting them. */
   readonly verifies: boolean;
   /** Called with the blobs of an object that has failed the test. */
-  readonly onMissing: (blobs: readonly CatalogedBlob[]) => Promise<void> | void;
+  readonly onMissing: (blobs: readonly CatalogedBlob[]) => Promise<void>;
 }
 
 /**
@@ -83,19 +83,21 @@ export class ObjectEvidence {
   /**
    * Reads the last byte of each object that this member has not seen yet. That finds a lost upload while the disks still
    * have its blobs, and lets the member make room during an outage.
-   * @returns during a move, the blobs that the current bucket lacks
+   * @returns the blobs that the current bucket lacks
    * @throws Fault `bucketUnavailable` if the bucket does not answer
    */
   async look(blobs: readonly CatalogedBlob[]): Promise<readonly CatalogedBlob[]> {
     const { objects } = this.#dependencies;
+    const { isMoving } = objects;
     const unseen = blobs.filter((blob) => this.#sightingOf(blob) === null);
-    // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost.
-    const unmoved: CatalogedBlob[] = [];
-    const onMissing: Probe['onMissing'] = objects.isMoving
-      ? (some) => some.forEach((blob) => unmoved.push(blob))
-      : (some) => this.#reportLoss(some);
+    const lacking: CatalogedBlob[] = [];
+    const onMissing = async (some: readonly CatalogedBlob[]): Promise<void> => {
+      for (const blob of some) lacking.push(blob);
+      // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost.
+      if (!isMoving) await this.#reportLoss(some);
+    };
     await this.#probe(unseen, { test: (blob) => hasEnd(objects, blob, 'current'), verifies: false, onMissing });
-    return unmoved;
+    return lacking;
   }
 
   async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {

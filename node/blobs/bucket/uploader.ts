@@ -101,7 +101,8 @@ export class Uploader {
    * @returns true if no blob was left to another member, or refused
    */
   async sweep({ blobs, takeOverMs, batchBytes, onProgress, giveWay }: SweepOptions): Promise<boolean> {
-    const { local, refused, ranksFirst, clock, now } = this.#dependencies;
+    const { local, objects, refused, ranksFirst, clock, now } = this.#dependencies;
+    objects.watchPrevious();
     const takeOverBefore = clock() - takeOverMs;
     const left = new Set<string>();
     let nextFrom = now() - LATE_ROW_MS;

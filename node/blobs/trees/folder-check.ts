@@ -14,6 +14,12 @@ export interface FolderCheckOptions {
   readonly rejects: string;
 }
 
+/**
+ * A folder that has grown by more than this is rejected whole. It may have more new entries than can be listed at once.
+ */
+const GROWTH_MAX_BYTES = 256 * 1024;
+/** How many entries a job may add. Beyond that, creating a new folder is cheaper than checking this one. */
+const ADDED_MAX = 20_000;
 /** The only attribute that a new folder may have, and that a job cannot set. */
 const LABEL_OF_SYSTEM = 'security.selinux';
 const OPTIONAL = { throwIfNoEntry: false } as const;
@@ -28,6 +34,8 @@ export class FolderCheck {
   readonly #options: FolderCheckOptions;
   #steps = 0;
   #rejected = 0;
+  /** The number of rejected entries, less those that were recorded. */
+  #added = 0;
 
   constructor(attributes: Pick<ExtendedAttributes, 'list'>, options: FolderCheckOptions) {
     this.#attributes = attributes;
@@ -43,7 +51,7 @@ export class FolderCheck {
     const { stamps } = record;
     assert(stamps !== null, 'a folder is lent with its stamps');
     const found = lstatSync(path, OPTIONAL);
-    if (found?.isDirectory() !== true) return null;
+    if (found?.isDirectory() !== true || found.size > stamps.own.size + GROWTH_MAX_BYTES) return null;
     const isUntouched = found.ino === stamps.own.ino && found.ctimeMs === stamps.own.ctimeMs;
     if (!isUntouched && !this.#restoreAttributes(path, found, stamps.own)) return null;
 
@@ -64,9 +72,12 @@ export class FolderCheck {
 
     const isWhole = absent.size === 0 && areFoldersWhole;
     if (isUntouched && isWhole) return record;
-    await this.#rejectOthers(path, new Set([...names.filter((name) => !absent.has(name)), ...folders.keys()]));
+    if (this.#added > ADDED_MAX) return null;
+    const staying = new Set([...names.filter((name) => !absent.has(name)), ...folders.keys()]);
+    this.#added += (await this.#rejectOthers(path, staying)) - absent.size;
     if (isWhole) {
-      stamps.own = stampOfFolder(path);
+      // The recorded size stays, so that a folder cannot grow in steps.
+      stamps.own = { ...stampOfFolder(path), size: stamps.own.size };
       return record;
     }
     const outlines = new Map(folders.entries().map(([name, { outline }]) => [name, outline]));
@@ -89,7 +100,9 @@ export class FolderCheck {
     return this.#attributes.list(path)?.every((name) => name === LABEL_OF_SYSTEM) ?? false;
   }
 
-  async #rejectOthers(path: string, staying: ReadonlySet<string>): Promise<void> {
+  /** Returns the number of entries that it has moved away. */
+  async #rejectOthers(path: string, staying: ReadonlySet<string>): Promise<number> {
+    const before = this.#rejected;
     // A name need not be valid UTF-8, so the names are read as bytes.
     for (const entry of readdirSync(path, { withFileTypes: true, encoding: 'buffer' })) {
       const name = entry.name.toString();
@@ -100,6 +113,7 @@ export class FolderCheck {
       renameSync(source, `${this.#options.rejects}/${(this.#rejected += 1)}`);
       if (this.#isTurnOver()) await nextTurn();
     }
+    return this.#rejected - before;
   }
 
   #isTurnOver(): boolean {

@@ -16,7 +16,7 @@ export interface FolderRecord {
 
 /** The status of a folder, and of the files and symbolic links directly in it. */
 export interface FolderStamps {
-  own: Pick<Stats, 'ino' | 'ctimeMs' | 'mode' | 'uid' | 'gid'>;
+  own: Pick<Stats, 'ino' | 'ctimeMs' | 'mode' | 'uid' | 'gid' | 'size'>;
   /** The names, separated by slashes. One string takes a fraction of the memory of an array. */
   readonly names: string;
   readonly inodes: Float64Array;
@@ -39,8 +39,8 @@ export function namesOf({ names }: FolderStamps): readonly string[] {
 
 /** @throws a system error */
 export function stampOfFolder(path: string): FolderStamps['own'] {
-  const { ino, ctimeMs, mode, uid, gid } = lstatSync(path);
-  return { ino, ctimeMs, mode, uid, gid };
+  const { ino, ctimeMs, mode, uid, gid, size } = lstatSync(path);
+  return { ino, ctimeMs, mode, uid, gid, size };
 }
 
 /**

@@ -1,6 +1,7 @@
 import { chownSync, mkdirSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
 import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
 import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
@@ -30,6 +31,8 @@ interface Loan {
 export const MIN_LENT_INPUTS = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
+/** How long a job waits for a folder that is being checked. The checks of other projects may come first. */
+const RETURN_WAIT_MS = 1_000;
 const WORK_FOLDER_MODE = 0o755;
 
 /**
@@ -69,7 +72,7 @@ export class InputLoans {
     if (entries < MIN_LENT_INPUTS.entries && copiedBytes < MIN_LENT_INPUTS.copiedBytes) return false;
 
     const outline = combineOutlines(placed);
-    await this.#awaitReturned(styleOf(terms));
+    await withTimeout(this.#awaitReturned(styleOf(terms)), RETURN_WAIT_MS);
     // A copy that outlasts a failure must not reach the folder of the next try, so each try has a path of its own.
     const root = kept.newPath();
     try {

@@ -3,7 +3,6 @@ export type Instruction = readonly [code: number, jumpTrue: number, jumpFalse: n
 
 /** The decisions of a filter. An error number is added to `REFUSE`. */
 export const ALLOW = 0x7fff0000;
-export const NOTIFY = 0x7fc00000;
 export const REFUSE = 0x00050000;
 
 /** The AUDIT_ARCH_* values, which identify the architecture of a system call. */

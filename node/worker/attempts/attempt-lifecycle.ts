@@ -144,7 +144,7 @@ export class AttemptLifecycle {
     const { supervisor, files, logs } = this.#dependencies;
     const forget = (): void => supervisor.forget({ job, attempt }, keepMs);
     // The kept inputs are released first, or the runner process would remove them with the attempt's other files.
-    const released = files.release({ job, attempt }, isVacated === true);
+    const released = files.release({ job, attempt }, isVacated ? 'vacated' : 'abandoned');
     if (released === null) forget();
     else void released.then(forget);
     if (startedAt !== null && end.silent !== true) logs.ended({ job, attempt });

@@ -107,7 +107,7 @@ export class Starter {
       return this.#handOver(job, prepared, isolation);
     }
     if (inputs.kind === 'ready')
-      await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job), false)]);
+      await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job), 'abandoned')]);
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
   }
 

@@ -22,7 +22,7 @@ import {
 import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
-import { KeptInputs, type LoanPlan } from './kept-inputs.ts';
+import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -128,7 +128,7 @@ export class JobFiles {
       const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
       return { kind: 'ready', folder, hasOwner };
     } catch (error) {
-      await this.release(key, false);
+      await this.release(key, 'abandoned');
       if (stopped.signal.aborted) {
         await this.discard(folder);
         return { kind: 'stopped' };
@@ -149,8 +149,8 @@ export class JobFiles {
   }
 
   /** Ends an attempt's loan of kept inputs: see `KeptInputs.giveBack`. */
-  release(attempt: AttemptKey, isVacated: boolean): Promise<void> | null {
-    return this.#kept.giveBack(attempt, isVacated);
+  release(attempt: AttemptKey, end: LoanEnd): Promise<void> | null {
+    return this.#kept.giveBack(attempt, end);
   }
 
   /** Removes prepared inputs that are no longer needed. */

@@ -11,6 +11,9 @@ export interface KeptInputsDependencies {
   readonly logger: Logger;
 }
 
+/** `vacated`: the job has run, and all its processes have ended. Only then is its folder kept. */
+export type LoanEnd = 'vacated' | 'abandoned';
+
 export type LoanPlan = Pick<LoanTerms, 'borrowers' | 'owner'>;
 
 /**
@@ -75,16 +78,15 @@ export class KeptInputs {
   /**
    * Ends the loan of an attempt that will not start, or whose end is committed. Before the commit, its outputs may be
    * collected again. Never rejects.
-   * @param isVacated whether the job has run, and all its processes have ended. Otherwise its folder is not kept
    * @returns null if the attempt has no loan
    */
-  giveBack(attempt: AttemptKey, isVacated: boolean): Promise<void> | null {
+  giveBack(attempt: AttemptKey, end: LoanEnd): Promise<void> | null {
     const { trees, logger } = this.#dependencies;
     const loan = attemptName(attempt);
     if (!this.#borrowing.delete(loan)) return null;
     const { work, tmp } = attemptLayout(this.#attempts, attempt);
     return trees
-      .takeBackInputs(loan, isVacated ? { work, scratch: tmp } : null)
+      .takeBackInputs(loan, end === 'vacated' ? { work, scratch: tmp } : null)
       .catch((err: unknown) => logger.info({ err, ...attempt }, 'the inputs of a job do not stay on this machine'));
   }
 }

@@ -87,7 +87,7 @@ const PATHS_PER_COPY = 200;
 
 /**
  * Shell code for inputs that are the job's own: they stay the project, and BASE is a copy without the dependencies. No
- * folder is moved, because an overlay without root would copy it.
+ * folder is moved, because the machine would then write its files again for the next job.
  */
 const KEEP_PROJECT = `_list=$(echo && cat shared/list && echo .) || exit
 _copy_around() {

@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { createAllocator, createArena } from '../../system/libc.ts';
 import type { MakeMemoryFile } from '../../system/memory-file.ts';
-import { ALLOW, NOTIFY, REFUSE } from '../../system/seccomp-filter.ts';
+import { ALLOW, REFUSE } from '../../system/seccomp-filter.ts';
 
 /** The system calls that a container may use, in the form that OCI runtimes expect. */
 export interface SeccompProfile {
@@ -10,8 +10,6 @@ export interface SeccompProfile {
   readonly defaultErrnoRet?: number;
   readonly architectures?: readonly string[];
   readonly syscalls: readonly SeccompRule[];
-  /** The socket that gets the listener for the rules with `SCMP_ACT_NOTIFY`. */
-  readonly listenerPath?: string;
 }
 
 export interface SeccompRule {
@@ -99,7 +97,6 @@ export async function compileSeccomp(profile: SeccompProfile, makeMemoryFile: Ma
 
 function actionOf(name: string, errno = EPERM): number {
   if (name === 'SCMP_ACT_ALLOW') return ALLOW;
-  if (name === 'SCMP_ACT_NOTIFY') return NOTIFY;
   if (name === 'SCMP_ACT_ERRNO') return REFUSE | errno;
   throw new Error(`unknown action: ${name}`);
 }

@@ -57,7 +57,7 @@ export class ExactCaches implements CachePolicy {
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const listing = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
     chmodSync(staging, FOLDER_MODE);
-    await untilNextTick(clockAt(staging));
+    if (showsAllChanges(staging)) await untilNextTick(clockAt(staging));
     await moveInto(used, staging);
     this.#lent.set(lentKey(used), { of: found, listing });
   }

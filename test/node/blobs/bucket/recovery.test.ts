@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { OwnedContent } from '../../../../node/blobs/api/bucket.ts';
 import { adoptBucket } from '../../../../node/blobs/bucket/adopt-bucket.ts';
+import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
@@ -82,6 +83,9 @@ it('no client relies on the catalog of a bucket that was found emptied', async (
   await expect(read(cluster.a, LARGE)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
   await expect(cluster.a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  await claimPrefix(cluster.bucket.target(), { origin: 'one', clusterId: 'one' });
+  expect(await cluster.a.store.stat(LARGE.name)).toBeNull();
+  expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
 });
 
 describe('a lost journal', () => {
@@ -351,6 +355,9 @@ describe('a move', () => {
     cluster.bucket.isDown = true;
     const objects = cluster.objects;
     await cluster.moveTo(copy);
+    await cluster.loseDisks();
+    await cluster.uploaded();
+    expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([]);
     await cluster.leadUntil(() => !cluster.isMoving);
     expect(cluster.objects).toEqual(objects);
   });

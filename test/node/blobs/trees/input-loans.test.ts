@@ -248,6 +248,9 @@ describe('what a job has done to its folder', () => {
       rmSync(at('b/link'));
       symlinkSync('none', at('b/link'));
     },
+    'a flood of new files': (at) => {
+      for (let count = 0; count < 2000; count += 1) writeFileSync(at(`a/deep/${String(count).padEnd(200, '-')}`), '');
+    },
     'new entries, in folders without permissions': (at) => {
       mkdirSync(at('a/deep/new'), 0o500);
       writeFileSync(Buffer.concat([Buffer.from(at('b/name')), Buffer.of(0xff)]), '');

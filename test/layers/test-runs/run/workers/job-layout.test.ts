@@ -54,7 +54,7 @@ test.each(['links', 'copies', 'writable copies'])(
     expect(lstatSync(at('base/link')).isSymbolicLink()).toBe(true);
     expect(globSync('**/node_modules', { cwd: at('base') })).toEqual([]);
     expect(identities()).toEqual(before.dependencies);
-    // On an overlay, moving a folder can mean copying it.
+    // A file that was moved does not stay on the machine for the next job.
     expect(lstatSync(at('project')).ino === before.project).toBe(kind !== 'links');
   },
 );
