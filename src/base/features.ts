@@ -88,6 +88,8 @@ export const FEATURES = {
   'spec.services.privileged': 4,
   /** A job runs although a service has ended before it listened. */
   'spec.services.optional': 5,
+  /** A service can ask for its own address. */
+  serviceAddresses: 6,
 
   // Queues, projects and scheduling
 

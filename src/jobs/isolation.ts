@@ -87,6 +87,11 @@ export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/output
  */
 export const BEFORE_IN_IMAGE = 'QUORATE_BEFORE_IN_IMAGE';
 
+/** Returns whether a service asks for a network of its own. A variable asks, because every client can set one. */
+export function wantsOwnAddress({ env }: { readonly env?: Readonly<Record<string, string>> | undefined }): boolean {
+  return env?.['QUORATE_OWN_ADDRESS'] === 'true';
+}
+
 /** Where `helper.before` in the job's image sees the helper's image, and its programs that work in any image. */
 export const HELPER_FOLDERS = { image: '/quorate/helper', programs: '/quorate/helper/portable/bin' } as const;
 /** The variable with the folder of these programs. It is set only while `helper.before` runs in the job's image. */

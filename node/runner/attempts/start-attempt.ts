@@ -201,6 +201,9 @@ function refused(end: AttemptEnd): Refused {
 /** Frees what `acquire` has created, and collects what each part knows about the end. */
 function release(dependencies: StartDependencies, acquired: Acquired, ended: ProcessResult): AttemptResult {
   const { assignment, isolation, processes, output } = acquired;
+  const remarks =
+    ended.kind === 'exited' && ended.cause === null && tryCleanUp(dependencies, assignment, isolation.remarks);
+  if (remarks) output.join().write('stderr', Buffer.from(remarks));
   const diagnostics = hasFailed(ended) && tryCleanUp(dependencies, assignment, isolation.diagnostics);
   if (diagnostics) output.join().write('stderr', Buffer.from(diagnostics));
   const lostOutput = output.end();

@@ -81,6 +81,8 @@ export type LaunchPreparation =
        * attempt.
        */
       readonly failure?: () => string | AttemptEnd | null;
+      /** Returns what is added to the standard error of a job that has ended by itself. */
+      readonly remarks?: () => string;
       /**
        * Returns what is added to the standard error of a job that has failed or timed out.
        * @throws a system error

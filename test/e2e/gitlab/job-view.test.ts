@@ -26,6 +26,8 @@ const TOOLS_IMAGE = 'shop/tools:1';
 const ACCOUNTS_IMAGE = 'shop/accounts:1';
 /** An image with a single program, which is no shell. */
 const BARE_IMAGE = 'shop/bare:1';
+/** An image with a shell, and with Perl to change the user. */
+const USERS_IMAGE = 'shop/users:1';
 const PROJECT = '/builds/acme/web/app';
 const SECRET = 'a "secret" value';
 const TOOLS = {
@@ -50,7 +52,7 @@ const HOOKED_SCRIPT = [
 ];
 const HOOKED_OUTPUT = 'found: logged in to shop, service started';
 const PLACES = ['member', 'worker'].flatMap((machine) => ['0', '1234'].map((user) => ({ machine, user })));
-/** Enough files to be mounted instead of copied. */
+/** Enough files to stay on the machine. */
 const MANY_FILES = Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`src/${at}`, '']));
 
 describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'), () => {
@@ -100,6 +102,8 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     await push(ACCOUNTS_IMAGE, root, { Env: ['PATH=/bin', 'HOME=/app'] });
     copyPrograms(['/bin/true'], join(temp.path, 'bare'));
     await push(BARE_IMAGE, join(temp.path, 'bare'));
+    copyPrograms(['/bin/sh', '/usr/bin/perl'], join(temp.path, 'users'));
+    await push(USERS_IMAGE, join(temp.path, 'users'));
     await cluster().runnerOf(worker);
     await cluster().untilOffered('sandbox', 'image');
   });
@@ -202,6 +206,16 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
       unknown: job('1234'),
     });
     for (const user of ['root', 'nobody', '1234']) expect(log).toContain(`${user} has root:x:0:0::/root:/bin/sh`);
+  });
+
+  it.each(['member', 'worker'])('on the %s, with a second user', async (machine) => {
+    const build = `perl -e '$> = 1000; umask 077; mkdir "out" or die $!; open F, ">out/result"; print F "built"'`;
+    const common = { image: USERS_IMAGE, artifacts: { untracked: true } };
+    const { read } = await run(machine, {
+      open: { ...common, variables: { FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR: 'false' }, script: [build] },
+      given: { ...common, script: [`perl -e 'chown 1000, 1000, ".", ".git"'`, build] },
+    });
+    expect([read('open/out/result'), read('given/out/result')]).toEqual(['built', 'built']);
   });
 
   describe('of a server', () => {

@@ -15,10 +15,10 @@ The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#h
 | subject | difference |
 | - | - |
 | plain processes | \`/builds\` is a folder of the job's work folder, so \`CI_PROJECT_DIR\` differs between jobs |
-| files | They belong to the image's user, and are not writable for others. An entrypoint or a service that changes to another user can only read them |
+| files | They belong to the image's user, and are not writable for others. Another user of the job can only read them, unless \`FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR\` is \`false\` |
 | helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. If the machine lacks git or git-lfs, or fails to fetch the sources, the programs of the image are used |
 | stages | \`script\` and \`after_script\` share one start of the container, so the entrypoint runs once, and background processes last until the end |
-| services | A job without an \`image\` ignores them. They start after the checkout, and share the job's address and ports. So the job has no name \`build\`, and a server that trusts \`localhost\`, as PostgreSQL does, accepts any password |
+| services | A job without an \`image\` ignores them. They start after the checkout, and [by default](../guides/isolation.md#services) share the job's address. A server that trusts \`localhost\`, as PostgreSQL does, then accepts any password |
 | container | It has no volume \`/cache\`, and lacks the capabilities \`NET_RAW\`, \`MKNOD\` and \`AUDIT_WRITE\`. Only a [Docker daemon](../guides/docker.md) can be privileged |
 | \`PATH\` | A value of the job applies to its commands, but not to the entrypoint |
 | shell | PowerShell is not supported |

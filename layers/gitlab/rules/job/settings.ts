@@ -15,6 +15,8 @@ export interface CiJobSettings {
   readonly checksOut: boolean;
   /** The project's folder relative to `CI_BUILDS_DIR`, or null for the default folder. */
   readonly clonePath: string | null;
+  /** Whether every user of the job may change the checkout. */
+  readonly opensCheckout: boolean;
   readonly sourcesAttempts: number;
   readonly fetchFlags: readonly string[];
   readonly cleanFlags: readonly string[];
@@ -58,6 +60,7 @@ export function readSettings(variables: Variables, sources: Sources['kind']): Ci
     needsSources,
     checksOut: read.flag('GIT_CHECKOUT') ?? true,
     clonePath: clonePathOf(read.text('GIT_CLONE_PATH')),
+    opensCheckout: read.flag('FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR') === false,
     sourcesAttempts: Math.min(Math.max(read.integer('GET_SOURCES_ATTEMPTS') ?? 1, 1), ATTEMPTS_MAX),
     fetchFlags: read.words('GIT_FETCH_EXTRA_FLAGS') ?? ['--prune', '--quiet'],
     cleanFlags: read.words('GIT_CLEAN_FLAGS') ?? ['-ffdx'],

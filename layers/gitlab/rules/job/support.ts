@@ -54,6 +54,10 @@ export const READ_VARIABLES = {
   },
   EXECUTOR_JOB_SECTION_ATTEMPTS: noEffect('a job runs again if its machine is lost'),
   'FASTZIP_*': TRANSFER,
+  FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR: {
+    state: 'supported',
+    note: 'the default is `true`. With `false`, every user of a job in an image can change the checkout',
+  },
   FF_ENABLE_BASH_EXIT_CODE_CHECK: SUPPORTED,
   FF_ENABLE_JOB_CLEANUP: noEffect('the folder of every job is deleted'),
   FF_GIT_URLS_WITHOUT_TOKENS: noEffect('the URL of the repository never has the token'),

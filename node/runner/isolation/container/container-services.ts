@@ -2,11 +2,13 @@ import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { isDockerDaemon } from '../../../../src/content/images/docker-daemon.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import { bundleFolder, type WantedContainer } from './container-bundle.ts';
-import { variablesOf } from './container-config.ts';
+import { commandIn, variablesOf } from './container-config.ts';
 import type { ContainerStartContext } from './container-start.ts';
 import { ENTER_GROUP } from './privileged-container.ts';
+import { chooseAddresses, JOB_ADDRESS, type ServicePorts } from './service-addresses.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
 
@@ -15,6 +17,9 @@ const HOST_NAME_LENGTH = 64;
 /** An image may declare whole ranges of ports. */
 const PORTS_MAX = 20;
 const HIGHEST_PORT = 65_535;
+const LOOPBACK = ['127.0.0.1', '::1'];
+/** The name by which services reach their job, as with gitlab-runner. */
+const JOB_ALIAS = 'build';
 
 /** A container that runs beside that of the job. */
 export interface ServiceContainer {
@@ -27,6 +32,8 @@ export interface ServiceContainer {
   readonly kind: 'ordinary' | 'privileged' | 'daemon' | 'deniedDaemon';
   /** What the job does if the service ends before it listens. */
   readonly onEarlyEnd: 'fail' | 'warn' | 'ignore';
+  /** The address of the service in a network of its own, or null if it shares the job's. */
+  readonly address: string | null;
 }
 
 /**
@@ -38,7 +45,7 @@ export function servicesOf(
   images: readonly ContainerImage[],
 ): readonly ServiceContainer[] {
   const taken = new Set(specs.flatMap(aliasesOf).map((alias) => alias.toLowerCase()));
-  return specs.flatMap((spec, index) => {
+  const services = specs.flatMap((spec, index) => {
     const image = images[index];
     if (image === undefined) return [];
     const name = `service-${index + 1}`;
@@ -50,8 +57,23 @@ export function servicesOf(
     const container = { name, image, hostname, entrypoint, command, env, user: undefined, cwd: null };
     const kind = kindOf(spec);
     const onEarlyEnd = reactionToEarlyEnd(kind, spec);
-    return [{ container, hostNames: [...new Set([hostname, ...hostNames])], kind, onEarlyEnd }];
+    const service = { container, hostNames: [...new Set([hostname, ...hostNames])], kind, onEarlyEnd };
+    return [{ service, ports: portsOf(service, spec) }];
   });
+  const addresses = chooseAddresses(services.map(({ ports }) => ports));
+  return services.map(({ service }, at) => ({ ...service, address: addresses[at] ?? null }));
+}
+
+function portsOf(service: Pick<ServiceContainer, 'container' | 'kind'>, spec: ServiceSpec): ServicePorts {
+  const { image, env, entrypoint, command } = service.container;
+  const { HOSTNAME: _, ...variables } = { ...variablesOf(image.env), ...env };
+  return {
+    repository: namesOfImage(spec.image)[0] ?? '',
+    ports: awaitedPorts(service),
+    env: variables,
+    words: commandIn(image, entrypoint, command),
+    isPrivileged: service.kind !== 'ordinary',
+  };
 }
 
 function reactionToEarlyEnd(kind: ServiceContainer['kind'], { optional }: ServiceSpec): ServiceContainer['onEarlyEnd'] {
@@ -65,7 +87,10 @@ function kindOf({ image, privileged }: ServiceSpec): ServiceContainer['kind'] {
 }
 
 /** Returns the ports that are awaited. A service is ready once it listens on one of them. */
-function awaitedPorts({ container: { image, env }, kind }: ServiceContainer): readonly number[] {
+function awaitedPorts({
+  container: { image, env },
+  kind,
+}: Pick<ServiceContainer, 'container' | 'kind'>): readonly number[] {
   const variables = Object.entries({ ...variablesOf(image.env), ...env });
   // As in gitlab-runner, the name may have any case.
   const named = Number(variables.find(([name]) => name.toUpperCase() === 'HEALTHCHECK_TCP_PORT')?.[1]);
@@ -88,9 +113,23 @@ function namesOfImage(image: string): readonly string[] {
   return [...new Set([parts.join('-'), parts.join('__')])];
 }
 
-/** Returns the contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line. */
-export function hostsFileOf(names: readonly string[]): string {
-  return [...new Set(['localhost', ...names])].map((name) => `127.0.0.1 ${name}\n::1 ${name}\n`).join('');
+/**
+ * Returns the contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line.
+ * @param jobNames the names of the job
+ * @param reader the service whose file it is, or null for the job
+ */
+export function hostsFileOf(
+  jobNames: readonly string[],
+  services: readonly ServiceContainer[],
+  reader: ServiceContainer | null,
+): string {
+  const ofJob = reader === null || reader.address === null ? LOOPBACK : [JOB_ADDRESS];
+  const hosts = new Map([['localhost', LOOPBACK]]);
+  // A name that several services have leads to the first.
+  for (const { hostNames, address } of services)
+    for (const name of hostNames) hosts.getOrInsert(name, address === null ? ofJob : [address]);
+  for (const name of reader === null ? jobNames : [...jobNames, JOB_ALIAS]) hosts.getOrInsert(name, ofJob);
+  return [...hosts].flatMap(([name, addresses]) => addresses.map((address) => `${address} ${name}\n`)).join('');
 }
 
 /** How long a job waits for a service that does not open its port, in tenths of a second. */
@@ -116,6 +155,16 @@ export function lastOutputOf(services: readonly ServiceContainer[], folder: stri
   return [...texts, ...causes].join('');
 }
 
+/** Returns a line for each service that has failed since its job began. */
+export function failuresOf(services: readonly ServiceContainer[], folder: string): string {
+  const lines = services.map(({ container: { name, hostname }, kind }) => {
+    const code = Number(readTextOrEmpty(`${folder}/${name}.exit`));
+    const isReported = code === 0 || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`);
+    return isReported ? '' : `quorate: the service ${hostname} ended with exit code ${code} before the job did\n`;
+  });
+  return lines.join('');
+}
+
 function readLastLines(path: string, count: number): string {
   const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   if (size === 0) return '';
@@ -135,32 +184,56 @@ function readLastLines(path: string, count: number): string {
 }
 
 /**
+ * The shell function `connect NAME ADDRESS PID`, which joins the network of the process PID to the bridge in the job's
+ * network.
+ */
+const CONNECT = `connect() {
+  ip link show dev services >/dev/null 2>&1 || {
+    ip link add name services type bridge && ip address add ${JOB_ADDRESS}/24 dev services && ip link set dev services up
+  } || return
+  ip link add name "$1" master services up type veth peer name services netns "$3" &&
+    nsenter --target "$3" --net sh -c 'ip address add "$0/24" dev services && ip link set dev services up' "$2"
+}`;
+
+/**
  * Starts the services, waits until each listens on one of the ports that are given for it, and runs the rest. The
  * services have sessions of their own, so that a signal for the job does not end them before it.
  *
- * Arguments: the folder of their logs, `NAME:PORT|PORT…:ON_EARLY_END:HOST` for each service in one text, and the call
- * of the runtime in another.
+ * Arguments: the folder of their logs, `NAME:PORT|PORT…:ON_EARLY_END:HOST` for each service in one text,
+ * `NAME:ADDRESS:DESCRIPTOR` for each service with its own network in another, and the call of the runtime in a third.
  */
-const SCRIPT = `
-folder=$1 services=$2 call=$3
-shift 3
+const SCRIPT = `${CONNECT}
+folder=$1 services=$2 networks=$3 call=$4
+shift 4
+for network in $networks; do
+  name=\${network%%:*} address=\${network#*:}
+  read -r holder <"/proc/self/fd/\${network##*:}" && problem=$(connect "$name" "\${address%:*}" "$holder" 2>&1) || {
+    echo "a service cannot get its own address: \${problem:-its network could not be made}" >"$folder/failure"
+    exit 1
+  }
+  echo "$holder" >"$folder/$name.network"
+done
 for service in $services; do
-  name=\${service%%:*}
+  name=\${service%%:*} enter=
+  [ ! -e "$folder/$name.network" ] || enter="nsenter --target $(cat "$folder/$name.network") --net --"
   # In a subshell, because crun waits for all children that it finds when it becomes the job.
   (
     {
-      ${ENTER_GROUP}
-      exec setsid $call run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name"
+      (
+        ${ENTER_GROUP}
+        exec setsid $enter $call run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name"
+      )
+      echo $? >"$folder/$name.exit"
     } </dev/null >"$folder/$name.log" 2>&1 &
-    echo $! >"$folder/$name.runtime"
   )
 done
 for service in $services; do
-  name=\${service%%:*} ports=\${service#*:} host=\${service##*:} tries=0
+  name=\${service%%:*} ports=\${service#*:} host=\${service##*:} tries=0 holder=self
   ports=\${ports%%:*}
-  read -r runtime <"$folder/$name.runtime"
-  while [ -n "$ports" ] && ! grep -Eqs ":($ports) [0-9A-F]*:0000 0A " /proc/net/tcp /proc/net/tcp6; do
-    if ! kill -0 "$runtime" 2>/dev/null; then
+  [ ! -e "$folder/$name.network" ] || read -r holder <"$folder/$name.network"
+  while [ -n "$ports" ] && ! grep -Eqs ":($ports) [0-9A-F]*:0000 0A " "/proc/$holder/net/tcp" "/proc/$holder/net/tcp6"; do
+    if [ -e "$folder/$name.exit" ]; then
+      : >"$folder/$name.reported"
       case $service in *:ignore:*) break ;; esac
       problem="the service $host ended before it listened on its port"
       echo "quorate: $problem" >&2
@@ -177,10 +250,14 @@ for service in $services; do
 done
 exec "$@"`;
 
-/** Returns the beginning of a command that starts the services, and then runs the rest. */
+/**
+ * Returns the beginning of a command that starts the services, and then runs the rest.
+ * @param firstFd the descriptor of the first of the `JobNetwork.files` of the services that have an address
+ */
 export function startServices(
   services: readonly ServiceContainer[],
   { layout, runtime }: ContainerStartContext,
+  firstFd: number,
 ): readonly string[] {
   if (services.length === 0) return [];
   const texts = services.map((service) => {
@@ -189,5 +266,8 @@ export function startServices(
     const inHex = awaitedPorts(service).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
     return `${name}:${inHex.join('|')}:${service.onEarlyEnd}:${hostname}`;
   });
-  return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, texts.join(' '), runtime.join(' ')];
+  const networks = services
+    .filter(({ address }) => address !== null)
+    .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
+  return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, texts.join(' '), networks.join(' '), runtime.join(' ')];
 }

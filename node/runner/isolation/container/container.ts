@@ -28,7 +28,14 @@ import { readResolver, resolverInside } from '../network/resolver.ts';
 import { giveInputs } from '../users/job-folders.ts';
 import { commandVariables, type ContainerProcess, processConfig, type SharedPath } from './container-config.ts';
 import type { ContainerRuntime } from './container-programs.ts';
-import { hostsFileOf, lastOutputOf, type ServiceContainer, servicesOf, startServices } from './container-services.ts';
+import {
+  failuresOf,
+  hostsFileOf,
+  lastOutputOf,
+  type ServiceContainer,
+  servicesOf,
+  startServices,
+} from './container-services.ts';
 import { type ContainerStage, folderIn, hasOwnFiles, type MakeStage } from './container-stage.ts';
 import {
   buildsMountPoint,
@@ -74,7 +81,10 @@ export interface ContainerDependencies {
 }
 
 interface Wanted extends JobInImage {
+  readonly services: readonly ServiceContainer[];
   readonly network: JobNetwork;
+  /** The networks of the services that have an address, in their order. */
+  readonly serviceNetworks: readonly JobNetwork[];
   readonly gpus: readonly GpuDevice[];
 }
 
@@ -98,21 +108,43 @@ export function createContainers(dependencies: ContainerDependencies): Enclose {
     const gpus = dependencies.gpus.take(count, assignment.gpus);
     const problems = count === 0 ? [] : dependencies.gpus.problems.map(shorten);
     if (gpus === null) return { kind: 'refused', end: machineFailed([NO_GPUS, ...problems].join('; ')) };
-    let network: JobNetwork | null = null;
+    const networks: JobNetwork[] = [];
     try {
-      network = dependencies.networks.take(wantedNetwork(assignment));
-      const all = { assignment: withApi(assignment, network), layout, wanted, images, network, gpus };
+      const services = servicesOf(assignment.spec.services ?? [], images.services);
+      const separate = services.filter(({ address }) => address !== null);
+      const ofJob = { ...wantedNetwork(assignment), isBridged: separate.length > 0 };
+      const network = dependencies.networks.take(ofJob);
+      networks.push(network);
+      for (const _ of separate)
+        networks.push(dependencies.networks.take({ reach: ofJob.reach, api: ofJob.api, isBridged: true }));
+      const serviceNetworks = networks.slice(1);
+      const all = {
+        assignment: withApi(assignment, network),
+        layout,
+        wanted,
+        images,
+        services,
+        network,
+        serviceNetworks,
+        gpus,
+      };
       return { ...prepare(dependencies, all), notes: [...problems, ...ignoredFields(assignment, images)] };
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      network?.opened();
-      network?.release();
+      releaseNetworks(networks);
       dependencies.gpus.release(gpus);
       dependencies.remover.remove(layout.container);
       if (error instanceof Rejection) return { kind: 'refused', end: jobFaultEnd(null, error.message) };
       return { kind: 'refused', end: machineUnable('this machine could not prepare its container', error) };
     }
   };
+}
+
+function releaseNetworks(networks: readonly JobNetwork[]): void {
+  for (const network of networks) {
+    network.opened();
+    network.release();
+  }
 }
 
 function ignoredFields(
@@ -129,16 +161,16 @@ function ignoredFields(
 /** @throws Rejection `invalidRequest` or a system error */
 function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPreparation {
   const { runtime, program, remover } = dependencies;
-  const { assignment, layout, wanted, images, network } = all;
+  const { assignment, layout, wanted, images, services, network, serviceNetworks } = all;
   const folder = layout.container;
-  const services = servicesOf(assignment.spec.services ?? [], images.services);
   const stop = stopSignalFor(assignment, images.job);
-  const stage = makeStage(dependencies, all, services);
+  const stage = makeStage(dependencies, all);
   const { user } = stage.process;
-  const files = [...network.files, ...stage.files, program()];
+  const firstFiles = [...network.files, ...stage.files];
+  const files = [...firstFiles, ...serviceNetworks.flatMap((own) => own.files), program()];
   const callAt = (fd: number) => [`/proc/self/fd/${fd}`, ...runtime.options, '--root', `${PRIVATE_TMPFS}/state`];
   const call = callAt(FIRST_FILE + files.length - 1);
-  const start = startCommand(all, services, { layout, runtime: call, stdin: wanted.stdin });
+  const start = startCommand(all, { layout, runtime: call, stdin: wanted.stdin }, FIRST_FILE + firstFiles.length);
   const give = user.uid === 0 ? [] : giveInputs(layout, assignment, user);
   const argv = stage.enter(network.enter([...give, ...start], FIRST_FILE), FIRST_FILE + network.files.length);
   // This variable identifies the processes of an attempt after their runner process has died.
@@ -173,17 +205,17 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
       try {
         return stage.start(() => network.start(launch));
       } finally {
-        network.opened();
+        for (const one of [network, ...serviceNetworks]) one.opened();
       }
     },
     failure: () => readContainerFailure(folder, network),
     namespaceOwners: () => firstProcesses(layout, names),
+    remarks: () => failuresOf(services, folder),
     diagnostics: () => lastOutputOf(services, folder),
     release() {
       stage.close();
       for (const name of names) killContainer(pidFile(layout, name), attemptName(assignment));
-      network.opened();
-      network.release();
+      releaseNetworks([network, ...serviceNetworks]);
       dependencies.gpus.release(all.gpus);
       remover.remove(folder);
     },
@@ -197,20 +229,19 @@ function firstProcesses(layout: AttemptLayout, names: readonly string[]): readon
   return names.map((name) => Number(readTextOrEmpty(pidFile(layout, name)))).filter((pid) => pid > 0);
 }
 
-/** Returns the command that starts all containers of the attempt, in their order. */
-function startCommand(
-  all: Wanted,
-  services: readonly ServiceContainer[],
-  place: ContainerStartContext,
-): readonly string[] {
-  const { assignment, images } = all;
+/**
+ * Returns the command that starts all containers of the attempt, in their order.
+ * @param networksFd the descriptor of the first file of `serviceNetworks`
+ */
+function startCommand(all: Wanted, place: ContainerStartContext, networksFd: number): readonly string[] {
+  const { assignment, images, services } = all;
   const { helper, buildsFolder } = assignment.spec;
   const { before, after } = (images.helper && helper) ?? {};
   return [
     ...(buildsFolder === true ? mountBuildsFolder(place.layout) : []),
     ...(before === undefined ? [] : runBefore(place, receiversOfVariables(services))),
     ...(runsBeforeInImage(all) ? checkDeviceFolder(place.layout) : []),
-    ...startServices(services, place),
+    ...startServices(services, place, networksFd),
     ...(after === undefined ? [] : runAfter(place)),
     ...runJob(place),
   ];
@@ -233,12 +264,8 @@ function stopSignalFor({ spec }: Assignment, image: ContainerImage): ContainerSt
 }
 
 /** @throws Rejection `invalidRequest` or a system error */
-function makeStage(
-  dependencies: ContainerDependencies,
-  all: Wanted,
-  services: readonly ServiceContainer[],
-): ContainerStage {
-  const { assignment, layout, wanted, gpus } = all;
+function makeStage(dependencies: ContainerDependencies, all: Wanted): ContainerStage {
+  const { assignment, layout, wanted, services, gpus } = all;
   const { api } = all.network;
   const folder = layout.container;
   const job = wantedJob(all);
@@ -251,18 +278,26 @@ function makeStage(
   // This file protects the images from eviction while the attempt uses them.
   const images = [...containers.map(({ image }) => image.id), all.images.helper?.id ?? []].flat();
   writeFileSync(`${folder}/images`, images.join('\n'));
-  const hostNames = services.flatMap((service) => service.hostNames);
-  const ofAll = [...networkFiles(folder, [job.hostname, ...hostNames]), ...sharedBuildsFolder(all)];
+  const hostNames = services.flatMap((service) => (service.address === null ? service.hostNames : []));
+  const common = [resolverFile(folder), ...sharedBuildsFolder(all)];
+  const sharedWith = (reader: ServiceContainer | null): readonly SharedPath[] => {
+    const source = `${folder}/${reader?.container.name ?? JOB}.hosts`;
+    writeFileSync(source, hostsFileOf([job.hostname], services, reader));
+    return [{ source, destination: '/etc/hosts' }, ...common];
+  };
+  const ofJob = sharedWith(null);
   const certificates = isPrivileged(assignment.spec) ? [makeCertificateFolder(folder)] : [];
   // Privileged services see the work folder, because a Docker daemon resolves the paths of `docker run --volume`.
-  const ofDaemon = [{ source: layout.work, destination: ISOLATED_PATHS.work }, ...ofAll, ...certificates];
+  const ofDaemon = [{ source: layout.work, destination: ISOLATED_PATHS.work }, ...certificates];
   return dependencies.makeStage({
-    job: { ...job, gpus, shared: [...job.shared, ...ofAll, ...certificates] },
-    helpers: helpers.map((helper) => ({ ...helper, shared: [...helper.shared, ...ofAll] })),
-    services: services.map(({ container, kind }) => {
+    job: { ...job, gpus, shared: [...job.shared, ...ofJob, ...certificates] },
+    helpers: helpers.map((helper) => ({ ...helper, shared: [...helper.shared, ...ofJob] })),
+    services: services.map((reader) => {
+      const { container, kind } = reader;
+      const shared = sharedWith(reader);
       const group = kind === 'privileged' || kind === 'daemon' ? wanted.delegateGroup?.(container.name) : undefined;
-      if (group === undefined) return { ...container, shared: ofAll };
-      const service = { ...container, shared: ofDaemon, privileged: { group } };
+      if (group === undefined) return { ...container, shared };
+      const service = { ...container, shared: [...ofDaemon, ...shared], privileged: { group } };
       return kind === 'daemon' ? withNestedContainers(service, folderIn(layout, service), { api, hostNames }) : service;
     }),
     layout,
@@ -279,20 +314,11 @@ function makeCertificateFolder(folder: string): SharedPath {
   return { source, destination: CERTIFICATES };
 }
 
-/**
- * Creates the hosts and resolver files. The containers of a job share its network, so all names lead to the loopback
- * interface.
- */
-function networkFiles(folder: string, names: readonly string[]): readonly SharedPath[] {
-  const hosts = `${folder}/hosts`;
-  const resolver = `${folder}/resolv.conf`;
-  writeFileSync(hosts, hostsFileOf(names));
+function resolverFile(folder: string): SharedPath {
+  const source = `${folder}/resolv.conf`;
   const text = readResolver();
-  writeFileSync(resolver, resolverInside(text) ?? text);
-  return [
-    { source: hosts, destination: '/etc/hosts' },
-    { source: resolver, destination: '/etc/resolv.conf' },
-  ];
+  writeFileSync(source, resolverInside(text) ?? text);
+  return { source, destination: '/etc/resolv.conf' };
 }
 
 function enteringProcess(

@@ -49,6 +49,11 @@ export interface WantedNetwork {
    * interfaces, routes and packet filters stay behind.
    */
   readonly isPrivileged?: boolean;
+  /**
+   * Whether the network is connected to another one of its job. Such a network is new, and is not reused. Its only file
+   * yields the pid of a process in it once it is ready.
+   */
+  readonly isBridged?: boolean;
 }
 
 /** The variable with the address of the job API. */
@@ -158,8 +163,8 @@ export class JobNetworks {
    * @throws Fault or a system error
    */
   take(wanted: WantedNetwork): JobNetwork {
-    const { reach, api, adbPort, isPrivileged } = wanted;
-    let isReusable = adbPort === undefined && !isPrivileged;
+    const { reach, api, adbPort, isPrivileged, isBridged } = wanted;
+    let isReusable = adbPort === undefined && !isPrivileged && !isBridged;
     const target = api === null ? null : parseApiTarget(api);
     const kind = `${reach} ${target?.url ?? ''}`;
     const namespace = (isReusable ? this.#reuse(kind) : null) ?? this.#make(kind, wanted, target);

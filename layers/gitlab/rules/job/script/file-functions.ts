@@ -121,7 +121,7 @@ _flush() {
 _has_link() { [ "$1" != . ] && { [ -L "$_to/$1" ] || _has_link "\${1%/*}"; }; }
 _keep_untracked() {
   if [ ! -e .git ]; then echo 'WARNING: untracked: the project has no repository'; return; fi
-  if ! git -c core.quotePath=false ls-files --others >"$_files/.untracked"; then
+  if ! git -c safe.directory='*' -c core.quotePath=false ls-files --others >"$_files/.untracked"; then
     echo 'ERROR: untracked: git cannot list the files. Use an image that has git, or name the files in paths'
     return 1
   fi

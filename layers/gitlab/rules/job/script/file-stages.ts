@@ -33,6 +33,12 @@ export function touchInputs(job: CiJob, { project }: ScriptContents): readonly s
   ];
 }
 
+/** Returns the command that lets every user of an image change the checkout, if the job asks for that. */
+export function openCheckout({ settings, containers }: ScriptContents): readonly string[] {
+  const isWanted = settings.opensCheckout && containers.fields.image !== undefined;
+  return isWanted ? ['! _continues || chmod -R a+rwX "$_project" || _fail 1'] : [];
+}
+
 /**
  * Returns the commands that add caches and artifacts to the sources. Artifacts replace the files of caches, and these
  * replace those of the repository.

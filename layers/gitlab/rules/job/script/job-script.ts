@@ -9,7 +9,7 @@ import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
 import { linkEarlierPaths } from './earlier-paths.ts';
 import { FILE_FUNCTIONS } from './file-functions.ts';
-import { archiveAll, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
+import { archiveAll, openCheckout, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
 import { completeSources, getSources } from './get-sources.ts';
 import { stagesWithHelper } from './helper-stages.ts';
 import { runAfterScript, runSteps, TIMER_FUNCTIONS } from './run-steps.ts';
@@ -63,7 +63,11 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     ...listMasked(job, variables),
     linkEarlierPaths(job),
     shellFunction('_start', start(job, contents)),
-    shellFunction('_get_sources', [...touchInputs(job, contents), ...getSources(job, contents)]),
+    shellFunction('_get_sources', [
+      ...touchInputs(job, contents),
+      ...getSources(job, contents),
+      ...openCheckout(contents),
+    ]),
     shellFunction('_restore', restoreAll(job, contents)),
     shellFunction('_steps', [
       ...completeSources(job, settings),

@@ -9,6 +9,13 @@ import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 type Specs = Parameters<typeof servicesOf>[0];
 
+const IMAGE = { env: [], entrypoint: [], command: [], ports: [5432] } as unknown as ContainerImage;
+const withImages = (specs: Specs) =>
+  servicesOf(
+    specs,
+    specs.map(() => IMAGE),
+  );
+
 it.each<[string, Specs, string[][]]>([
   ['the names of its image', [{ image: 'team/db:1' }], [['team-db', 'team__db']]],
   [
@@ -33,20 +40,36 @@ it.each<[string, Specs, string[][]]>([
     [['service-1'], ['DB', 'postgres']],
   ],
 ])('a service has %s', (_what, specs, names) => {
-  const services = servicesOf(
-    specs,
-    specs.map(() => ({}) as ContainerImage),
-  );
+  const services = withImages(specs);
   expect(services.map(({ hostNames }) => hostNames)).toEqual(names);
   expect(services.map(({ container }) => container.hostname)).toEqual(names.map(([first]) => first));
 });
 
-it('writes each host name on lines of its own', () => {
-  expect(hostsFileOf(['db', 'db'])).toBe('127.0.0.1 localhost\n::1 localhost\n127.0.0.1 db\n::1 db\n');
+it.each<[string, Specs[number], boolean]>([
+  ['the same image', { image: 'db:1' }, true],
+  ['another version, and a setting that both have', { image: 'db:2', env: { REDIS_PORT: '6379' } }, true],
+  ['a number that is no port', { image: 'db:1', command: ['-c', 'max_connections=200'] }, true],
+  ['another port in a variable', { image: 'db:1', env: { PGPORT: '5433' } }, false],
+  ['another port in its command', { image: 'db:1', command: ['postgres', '-p', '5433'] }, false],
+  ['another awaited port', { image: 'db:1', env: { HEALTHCHECK_TCP_PORT: '1' } }, false],
+  ['a request', { image: 'web', env: { HEALTHCHECK_TCP_PORT: '1', QUORATE_OWN_ADDRESS: 'true' } }, true],
+])('a second service with %s', (_what, second, hasAddress) => {
+  const env = { ...(second.env?.['REDIS_PORT'] && second.env) };
+  const addresses = withImages([{ image: 'db:1', env }, second]).map(({ address }) => address);
+  expect(addresses).toEqual([null, hasAddress ? '198.19.255.3' : null]);
+});
+
+it('each container has the addresses at which it reaches the others', () => {
+  const services = withImages([{ image: 'db' }, { image: 'db', alias: 'copy' }]);
+  const localhost = '127.0.0.1 localhost\n::1 localhost\n';
+  expect(hostsFileOf([], services, null)).toBe(`${localhost}127.0.0.1 db\n::1 db\n198.19.255.3 copy\n`);
+  expect(hostsFileOf([], services, services[1]!)).toBe(
+    `${localhost}198.19.255.1 db\n198.19.255.3 copy\n198.19.255.1 build\n`,
+  );
 });
 
 it('the last output of a service does not begin inside wrapped base64', async () => {
   const { path } = await projectFolder({ 'service-1.log': `${'c2VjcmV0\n'.repeat(99)}cw==\nit failed\n` });
-  const services = servicesOf([{ image: 'db' }], [{} as ContainerImage]);
+  const services = withImages([{ image: 'db' }]);
   expect(lastOutputOf(services, path)).toBe('quorate: the service db wrote this last output:\nit failed\n');
 });

@@ -17,6 +17,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
 import { NESTED_API_PORT } from '../../../../../node/runner/isolation/network/job-networks.ts';
 import type { Terminal } from '../../../../../node/runner/protocol/exec-messages.ts';
+import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Assignment, ContainerImage } from '../../../../../node/runner/protocol/ports.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { USER } from '../../../../support/user-without-root.ts';
@@ -226,6 +227,32 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     const { end, lines, stderr } = await run({ command, services }, { isolation: 'image', images });
     expect([end.reason, stderr, ...lines]).toEqual([null, '', 'data', 'fast', 'fast', 'fast']);
     await until(() => processesOf(['perl', ...db.command.slice(1), ''].join('\0')).length === 0);
+  });
+
+  test.each(['outgoing', 'none'] as const)('has two servers on one port, with the network %s', async (network) => {
+    const afterOthers = `until ${reading('two', 5432)} && ${reading('build', 5432)}; do sleep 0.1; done; exec "$@"`;
+    const services = [
+      { image: 'db', alias: 'one', ...serving('first', 5432) },
+      { image: 'db', alias: 'two', ...serving('second', 5432) },
+      { image: 'db', alias: 'three', command: ['sh', '-c', afterOthers, 'sh', ...serving('third', 5432).command] },
+    ];
+    const images = { job: imageOf(system), services: services.map(() => imageOf(system, { ports: [5432] })) };
+    const command = ['sh', '-c', ['one', 'two', 'three', 'localhost'].map((name) => reading(name, 5432)).join('; ')];
+    const { end, lines, stderr } = await run({ command, services, network }, { isolation: 'image', images });
+    expect([end.reason, stderr, ...lines]).toEqual([null, '', 'first', 'second', 'third', 'first']);
+  });
+
+  test('says that a service has failed while it ran', async () => {
+    const services = [{ image: 'db', command: ['sh', '-c', 'exit 3'] }];
+    const images = { job: imageOf(system), services: [imageOf(system)] };
+    const node = shared();
+    const command = ['sh', '-c', 'until [ -e /quorate/work/go ]; do sleep 0.05; done'];
+    const key = node.start({ image: 'test', command, services }, { isolation: 'image', images });
+    const { container, work } = node.layout(key);
+    await until(() => readTextOrEmpty(`${container}/service-1.exit`) !== '');
+    writeFileSync(`${work}/go`, '');
+    expect((await node.ended(key)).end.outcome).toBe('succeeded');
+    expect(node.output(key, 'stderr')).toBe('quorate: the service db ended with exit code 3 before the job did\n');
   });
 
   test('fails with the output of a service that does not start', async () => {
