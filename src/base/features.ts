@@ -90,6 +90,8 @@ export const FEATURES = {
   'spec.services.optional': 5,
   /** A service can ask for its own address. */
   serviceAddresses: 6,
+  /** A container can ask for the size of its `/dev/shm`. */
+  sharedMemorySize: 6,
 
   // Queues, projects and scheduling
 

@@ -87,6 +87,9 @@ export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/output
  */
 export const BEFORE_IN_IMAGE = 'QUORATE_BEFORE_IN_IMAGE';
 
+/** The variable of a job in an image, or of a service, that sets the size of its `/dev/shm`. */
+export const SHM_SIZE = 'QUORATE_SHM_SIZE';
+
 /** Returns whether a service asks for a network of its own. A variable asks, because every client can set one. */
 export function wantsOwnAddress({ env }: { readonly env?: Readonly<Record<string, string>> | undefined }): boolean {
   return env?.['QUORATE_OWN_ADDRESS'] === 'true';

@@ -1,6 +1,6 @@
 import { type Feature, FEATURES, levelNeededFor, type UsedFeatures } from '../base/features.ts';
 import { isClusterOnly } from '../content/images/image-name.ts';
-import { imagesOf, isPrivileged, wantsOwnAddress } from './isolation.ts';
+import { imagesOf, isPrivileged, SHM_SIZE, wantsOwnAddress } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The features that are named `spec.FIELD`, by their field. */
@@ -21,6 +21,9 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
     spec.services?.some(({ optional }) => optional !== undefined) === true && 'spec.services.optional',
     spec.services?.some(wantsOwnAddress) === true && 'serviceAddresses',
+    spec.image !== undefined &&
+      [spec, ...(spec.services ?? [])].some(({ env }) => env?.[SHM_SIZE] !== undefined) &&
+      'sharedMemorySize',
     isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
     Array.isArray(spec.caches) &&

@@ -1,7 +1,7 @@
 import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isDockerDaemon } from '../../../src/content/images/docker-daemon.ts';
-import { BEFORE_IN_IMAGE } from '../../../src/jobs/isolation.ts';
+import { BEFORE_IN_IMAGE, SHM_SIZE } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
 import { type CiJob, FOLDERS, hasHooks } from './job/ci-job.ts';
@@ -63,6 +63,12 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     .map((variable) => secretLocationOf(variable).secret);
   const graceMs = Math.min(settings.afterScriptTimeoutMs + ARCHIVE_MS, LIMITS.cancelGraceMaxMs);
   const hasHooksInHelper = containers.hasHelper && settings.needsSources && hasHooks(job);
+  const shmSize = containers.fields.image === undefined ? '' : variables.expand(`$${SHM_SIZE}`);
+  // The machine reads these before the script can define any variable.
+  const forMachine = {
+    ...(hasHooksInHelper && { [BEFORE_IN_IMAGE]: 'true' }),
+    ...(shmSize !== '' && { [SHM_SIZE]: shmSize }),
+  };
   const spec: JobSpec = {
     ...template,
     ...containers.fields,
@@ -73,7 +79,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
       }),
     command: ['sh', '-c', SHELL],
     ...(containers.hasHelper && { helper: helperOf(job) }),
-    ...(hasHooksInHelper && { env: { ...template.env, [BEFORE_IN_IMAGE]: 'true' } }),
+    ...(Object.keys(forMachine).length > 0 && { env: { ...template.env, ...forMachine } }),
     ...(project.isMounted && { buildsFolder: true }),
     stdin: jobScript(job, { variables, names, settings, project, containers, caches, warnings, level }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],

@@ -1,4 +1,7 @@
+import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { quote } from '../../../../src/base/text.ts';
+import { parseSize } from '../../../../src/base/units.ts';
+import { SHM_SIZE } from '../../../../src/jobs/isolation.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
 import type { ContainerUser } from '../users/container-user.ts';
 import type { ContainerSeccomp } from './container-seccomp.ts';
@@ -41,12 +44,13 @@ const READ_ONLY_PATHS = ['/proc/asound', '/proc/bus', '/proc/fs', '/proc/irq', '
 
 export const NAMESPACES = ['pid', 'ipc', 'uts', 'mount', 'cgroup'].map((type) => ({ type }));
 
+const USUAL_SHM_SIZE = '64MiB';
+
 const SYSTEM_MOUNTS = [
   mount('proc', '/proc', ['nosuid', 'noexec', 'nodev']),
   mount('tmpfs', '/dev', ['nosuid', 'strictatime', 'mode=755', 'size=65536k']),
   mount('devpts', '/dev/pts', ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5']),
   mount('mqueue', '/dev/mqueue', ['nosuid', 'noexec', 'nodev']),
-  mount('tmpfs', '/dev/shm', ['nosuid', 'noexec', 'nodev', 'mode=1777', 'size=65536k']),
   mount('sysfs', '/sys', ['nosuid', 'noexec', 'nodev', 'ro']),
   mount('cgroup', '/sys/fs/cgroup', ['nosuid', 'noexec', 'nodev', 'relatime', 'ro']),
 ];
@@ -93,6 +97,7 @@ export interface ProcessConfig {
   readonly [more: string]: unknown;
 }
 
+/** @throws Rejection `invalidRequest` */
 export function containerConfig(
   process: ContainerProcess,
   { rootfs, hostname, shared, seccomp }: ContainerSurroundings,
@@ -104,6 +109,7 @@ export function containerConfig(
     hostname,
     mounts: [
       ...SYSTEM_MOUNTS,
+      mount('tmpfs', '/dev/shm', ['nosuid', 'noexec', 'nodev', 'mode=1777', `size=${sharedMemoryBytes(process)}`]),
       ...shared.map(({ source, destination, access }) => ({
         type: 'bind',
         source,
@@ -148,6 +154,16 @@ export function processConfig(
 export function capabilitySets(bounding: readonly string[], { uid }: ContainerUser): object {
   const held = uid === 0 ? bounding : [];
   return { bounding, permitted: held, effective: held };
+}
+
+function sharedMemoryBytes({ env }: ContainerProcess): number {
+  const text = env[SHM_SIZE] ?? USUAL_SHM_SIZE;
+  try {
+    // To tmpfs, 0 would mean no limit.
+    return Math.max(parseSize(text), 1);
+  } catch (error) {
+    throw new Rejection('invalidRequest', `${SHM_SIZE}: ${errorMessage(error)}`, { field: 'env' });
+  }
 }
 
 function mount(type: string, destination: string, options: readonly string[]): MountConfig {

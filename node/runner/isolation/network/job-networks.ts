@@ -368,11 +368,21 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
 }
 
 /**
+ * The commands that let every user listen on low ports and send pings, as in Docker's networks. The range of groups must
+ * exist in the user namespace. The settings may be read-only in a container.
+ */
+const AS_IN_DOCKER = `{
+  echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start
+  for last in 2147483647 65535 0; do echo "0 $last" >/proc/sys/net/ipv4/ping_group_range && break; done
+} 2>/dev/null`;
+
+/**
  * The script that prints its own pid as the runner sees it, and keeps the namespace open until its input is closed. The
  * path is relative to the runner's /proc, because newer versions of pasta mount another one, in which the script has
  * the pid 1.
  */
-const HOLD = 'read -r pid rest <self/stat && echo "$pid" && exec cat';
+const HOLD = `${AS_IN_DOCKER}
+read -r pid rest <self/stat && echo "$pid" && exec cat`;
 
 /**
  * Returns null if the process is in a network other than the machine's, and otherwise the problem. Jobs may join only a
