@@ -13,7 +13,7 @@ export interface TreePart {
 /**
  * How a job gets its files.
  * - `shared`: read-only hard links to files that other jobs use too.
- * - `own`: read-only copies, for a job that is isolated from the others but could change shared files.
+ * - `own`: read-only copies, for an isolated job. It could change or lock shared files.
  * - `writable`: copies that the job may change.
  * - `cache`: writable copies that are older than all inputs.
  */
@@ -30,20 +30,10 @@ export interface LoanTerms {
   readonly loan: string;
   /** Names the jobs that trust each other. A folder passes only between jobs with the same value. */
   readonly borrowers: string;
-  readonly sharing: InputSharing;
-  /**
-   * The owner of the folders, and of the files that only their owner may read or change. Null means the user of this
-   * process.
-   */
+  /** A kept folder has copies, because links would share their ctime and their locks with other jobs. */
+  readonly sharing: Extract<InputSharing, 'own' | 'writable'>;
+  /** The owner of the files and folders. Null means the user of this process. */
   readonly owner: FileOwner | null;
-}
-
-/** A borrowed folder after its job. The borrower removes what is left in both folders afterwards. */
-export interface ReturnedFolder {
-  /** The folder, which no process can change any more. */
-  readonly work: string;
-  /** Another folder on the same file system. */
-  readonly scratch: string;
 }
 
 /** The layers of a work folder that version 0.5 has mounted as an overlay. */
@@ -99,10 +89,11 @@ export interface JobTreeStore {
   lendInputs(parts: readonly TreePart[], folder: string, signal: AbortSignal, terms: LoanTerms): Promise<boolean>;
   /**
    * Ends a loan, and keeps for later jobs what is unchanged in its folder.
-   * @param returned null abandons the folder
+   * @param returned the path of the folder, which no process can change any more. The rest of its contents stays
+   *   there. Null abandons the folder
    * @throws Fault `diskFull`, `diskFailed`
    */
-  takeBackInputs(loan: string, returned: ReturnedFolder | null): Promise<void>;
+  takeBackInputs(loan: string, returned: string | null): Promise<void>;
   /**
    * Makes folders in the upper layer of an ended job independent of the lower layer, so that they can be moved
    * elsewhere.

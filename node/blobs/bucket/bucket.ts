@@ -1,3 +1,4 @@
+import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, type Digest, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
@@ -33,7 +34,7 @@ export type Presence = 'kept' | 'condemned' | 'absent';
 
 /**
  * The cluster's bucket, as the rest of the blob store uses it (docs/internals/decisions.md#a-bucket-behind-the-disks).
- * Questions are answered from the member's catalog, so only the bytes of a blob cost a request. All methods throw Fault
+ * Questions are answered from the member's catalog, so few of them cost a request. All methods throw Fault
  * `bucketUnavailable`, and the errors of `BucketLog.read`.
  */
 export class Bucket {
@@ -50,6 +51,7 @@ export class Bucket {
   readonly #reader: BucketReader;
   readonly #upkeep: BucketUpkeep;
   #running: Promise<void> = Promise.resolve();
+  #prefixCheck = { until: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(null) };
   /** After an emptied prefix was claimed again, the catalog may list lost objects until the leader has compared them. */
   #refilledUntil = Number.NEGATIVE_INFINITY;
 
@@ -195,14 +197,15 @@ export class Bucket {
    */
   async knownSize(name: BlobName): Promise<number | null> {
     const [entry = null] = await this.#journal.findKnown([name]);
-    return entry === null || entry.isDamaged || this.#isInDoubt ? null : entry.size;
+    if (entry === null || entry.isDamaged) return null;
+    return (await this.#isInDoubt()) ? null : entry.size;
   }
 
   /** Returns the size as `knownSize` does, but is certain to find every blob that had left a disk before the call. */
   async size(name: BlobName): Promise<number | null> {
     const entry = await this.#find(name);
     if (entry === null || entry.isDamaged) return null;
-    if (!this.#isInDoubt) return entry.size;
+    if (!(await this.#isInDoubt())) return entry.size;
     // A client that is told the size does not upload the blob, so one of the buckets must show that it has it.
     const objects = this.#objects;
     if (objects.isPrefixLost) await objects.expectOwner();
@@ -347,14 +350,27 @@ export class Bucket {
   }
 
   /** Whether the catalog's word is not enough, because the bucket was emptied or the previous one of a move fails. */
-  get #isInDoubt(): boolean {
+  async #isInDoubt(): Promise<boolean> {
+    await this.#checkPrefixes();
     const { isPrefixLost, hasPreviousFailed } = this.#objects;
     return isPrefixLost || hasPreviousFailed || this.#dependencies.clock() < this.#refilledUntil;
   }
 
+  /** Reads the owner of each bucket, unless that was done a moment ago. Only another member may have seen a loss. */
+  #checkPrefixes(): Promise<unknown> {
+    const objects = this.#objects;
+    const now = this.#dependencies.clock();
+    // While reads fail, the check would only delay the client.
+    if (now < this.#prefixCheck.until || this.isUnreadable) return this.#prefixCheck.done;
+    const checks = Promise.allSettled([objects.expectOwner(), objects.isMoving && objects.expectPrevious()]);
+    const done = withTimeout(checks, this.#limits.bucketRelianceWaitMs);
+    this.#prefixCheck = { until: now + this.#limits.bucketRelianceMs, done };
+    return done;
+  }
+
   /** Returns the blobs whose objects the current bucket does not show, or none if the catalog's word is enough. */
   async #unseenIfInDoubt(entries: readonly CatalogEntry[]): Promise<ReadonlySet<CatalogedBlob>> {
-    if (!this.#isInDoubt) return new Set();
+    if (entries.length === 0 || !(await this.#isInDoubt())) return new Set();
     const lacking = this.#objects.isPrefixLost ? null : await this.#evidence.look(entries).catch(nullIfBucketFails);
     return new Set(lacking ?? entries);
   }

@@ -290,6 +290,10 @@ export const BLOB_LIMITS = {
    * How often a member checks that the bucket still belongs to its cluster. The leader also does so before it deletes.
    */
   bucketOwnerCheckMs: 10 * 60_000,
+  /** Before a client relies on a blob that no disk has, the owner is checked if this time has passed since the last such check. */
+  bucketRelianceMs: 5000,
+  /** How long the client waits for that check. */
+  bucketRelianceWaitMs: 1000,
   /** The time between two rounds of collection, and how often the leader checks whether one is due. */
   bucketRoundMs: 3 * 60 * 60_000,
   bucketCollectEveryMs: 60_000,

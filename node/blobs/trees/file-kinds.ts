@@ -19,11 +19,6 @@ export type FileKind = keyof typeof KINDS;
 export interface InputFile {
   readonly digest: Digest;
   readonly kind: FileKind;
-  /**
-   * Set if the file is linked into a kept folder. These files are cached separately from the inputs of plain processes,
-   * because a plain process can change a shared file, and nothing would notice that change in a kept folder.
-   */
-  readonly isKept?: true;
 }
 
 /**
@@ -45,23 +40,16 @@ export function kindOf({ executable, mode }: Pick<FileNode, 'executable' | 'mode
   return executable ? 'executable' : 'plain';
 }
 
-/** Returns whether a job can use the file as intended only if its user owns it. */
-export function needsOwner(kind: FileKind, sharing: InputSharing): boolean {
-  const mode = fileMode(kind, sharing);
-  return (mode & OWNER_MAY_WRITE) !== 0 || (mode & OTHERS_MAY_READ) === 0;
-}
-
 export function fileMode(kind: FileKind, sharing: InputSharing): number {
   return KINDS[kind].mode | (sharing === 'writable' || sharing === 'cache' ? OWNER_MAY_WRITE : 0);
 }
 
 /**
  * Returns how a job gets a file. The user of a job can read a private file only as its owner, so the job needs a copy.
- * Small files are copied here, which is much cheaper than the process that the runner would start for each. The runner
- * copies no file in a kept folder.
+ * Small files are copied here, which is much cheaper than the process that the runner would start for each.
  */
-export function chooseSharing({ digest, kind, isKept }: InputFile, wanted: InputSharing): InputSharing {
-  const isCopied = needsOwner(kind, 'shared') && (isKept === true || digest.size <= LIMITS.batchedBlobBytes);
+export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
+  const isCopied = (KINDS[kind].mode & OTHERS_MAY_READ) === 0 && digest.size <= LIMITS.batchedBlobBytes;
   return wanted === 'shared' && isCopied ? 'own' : wanted;
 }
 
@@ -71,16 +59,13 @@ export function modificationTime(sharing: InputSharing): number {
 }
 
 /** Returns the name of a file in the cache. Files with the same name can be hard links to each other. */
-export function cacheFileName({ digest, kind, isKept }: InputFile): string {
-  return digest.hash + KINDS[kind].suffix + (isKept ? '.k' : '');
+export function cacheFileName({ digest, kind }: InputFile): string {
+  return digest.hash + KINDS[kind].suffix;
 }
 
 /** Returns all names that cached files with this content may have. */
 export function cacheFileNames(digest: Digest): readonly string[] {
-  return (Object.keys(KINDS) as FileKind[]).flatMap((kind) => [
-    cacheFileName({ digest, kind }),
-    cacheFileName({ digest, kind, isKept: true }),
-  ]);
+  return (Object.keys(KINDS) as FileKind[]).map((kind) => cacheFileName({ digest, kind }));
 }
 
 /**

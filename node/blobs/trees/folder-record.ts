@@ -2,7 +2,7 @@
 // recorded. Afterwards, only the entries that still match the record stay.
 import { lstatSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { FileOwner } from '../api/job-trees.ts';
+import { assert } from '../../../src/base/errors.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { leavesOf, type Outline } from './outlines.ts';
 
@@ -15,55 +15,99 @@ export interface FolderRecord {
 }
 
 /** The status of a folder, and of the files and symbolic links directly in it. */
-export interface FolderStamps {
-  own: Pick<Stats, 'ino' | 'ctimeMs' | 'mode' | 'uid' | 'gid' | 'size'>;
+interface FolderStamps {
+  own: Pick<Stats, 'ino' | 'ctimeMs'>;
   /** The names, separated by slashes. One string takes a fraction of the memory of an array. */
   readonly names: string;
   readonly inodes: Float64Array;
-  /** The results of `changeTimeOf`. */
   readonly changeTimes: Float64Array;
 }
 
-/**
- * Returns the ctime of a file, or 0 if the job cannot change it. Such a file may be a link to a cached one, whose ctime
- * changes with each further link.
- * @param owner as in `LoanTerms`
- */
-export function changeTimeOf({ uid, ctimeMs }: Stats, owner: FileOwner | null): number {
-  return owner === null || uid === owner.uid ? ctimeMs : 0;
-}
+const OPTIONAL = { throwIfNoEntry: false } as const;
 
-export function namesOf({ names }: FolderStamps): readonly string[] {
-  return names === '' ? [] : names.split('/');
-}
+/** Lets a walk of many folders yield to the event loop. Its calls are synchronous, which is many times faster. */
+export class Pace {
+  #steps = 0;
 
-/** @throws a system error */
-export function stampOfFolder(path: string): FolderStamps['own'] {
-  const { ino, ctimeMs, mode, uid, gid, size } = lstatSync(path);
-  return { ino, ctimeMs, mode, uid, gid, size };
+  /** Counts a step, and returns whether the caller should yield now. */
+  isDue(): boolean {
+    return (this.#steps += 1) % FILES_PER_TURN === 0;
+  }
 }
 
 /**
  * Records the status of the entries in the folders that have no stamps. All folders above such a one have none either.
  * @throws a system error
  */
-export async function stampFolders(root: string, record: FolderRecord, owner: FileOwner | null): Promise<void> {
-  const unstamped = record.stamps === null ? [{ path: root, folder: record }] : [];
-  let steps = 0;
-  // The loop also visits the folders that it adds.
-  for (const { path, folder } of unstamped) {
-    const names = [...leavesOf(folder.outline).keys()];
-    const inodes = new Float64Array(names.length);
-    const changeTimes = new Float64Array(names.length);
-    for (const [at, name] of names.entries()) {
-      const stats = lstatSync(`${path}/${name}`);
-      inodes[at] = stats.ino;
-      changeTimes[at] = changeTimeOf(stats, owner);
-      if ((steps += 1) % FILES_PER_TURN === 0) await nextTurn();
-    }
-    folder.stamps = { own: stampOfFolder(path), names: names.join('/'), inodes, changeTimes };
-    for (const [name, inner] of folder.folders)
-      if (inner.stamps === null) unstamped.push({ path: `${path}/${name}`, folder: inner });
-    if ((steps += 1) % FILES_PER_TURN === 0) await nextTurn();
+export async function stampFolders(path: string, record: FolderRecord, pace = new Pace()): Promise<void> {
+  if (record.stamps !== null) return;
+  const names = [...leavesOf(record.outline).keys()];
+  const inodes = new Float64Array(names.length);
+  const changeTimes = new Float64Array(names.length);
+  for (const [at, name] of names.entries()) {
+    const { ino, ctimeMs } = lstatSync(`${path}/${name}`);
+    inodes[at] = ino;
+    changeTimes[at] = ctimeMs;
+    if (pace.isDue()) await nextTurn();
   }
+  record.stamps = { own: stampOfFolder(path), names: names.join('/'), inodes, changeTimes };
+  for (const [name, inner] of record.folders) {
+    await stampFolders(`${path}/${name}`, inner, pace);
+    if (pace.isDue()) await nextTurn();
+  }
+}
+
+/**
+ * Updates the record of a folder that this process has moved, which changes its ctime.
+ * @throws a system error
+ */
+export function noteMove(record: FolderRecord, path: string): void {
+  stampsOf(record).own = stampOfFolder(path);
+}
+
+/** Returns whether a folder has had no change of its own attributes or of its list of entries. */
+export function isUntouched(found: Stats, record: FolderRecord): boolean {
+  const { ino, ctimeMs } = stampsOf(record).own;
+  return found.ino === ino && found.ctimeMs === ctimeMs;
+}
+
+/**
+ * Returns the names of the files and symbolic links directly in a folder that are gone or may have changed.
+ * @throws a system error
+ */
+export async function findChangedLeaves(path: string, record: FolderRecord, pace: Pace): Promise<ReadonlySet<string>> {
+  const { names, inodes, changeTimes } = stampsOf(record);
+  const changed = new Set<string>();
+  for (const [at, name] of (names === '' ? [] : names.split('/')).entries()) {
+    const found = lstatSync(`${path}/${name}`, OPTIONAL);
+    if (found?.ino !== inodes[at] || found?.ctimeMs !== changeTimes[at]) changed.add(name);
+    if (pace.isDue()) await nextTurn();
+  }
+  return changed;
+}
+
+/** Returns the status of a folder, or null if something else or nothing is at the path. */
+export function statFolder(path: string): Stats | null {
+  const found = lstatSync(path, OPTIONAL);
+  return found?.isDirectory() === true ? found : null;
+}
+
+/**
+ * Returns whether a folder that no job had still has all its entries, which a program that cleans up may have removed.
+ * @throws a system error
+ */
+export async function isComplete(path: string, record: FolderRecord, pace = new Pace()): Promise<boolean> {
+  if (statFolder(path) === null || (await findChangedLeaves(path, record, pace)).size > 0) return false;
+  for (const [name, inner] of record.folders) if (!(await isComplete(`${path}/${name}`, inner, pace))) return false;
+  return true;
+}
+
+function stampsOf({ stamps }: FolderRecord): FolderStamps {
+  assert(stamps !== null, 'a folder is kept and lent with its stamps');
+  return stamps;
+}
+
+function stampOfFolder(path: string): FolderStamps['own'] {
+  const { ino, ctimeMs } = lstatSync(path);
+  return { ino, ctimeMs };
 }

@@ -2,13 +2,13 @@ import { mkdirSync, unlinkSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import type { FolderRecord } from './folder-record.ts';
+import { type FolderRecord, isComplete, noteMove } from './folder-record.ts';
 import { diskBytesOf, type KeptFolder, type KeptFolders } from './kept-folders.ts';
 import type { FolderSource } from './materialise.ts';
 import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
 
 export interface FolderUpdateDependencies {
-  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'has' | 'moveOut' | 'add'>;
+  readonly kept: Pick<KeptFolders, 'findEqual' | 'findByOrigin' | 'has' | 'moveOut' | 'add' | 'evict'>;
   readonly source: Pick<FolderSource, 'read'>;
 }
 
@@ -25,6 +25,8 @@ type Base = KeptFolder | 'present' | 'empty';
 
 /** Only this many of the kept folders with the same origin are compared with a wanted one. */
 const CANDIDATES_MAX = 8;
+/** A folder that was checked within this time is not checked again, which halves the work of a busy machine. */
+const UNCHECKED_MS = 1_000;
 
 /**
  * Assembles the folders of a tree from kept ones, and finds the files that are still missing. It visits only the
@@ -76,17 +78,27 @@ export class FolderUpdate {
     const { kept } = this.#dependencies;
     const path = this.#options.root + origin;
     let base = await this.#chooseBase(origin, present?.outline, wanted);
-    // Another job may have taken the chosen folder meanwhile.
-    while (typeof base === 'object' && !kept.has(base)) base = await this.#chooseBase(origin, present?.outline, wanted);
+    // Another job may take the chosen folder during any wait.
+    while (typeof base === 'object' && !((await this.#isUsable(base)) && kept.has(base)))
+      base = await this.#chooseBase(origin, present?.outline, wanted);
     if (base === 'present' && present !== undefined) return present;
     if (present !== undefined) this.#setAside(origin, present);
     if (typeof base === 'object') {
       kept.moveOut(base, path);
+      noteMove(base.record, path);
       return base.record;
     }
     mkdirSync(path);
     this.created.push(path);
     return { outline: EMPTY_OUTLINE, folders: new Map(), stamps: null };
+  }
+
+  /** Returns false, and removes the folder, if it has lost entries while it was idle. */
+  async #isUsable(folder: KeptFolder): Promise<boolean> {
+    if (Date.now() - folder.keptAt < UNCHECKED_MS || (await isComplete(folder.path, folder.record))) return true;
+    const { kept } = this.#dependencies;
+    if (kept.has(folder)) kept.evict(folder);
+    return false;
   }
 
   async #chooseBase(origin: string, present: Outline | undefined, wanted: Outline): Promise<Base> {

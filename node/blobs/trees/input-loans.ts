@@ -1,21 +1,20 @@
-import { chownSync, mkdirSync, renameSync } from 'node:fs';
+import { chownSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
 import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
 import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
-import { type ExtendedAttributes, loadExtendedAttributes } from '../../platform/fs/extended-attributes.ts';
 import { createLru } from '../../platform/lru.ts';
-import type { FileOwner, LoanTerms, ReturnedFolder, TreePart } from '../api/job-trees.ts';
+import type { FileOwner, LoanTerms, TreePart } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { kindOf, needsOwner } from './file-kinds.ts';
-import { FolderCheck } from './folder-check.ts';
 import { type FolderRecord, stampFolders } from './folder-record.ts';
+import { kindOf } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
 import type { KeptFolders } from './kept-folders.ts';
 import { createEntries, type TreeSource } from './materialise.ts';
 import { combineOutlines, type Outline, Outlines } from './outlines.ts';
+import { salvageFolder } from './salvage-folder.ts';
 
 export interface InputLoansDependencies {
   readonly kept: KeptFolders;
@@ -28,12 +27,11 @@ interface Loan {
 }
 
 /** The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes little time. */
-export const MIN_LENT_INPUTS = { entries: 256, copiedBytes: 16 * 1024 * 1024 } as const;
+export const MIN_LENT_INPUTS = { entries: 256, bytes: 16 * 1024 * 1024 } as const;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
 /** How long a job waits for a folder that is being checked. The checks of other projects may come first. */
 const RETURN_WAIT_MS = 1_000;
-const WORK_FOLDER_MODE = 0o755;
 
 /**
  * Lends input folders to attempts, and takes them back for the next ones. For an action with a toolchain of 10,000
@@ -47,7 +45,6 @@ export class InputLoans {
   readonly #checks = new Map<Promise<void>, string>();
   /** Concurrent checks would all end late, and the jobs that start meanwhile would need further folders. */
   readonly #oneAtATime = new Semaphore(1);
-  #attributes: Promise<ExtendedAttributes> | null = null;
 
   constructor(dependencies: InputLoansDependencies) {
     this.#dependencies = dependencies;
@@ -68,8 +65,7 @@ export class InputLoans {
     const entries = placed.reduce((sum, { outline }) => sum + outline.entries, 0);
     const bytes = placed.reduce((sum, { outline }) => sum + outline.bytes, 0);
     expectWithinTreeLimit('treeEntries', entries);
-    const copiedBytes = terms.sharing === 'shared' ? 0 : bytes;
-    if (entries < MIN_LENT_INPUTS.entries && copiedBytes < MIN_LENT_INPUTS.copiedBytes) return false;
+    if (entries < MIN_LENT_INPUTS.entries && bytes < MIN_LENT_INPUTS.bytes) return false;
 
     const outline = combineOutlines(placed);
     await withTimeout(this.#awaitReturned(styleOf(terms)), RETURN_WAIT_MS);
@@ -77,7 +73,7 @@ export class InputLoans {
     const root = kept.newPath();
     try {
       const record = await this.#build(root, outline, { source, terms, signal });
-      await stampFolders(root, record, terms.owner);
+      await stampFolders(root, record);
       await untilNextTick(clockAt(root));
       renameSync(root, folder);
       this.#lent.set(terms.loan, { record, terms });
@@ -93,7 +89,7 @@ export class InputLoans {
    * Ends a loan, and keeps its folder for later jobs: see `JobTreeStore.takeBackInputs`.
    * @throws a system error
    */
-  async takeBack(name: string, returned: ReturnedFolder | null): Promise<void> {
+  async takeBack(name: string, returned: string | null): Promise<void> {
     const { kept, files } = this.#dependencies;
     const loan = this.#lent.get(name);
     this.#lent.delete(name);
@@ -105,17 +101,16 @@ export class InputLoans {
     await files.trim();
   }
 
-  /**
-   * Checks a folder inside its attempt, and leaves the rejected entries in a new work folder. So the runner process
-   * removes all that a job has made, also after a crash during the check.
-   */
-  async #keepUnchanged({ record, terms }: Loan, { work, scratch }: ReturnedFolder): Promise<void> {
-    const attributes = await (this.#attributes ??= loadExtendedAttributes());
-    const folder = `${scratch}/returned`;
-    renameSync(work, folder);
-    mkdirSync(work, WORK_FOLDER_MODE);
-    const left = await new FolderCheck(attributes, { owner: terms.owner, rejects: work }).run(folder, record);
-    if (left !== null) this.#dependencies.kept.add(folder, { record: left, style: styleOf(terms), origin: '' });
+  async #keepUnchanged({ record, terms }: Loan, from: string): Promise<void> {
+    const { kept } = this.#dependencies;
+    const to = kept.newPath();
+    try {
+      const left = await salvageFolder(record, { from, to, owner: terms.owner });
+      if (left !== null) kept.add(to, { record: left, style: styleOf(terms), origin: '' });
+    } catch (error) {
+      kept.discard(to);
+      throw error;
+    }
   }
 
   /** Waits for a folder that is being checked while no other is free. Creating one takes many times as long. */
@@ -141,9 +136,7 @@ export class InputLoans {
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 
-    if (terms.owner === null) return record;
-    const owned = files.filter(({ kind }) => needsOwner(kind, terms.sharing)).map(({ path }) => path);
-    await changeOwner([...update.created, ...owned], terms.owner);
+    if (terms.owner !== null) await changeOwner([...update.created, ...files.map(({ path }) => path)], terms.owner);
     return record;
   }
 }

@@ -15,7 +15,6 @@ import type {
   LoanTerms,
   OutputLocations,
   OverlayFolders,
-  ReturnedFolder,
   TreeBlobs,
   TreePart,
 } from '../api/job-trees.ts';
@@ -101,7 +100,7 @@ export class DiskJobTrees implements JobTreeStore {
     terms: LoanTerms,
   ): Promise<boolean> {
     const { sharing } = terms;
-    const source = this.#sourceFor(sharing, sharing === 'shared' ? { isKept: true } : {});
+    const source = this.#sourceFor(sharing);
     return await withStorageErrors('writing the inputs of a job', async () => {
       const selected = await this.#selectSubtrees(parts);
       if (await this.#loans.lend(selected, folder, { source, terms, signal })) return true;
@@ -115,7 +114,7 @@ export class DiskJobTrees implements JobTreeStore {
     return this.#files.isCached(digest);
   }
 
-  async takeBackInputs(loan: string, returned: ReturnedFolder | null): Promise<void> {
+  async takeBackInputs(loan: string, returned: string | null): Promise<void> {
     await withStorageErrors('keeping the inputs of a job', () => this.#loans.takeBack(loan, returned));
   }
 
@@ -181,13 +180,9 @@ export class DiskJobTrees implements JobTreeStore {
     }
   }
 
-  /**
-   * Returns the source of folders and files for one job.
-   * @param marks are added to each file
-   */
-  #sourceFor(sharing: InputSharing, marks: Pick<InputFile, 'isKept'> = {}): TreeSource {
-    const mark = <File extends InputFile>(file: File): File => ({ ...file, ...marks });
-    const sharingOf = (file: InputFile): InputSharing => chooseSharing(mark(file), sharing);
+  /** Returns the source of folders and files for one job. */
+  #sourceFor(sharing: InputSharing): TreeSource {
+    const sharingOf = (file: InputFile): InputSharing => chooseSharing(file, sharing);
     return {
       read: (name) => this.#blobs.readFolder(name),
       prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
@@ -195,12 +190,11 @@ export class DiskJobTrees implements JobTreeStore {
         await this.#kept.giveWay(() => this.#files.hasRoom(most, sharing));
         await this.#files.expectRoom(most, files, sharing);
       },
-      placeKnown: (file) => this.#files.placeKnown(mark(file), sharingOf(file)),
+      placeKnown: (file) => this.#files.placeKnown(file, sharingOf(file)),
       placeSmall: async (files, stopped) => {
-        for (const [how, some] of Map.groupBy(files, sharingOf))
-          await this.#files.placeSmall(some.map(mark), how, stopped);
+        for (const [how, some] of Map.groupBy(files, sharingOf)) await this.#files.placeSmall(some, how, stopped);
       },
-      placeLarge: (file, stopped) => this.#files.placeLarge(mark(file), sharingOf(file), stopped),
+      placeLarge: (file, stopped) => this.#files.placeLarge(file, sharingOf(file), stopped),
     };
   }
 

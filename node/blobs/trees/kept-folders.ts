@@ -151,7 +151,7 @@ export class KeptFolders {
         this.#all.size <= KEPT_LIMITS.folders;
       const hasRoom = !isFreeBelow({ free: free + this.#leavingBytes, total }, AMPLE_FREE_SPACE);
       if (isWithinLimits && hasRoom && now - folder.keptAt <= KEPT_LIMITS.unusedMs) return;
-      this.#evict(folder);
+      this.evict(folder);
     }
   }
 
@@ -161,11 +161,12 @@ export class KeptFolders {
       await this.#removals;
       const [oldest] = this.#all;
       if (oldest === undefined || isEnough()) return;
-      this.#evict(oldest);
+      this.evict(oldest);
     }
   }
 
-  #evict(folder: KeptFolder): void {
+  /** Removes a kept folder in the background. */
+  evict(folder: KeptFolder): void {
     this.#unlist(folder);
     this.discard(folder.path, diskBytesOf(folder.record.outline));
   }

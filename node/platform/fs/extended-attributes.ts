@@ -2,8 +2,6 @@
 export interface ExtendedAttributes {
   /** Returns the value of an attribute, or null if the file lacks it or this process may not read it. */
   get(path: string, name: string): string | null;
-  /** Returns the names of the attributes of a file, or null if they cannot be listed. */
-  list(path: string): readonly string[] | null;
   /** @throws a system error */
   set(path: string, name: string, value: string): void;
   /**
@@ -25,17 +23,12 @@ export async function loadExtendedAttributes(): Promise<ExtendedAttributes> {
     return: 'i32',
     arguments: ['string', 'string', 'buffer', 'u64', 'i32'],
   });
-  const readNames = library.getFunction('llistxattr', { return: 'i64', arguments: ['string', 'buffer', 'u64'] });
   const erase = library.getFunction('lremovexattr', { return: 'i32', arguments: ['string', 'string'] });
   const value = Buffer.alloc(VALUE_BYTES);
   return {
     get(path, name) {
       const length = Number(read(path, name, value, BigInt(value.length)));
       return length < 0 ? null : value.toString('utf8', 0, length);
-    },
-    list(path) {
-      const length = Number(readNames(path, value, BigInt(value.length)));
-      return length < 0 ? null : value.toString('utf8', 0, length).split('\0').slice(0, -1);
     },
     set(path, name, text) {
       const bytes = Buffer.from(text);

@@ -2,12 +2,10 @@ import type { Incarnation } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import type { InputSharing } from '../../blobs/index.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import {
   type Assignment,
   jobFaultEnd,
-  findJobAccount,
   machineUnable,
   type RunnerEvent,
   type RunnerSupervisor,
@@ -84,7 +82,7 @@ export class Starter {
     const { files, images, commandLine, helperImage } = this.#dependencies;
     const { spec } = job;
     const chosen = typeof isolation === 'string' ? isolation : 'process';
-    const sharing = spec.inputs?.writable === true ? 'writable' : chooseInputSharing(chosen, this.#options.jobUser);
+    const sharing = spec.inputs?.writable === true ? 'writable' : chooseInputSharing(chosen);
     const pulling = spec.image === undefined ? Promise.resolve(NOTHING) : this.#stopIfFailed(job, images.prepare(job));
     const [inputs, pulled, installed, helper] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
@@ -199,24 +197,11 @@ export function shouldStopAttempt({ cancel, preempt }: LiveJob): boolean {
 }
 
 /**
- * Decides whether a job shares its input files with other jobs. Shared inputs are read-only, but their owner, the
- * node's user, or a container's root could make them writable, so jobs that run as either get copies. Plain processes
- * share inputs nevertheless, because nothing else separates them either.
- * @param jobUser the user that jobs run as. Null means the default: this process's user or, in a sandbox started by
- * root, `nobody`.
+ * Decides whether a job shares its input files with other jobs. A lock on a shared file would affect those jobs, so only
+ * plain processes share them, which nothing else separates either.
  */
-export function chooseInputSharing(isolation: Isolation, jobUser: string | null): InputSharing {
-  if (isolation === 'process') return 'shared';
-  return isolation === 'sandbox' && process.getuid?.() === 0 && !isRoot(jobUser) ? 'shared' : 'own';
-}
-
-function isRoot(user: string | null): boolean {
-  try {
-    return user !== null && findJobAccount(user).uid === 0;
-  } catch {
-    // The user is invalid, so the result does not matter: the runner process refuses the job with the reason.
-    return true;
-  }
+function chooseInputSharing(isolation: Isolation): 'shared' | 'own' {
+  return isolation === 'process' ? 'shared' : 'own';
 }
 
 function allowsStart({ kind }: PreparedInputs | PreparedImages | typeof NOTHING): boolean {

@@ -106,7 +106,11 @@ export class JobFiles {
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
    * @param loan if set, large inputs are made from a kept folder, which `release` takes back
    */
-  async prepare(job: LiveJob, sharing: InputSharing = 'shared', loan: LoanPlan | null = null): Promise<PreparedInputs> {
+  async prepare(
+    job: LiveJob,
+    sharing: Exclude<InputSharing, 'cache'> = 'shared',
+    loan: LoanPlan | null = null,
+  ): Promise<PreparedInputs> {
     const key = attemptOf(job);
     const name = attemptName(key);
     const folder = join(this.#staging, name);
@@ -117,7 +121,7 @@ export class JobFiles {
       const { signal } = stopped;
       const { trees } = this.#dependencies;
       const create = (): Promise<void> =>
-        loan === null || !this.#mayKeepInputs
+        loan === null || !this.#mayKeepInputs || sharing === 'shared'
           ? trees.materialise(parts, folder, signal, sharing)
           : this.#kept.borrow(key, parts, folder, { ...loan, sharing }, signal);
       const onWait = this.#waitReporter(job);

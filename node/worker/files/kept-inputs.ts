@@ -84,9 +84,9 @@ export class KeptInputs {
     const { trees, logger } = this.#dependencies;
     const loan = attemptName(attempt);
     if (!this.#borrowing.delete(loan)) return null;
-    const { work, tmp } = attemptLayout(this.#attempts, attempt);
+    const { work } = attemptLayout(this.#attempts, attempt);
     return trees
-      .takeBackInputs(loan, end === 'vacated' ? { work, scratch: tmp } : null)
+      .takeBackInputs(loan, end === 'vacated' ? work : null)
       .catch((err: unknown) => logger.info({ err, ...attempt }, 'the inputs of a job do not stay on this machine'));
   }
 }

@@ -30,9 +30,7 @@ sub describe {
   my $attributes = "\0" x 256;
   my $facts = sprintf '%o, of %d, attributes %d', $mode, $user, syscall($CALL{listxattr}, "$path", $attributes, 256);
   return "$facts, " . ($time > 1e9 ? 'recent' : 'old') if -d _;
-  # The files of another user are shared with other jobs.
-  $facts .= ", $links links" if $user == $>;
-  $facts .= ', ' . ($time > 1e9 ? 'recent' : $time) . ', is ' . ($names->{$inode} //= $path);
+  $facts .= ", $links links, " . ($time > 1e9 ? 'recent' : $time) . ', is ' . ($names->{$inode} //= $path);
   open(my $in, '<', $path) or return "$facts, $!";
   return "$facts, " . contents($in);
 }

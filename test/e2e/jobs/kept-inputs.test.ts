@@ -147,6 +147,16 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     expect(seen).not.toContain(await identityOfFile({ project: 'one', labels: { [PROTECTED_LABEL]: 'true' } }));
   });
 
+  it.each([true, false])('have locks of their own, with many files: %s', async (withBallast) => {
+    const inputs = { rootDigest: await upload(PROJECT, withBallast) };
+    const lock = 'exec 9<lib/c; flock --nonblock 9; echo locked';
+    const holder = { command: ['sh', '-ec', `${lock}; sleep 600`], isolation: 'sandbox', inputs } as const;
+    const { id } = await node.api.submit({ ...holder, resources: { cpu: 0.1 } });
+    await untilLogged(id, 'locked');
+    expect((await run(lock, { inputs, resources: { cpu: 0.1 } })).log).toBe('locked\n');
+    await node.api.cancel(id);
+  });
+
   it('are not changed by a process that the previous job has left', async () => {
     const inputs = { rootDigest: await upload(PROJECT), writable: true };
     const script = 'cat lib/c; (while :; do echo changed >lib/c; done >/dev/null 2>&1 &)';

@@ -85,7 +85,7 @@ describe('after a restart of its node, a job gets the right inputs', { timeout: 
     });
   });
 
-  test.for<InputSharing>(['shared', 'own'])('in spite of a kept folder with %s files', async (sharing) => {
+  test.for(['own', 'writable'] as const)('in spite of a kept folder with %s files', async (sharing) => {
     const { parts, open } = await storeInputs(MIN_LENT_INPUTS.entries);
     await forEachKeptDamage(async () => {
       const folder = await memoryFolder();
@@ -96,7 +96,7 @@ describe('after a restart of its node, a job gets the right inputs', { timeout: 
           true,
         );
         await expectFiles(work);
-        await trees.takeBackInputs('job', { work, scratch: folder });
+        await trees.takeBackInputs('job', work);
         await rm(work, { recursive: true });
       };
       await run();

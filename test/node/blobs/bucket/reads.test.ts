@@ -60,7 +60,7 @@ describe('blobs that are only in the bucket', () => {
     await expect(read(a, LARGE, { start: 3 * MIB, end: 4 * MIB })).rejects.toMatchObject({ code: 'invalidRequest' });
   });
 
-  it('cost no request for their size, their presence or a miss', async () => {
+  it('cost only one read of the owner for their size, their presence and a miss', async () => {
     const { a, bucket } = await onlyInBucket();
     const before = { ...bucket.requests };
     const wrongSize = { ...SMALL.name, size: 1 };
@@ -69,7 +69,7 @@ describe('blobs that are only in the bucket', () => {
     expect(await a.store.missing([TINY.name, ABSENT.name, LARGE.name, wrongSize])).toEqual([ABSENT.name, wrongSize]);
     expect(await a.store.resultBlobs.missing([LARGE.name, ABSENT.name], 'team')).toEqual([ABSENT.name]);
     await expect(read(a, ABSENT)).rejects.toMatchObject({ code: 'notFound' });
-    expect(bucket.requests).toEqual(before);
+    expect(bucket.requests).toEqual({ ...before, get: before.get + 1 });
   });
 
   it('are read in batches with one request for each pack', async () => {

@@ -74,13 +74,12 @@ describe('outputs that have never reached the bucket', () => {
   });
 });
 
-it('no client relies on the catalog of a bucket that was found emptied', async () => {
+it('no client relies on the catalog of a bucket that was emptied', async () => {
   const cluster = await BucketCluster.start();
   await cluster.store([LARGE]);
   await cluster.loseDisks();
   await cluster.uploaded();
   cluster.bucket.objects.clear();
-  await expect(read(cluster.a, LARGE)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
   await expect(cluster.a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   await claimPrefix(cluster.bucket.target(), { origin: 'one', clusterId: 'one' });

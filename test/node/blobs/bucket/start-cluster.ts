@@ -46,6 +46,8 @@ const QUICK: Partial<BlobLimits> = {
   bucketEvidenceMs: 0,
   // A busy machine must not make the bucket look silent.
   bucketProbeMs: 60_000,
+  bucketRelianceMs: DAY_MS,
+  bucketRelianceWaitMs: 60_000,
   bucketGapMs: 0,
   evictionPauseMs: 5,
   retryMs: 5,

@@ -4,7 +4,6 @@ import {
   linkSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   readlinkSync,
@@ -16,8 +15,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import type { InputSharing, JobTreesOptions, TreeBlobs, TreePart } from '../../../../node/blobs/api/job-trees.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { JobTreesOptions, LoanTerms, TreeBlobs, TreePart } from '../../../../node/blobs/api/job-trees.ts';
 import { MIN_LENT_INPUTS } from '../../../../node/blobs/trees/input-loans.ts';
 import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
 import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
@@ -30,6 +29,8 @@ import { randomRuns } from '../../../support/random-runs.ts';
 import { ballast, type ModelEntry, type ModelFolder, RELATED_TREES } from '../../../support/random-trees.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+
+type Sharing = LoanTerms['sharing'];
 
 const never = new AbortController().signal;
 const BALLAST = ballast(MIN_LENT_INPUTS.entries);
@@ -99,15 +100,14 @@ class Machine {
     return buildTree(entriesOf(tree, ''), put).root;
   }
 
-  async lendParts(parts: readonly TreePart[], sharing: InputSharing = 'own', borrowers = 'team') {
+  async lendParts(parts: readonly TreePart[], sharing: Sharing = 'own', borrowers = 'team') {
     const loan = `job-${(this.#loans += 1)}`;
     const path = join(this.root, loan);
     const isLent = await this.trees.lendInputs(parts, path, never, { loan, borrowers, sharing, owner: null });
-    const scratch = mkdtempSync(`${path}-scratch`);
-    return { path, isLent, giveBack: () => this.trees.takeBackInputs(loan, { work: path, scratch }) };
+    return { path, isLent, giveBack: () => this.trees.takeBackInputs(loan, path) };
   }
 
-  lend(tree: ModelFolder, sharing?: InputSharing, borrowers?: string) {
+  lend(tree: ModelFolder, sharing?: Sharing, borrowers?: string) {
     return this.lendParts([{ root: this.store({ ...tree, ballast: BALLAST }), at: '' }], sharing, borrowers);
   }
 
@@ -141,7 +141,7 @@ it('each job gets exactly its tree, whatever came before', async () => {
   const step = fc.record({
     tree: fc.nat(),
     further: fc.option(fc.nat()),
-    sharing: fc.constantFrom<InputSharing>('own', 'own', 'own', 'shared', 'writable'),
+    sharing: fc.constantFrom<Sharing>('own', 'own', 'own', 'writable'),
     end: fc.constantFrom('returns', 'returns', 'returns', 'overlaps', 'failsEarly', 'isChangedAndLost', 'crashes'),
     reads: fc.nat(6),
   });
@@ -287,6 +287,16 @@ describe('what a job has done to its folder', () => {
   });
 });
 
+it('a folder that has lost files while it was idle is not lent', async () => {
+  const machine = await Machine.start();
+  const tree = { input: file('original') };
+  await machine.run(tree);
+  rmSync(join(machine.root, 'inputs-kept', machine.keptFolders[0]!, 'input'));
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 60_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  await machine.run(tree);
+});
+
 it('a folder does not pass to other borrowers', async () => {
   const machine = await Machine.start();
   await (await machine.lend({}, 'own', 'one team')).giveBack();
@@ -297,12 +307,12 @@ it('a folder does not pass to other borrowers', async () => {
 it('a plain process that changes a shared file does not change a kept one', async () => {
   const machine = await Machine.start();
   const tree = { input: file('original') };
-  await (await machine.lend(tree, 'shared')).giveBack();
+  await (await machine.lend(tree)).giveBack();
   const plain = join(machine.root, 'plain');
   await machine.trees.materialise([{ root: machine.store(tree), at: '' }], plain, never, 'shared');
   chmodSync(join(plain, 'input'), 0o644);
   writeFileSync(join(plain, 'input'), 'changed');
-  expect(readFileSync(join((await machine.lend(tree, 'shared')).path, 'input'), 'utf8')).toBe('original');
+  expect(readFileSync(join((await machine.lend(tree)).path, 'input'), 'utf8')).toBe('original');
 });
 
 it('two inputs with the same path are refused, as without kept folders', async () => {

@@ -3,7 +3,7 @@ import type { InputSharing } from '../../../../node/blobs/api/job-trees.ts';
 import type { Assignment, RunnerEvent } from '../../../../node/runner/protocol/ports.ts';
 import { assignmentsOf } from '../../../../node/server/replica-control.ts';
 import { revealSecret } from '../../../../node/server/secrets/sealer.ts';
-import { chooseInputSharing, Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
+import { Starter, type StarterOptions } from '../../../../node/worker/attempts/starter.ts';
 import type { PreparedInputs } from '../../../../node/worker/files/job-files.ts';
 import type { PreparedImages } from '../../../../node/worker/images/images.ts';
 import { isolationLabels } from '../../../../node/worker/machine/isolation-here.ts';
@@ -139,7 +139,7 @@ describe('an attempt', () => {
     const { starter, job, started, preparedFor, settle } = setUp({ inputs, isolation });
     starter.begin(job);
     await settle(READY);
-    expect(preparedFor).toEqual([chooseInputSharing(isolation, 'ci')]);
+    expect(preparedFor).toEqual([isolation === 'process' ? 'shared' : 'own']);
     expect(started.map((assignment) => assignment.isolation ?? 'process')).toEqual([isolation]);
   });
 
