@@ -23,6 +23,7 @@ import { AdbWatch } from './machine/adb-watch.ts';
 import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { KeptDevices } from './machine/kept-devices.ts';
+import { DISK_WATCH_MS, endedAttempts, MachineDisk, makingRoom } from './machine/machine-disk.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
 import {
   correctedLabels,
@@ -57,7 +58,7 @@ export interface OpenWorkerOptions
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
 export async function openWorker(
-  { control, blobs, trees, findJob, waits, logger, registry, warnings }: WorkerDependencies,
+  { control, blobs, trees: plainTrees, findJob, waits, logger, registry, warnings }: WorkerDependencies,
   options: OpenWorkerOptions,
   shutdown: AsyncDisposableStack,
 ): Promise<RunnerHost> {
@@ -72,6 +73,14 @@ export async function openWorker(
   const room = roomWithin(options.disk?.runner.diskLimit?.bytes ?? Infinity);
   const folders = await CacheFolders.open({ room, removeFolder, logger, boot: THIS_BOOT }, join(dataDir, 'caches'));
   shutdown.adopt(every(TRIM_EVERY_MS, () => void folders.trim(Date.now())).unref(), (timer) => timer.stop());
+  const ended = endedAttempts(runnerLayout(runnerRoot(dataDir)).removed, () => roomNow(dataDir));
+  // Input files are the quickest to get again, and images the slowest.
+  const machineDisk: MachineDisk = new MachineDisk({
+    room: () => roomNow(dataDir),
+    idle: () => [ended, plainTrees, folders, images],
+    logger,
+  });
+  const trees = makingRoom(plainTrees, machineDisk);
   const caches = new JobCaches(
     { trees, blobs, names: control.caches, folders, removeFolder, logger },
     {
@@ -88,6 +97,7 @@ export async function openWorker(
       secret: control.secrets.reveal,
       waits,
       room: roomNow,
+      freeAll: () => machineDisk.freeAll(),
       logger,
     },
     options,
@@ -96,6 +106,7 @@ export async function openWorker(
     setInterval(() => void images.evictIfNeeded(), IMAGE_WATCH_MS),
     clearInterval,
   );
+  shutdown.adopt(every(DISK_WATCH_MS, () => void machineDisk.watch()).unref(), (timer) => timer.stop());
   const { disk } = options;
   const total = { ...(await machineResources(options, dataDir)), ...(disk && { diskBytes: disk.jobsBytes }) };
   const runner = { ...disk?.runner, memoryBytes: total.memoryBytes || null };
@@ -112,7 +123,7 @@ export async function openWorker(
   for (const [label, own] of Object.entries(correctedLabels(options.labels)))
     logger.warn(`--label ${label}=${options.labels[label]} is ignored, because this machine has ${label}=${own}`);
   const host = new RunnerHost(
-    { ...control, supervisor, files, images, commandLine, helperImage, offer, logger },
+    { ...control, supervisor, files, images, disk: machineDisk, commandLine, helperImage, offer, logger },
     { ...sharedGpus(process.env), ...options, total, labels: machineLabels(options, control.self) },
   );
   return shutdown.adopt(host, () => host.stop('keep'));

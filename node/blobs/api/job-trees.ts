@@ -109,6 +109,11 @@ export interface JobTreeStore {
    */
   keep(places: OutputLocations): Promise<AttemptOutputTree | null>;
   /**
+   * Removes kept folders, and then cached input files, until this many bytes of the disk are free.
+   * @throws Fault `diskFailed`
+   */
+  giveWay(freeBytes: number): Promise<void>;
+  /**
    * Checks that this machine can write inputs and store outputs.
    * @param removable folders whose space counts as free
    * @returns the bytes that these folders occupy

@@ -6,7 +6,14 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
-import { AMPLE_FREE_SPACE, isFreeBelow, NEARLY_FULL, type DiskRoom, roomNow } from '../../platform/fs/disk-room.ts';
+import {
+  AMPLE_FREE_SPACE,
+  isFreeBelow,
+  NEARLY_FULL,
+  type DiskRoom,
+  roomNow,
+  shareInBytes,
+} from '../../platform/fs/disk-room.ts';
 import type { HeldBlob } from '../api/blob-store.ts';
 import { blobHash, digester } from '../bytes/blob-hash.ts';
 import { type InputFile, fileMode, cacheFileName, cacheFileNames, modificationTime } from './file-kinds.ts';
@@ -188,12 +195,19 @@ export class FileCache {
    * @throws as `makeRoom`
    */
   async giveWay(removable: number): Promise<void> {
-    for (const name of this.#sizes.keys()) {
+    await this.removeUntil(() => {
       const { free, total } = this.room();
-      if (this.#bytes <= this.#maxBytes() && !isFreeBelow({ free: free + removable, total }, AMPLE_FREE_SPACE)) break;
+      return this.#bytes <= this.#maxBytes() && !isFreeBelow({ free: free + removable, total }, AMPLE_FREE_SPACE);
+    });
+    this.expectRoom(0, removable);
+  }
+
+  /** Removes files, the least recently used first, until their space is no longer needed. */
+  async removeUntil(isEnough: () => boolean): Promise<void> {
+    for (const name of this.#sizes.keys()) {
+      if (isEnough()) return;
       await this.remove(name);
     }
-    this.expectRoom(0, removable);
   }
 
   hasRoom(bytes: number): boolean {
@@ -208,10 +222,11 @@ export class FileCache {
    */
   expectRoom(bytes: number, removable: number): void {
     if (this.hasRoom(bytes - removable)) return;
+    const { free, total } = this.room();
     throw new Fault(
       'diskFull',
-      `the disk is full: it has ${this.room().free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
-      { causedBy: 'machine' },
+      `the disk is full: it has ${free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
+      { causedBy: 'machine', lackingBytes: bytes + shareInBytes(total, NEARLY_FULL) - free },
     );
   }
 

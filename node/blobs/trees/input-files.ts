@@ -180,6 +180,10 @@ export class InputFiles {
     await this.#cache.giveWay(removable);
   }
 
+  async removeUntil(isEnough: () => boolean): Promise<void> {
+    await this.#cache.removeUntil(isEnough);
+  }
+
   #make(keys: readonly string[], work: Promise<void>): Promise<void> {
     const making = work.finally(() => {
       for (const key of keys) if (this.#making.get(key) === making) this.#making.delete(key);

@@ -6,7 +6,7 @@ import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
 import { namesOfPath } from '../../../src/jobs/caches.ts';
 import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
-import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow, roomNow } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type {
   InputSharing,
@@ -48,6 +48,7 @@ export class DiskJobTrees implements JobTreeStore {
   readonly #kept: KeptFolders;
   readonly #loans: InputLoans;
   readonly #outputBytes: number;
+  readonly #folder: string;
 
   /**
    * Opens the cache of input files, and removes the kept folders of an earlier process.
@@ -68,18 +69,19 @@ export class DiskJobTrees implements JobTreeStore {
       spaceBytes,
       keptBytes: () => kept.bytes,
     });
-    return new DiskJobTrees({ blobs, files, kept }, outputBytes);
+    return new DiskJobTrees({ blobs, files, kept }, { filesFolder, outputBytes });
   }
 
   private constructor(
     { blobs, files, kept }: { readonly blobs: TreeBlobs; readonly files: InputFiles; readonly kept: KeptFolders },
-    outputBytes: number,
+    { filesFolder, outputBytes }: Pick<JobTreesOptions, 'filesFolder' | 'outputBytes'>,
   ) {
     this.#blobs = blobs;
     this.#files = files;
     this.#kept = kept;
     this.#loans = new InputLoans({ kept, files });
     this.#outputBytes = outputBytes;
+    this.#folder = filesFolder;
   }
 
   async materialise(
@@ -130,6 +132,14 @@ export class DiskJobTrees implements JobTreeStore {
 
   async keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
     return await withStorageErrors('storing the outputs of a job', () => this.#keep(places));
+  }
+
+  async giveWay(freeBytes: number): Promise<void> {
+    const isEnough = (): boolean => roomNow(this.#folder).free >= freeBytes;
+    await withStorageErrors('removing input files', async () => {
+      await this.#kept.giveWay(isEnough);
+      await this.#files.removeUntil(isEnough);
+    });
   }
 
   async checkDisk(removable: readonly string[] = []): Promise<number> {

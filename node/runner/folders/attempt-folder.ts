@@ -1,4 +1,4 @@
-import { chmodSync, lstatSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorCode, Rejection } from '../../../src/base/errors.ts';
 import { BUILDS_FOLDER } from '../../../src/jobs/isolation.ts';
@@ -55,8 +55,12 @@ export function prepareFolder(
 function createBuildsFolder(work: string): void {
   const folder = join(work, BUILDS_FOLDER);
   const found = lstatSync(folder, { throwIfNoEntry: false });
-  if (found === undefined) mkdirSync(folder);
-  else if (!found.isDirectory()) {
+  if (found === undefined) {
+    mkdirSync(folder);
+    // A kept work folder already belongs to the job's user, so nothing gives this folder to that user later.
+    const { uid, gid } = lstatSync(work);
+    if (uid !== process.getuid?.()) chownSync(folder, uid, gid);
+  } else if (!found.isDirectory()) {
     throw new Rejection('invalidRequest', `the input ${BUILDS_FOLDER} is not a folder`, { field: 'buildsFolder' });
   }
   chmodSync(folder, 0o777);

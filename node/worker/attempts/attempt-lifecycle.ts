@@ -16,7 +16,7 @@ import { shouldStopAttempt, Starter, type StarterDependencies, type StarterOptio
 export interface LifecycleDependencies
   extends
     Pick<Control, 'self' | 'assignments' | 'reports' | 'secrets' | 'logs'>,
-    Pick<StarterDependencies, 'images' | 'commandLine' | 'helperImage'> {
+    Pick<StarterDependencies, 'images' | 'disk' | 'commandLine' | 'helperImage'> {
   readonly supervisor: RunnerSupervisor;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'release' | 'withOutputs' | 'canStore'>;
   readonly runner: RunnerStatus;

@@ -17,6 +17,7 @@ import { planLoan } from '../files/kept-inputs.ts';
 import type { HelperImage } from '../images/helper-image.ts';
 import type { JobImages, PreparedImages } from '../images/images.ts';
 import type { MachineObstacle } from '../machine/isolation-here.ts';
+import type { MachineDisk } from '../machine/machine-disk.ts';
 import { createAssignment, type AssignmentSettings, needsNoFiles } from './assignment.ts';
 
 export interface StarterDependencies {
@@ -25,6 +26,7 @@ export interface StarterDependencies {
   readonly secrets: Secrets;
   readonly files: Pick<JobFiles, 'prepare' | 'stop' | 'discard' | 'release'>;
   readonly images: Pick<JobImages, 'prepare' | 'stop' | 'ended'>;
+  readonly disk: Pick<MachineDisk, 'reserve' | 'release'>;
   readonly commandLine: Pick<JobCommandLine, 'prepare'>;
   readonly helperImage: Pick<HelperImage, 'prepare'>;
 }
@@ -72,13 +74,18 @@ export class Starter {
       this.#heldBack.set(name, job);
       return;
     }
-    const isReady = needsNoFiles(job.spec);
+    const makingRoom = this.#dependencies.disk.reserve(name, job.plan.demand.diskBytes);
+    const isReady = needsNoFiles(job.spec) && makingRoom === null;
     if (!isReady || job.spec.secrets !== undefined) this.#claimed.add(name);
     if (isReady) this.#handOver(job, {}, isolation);
-    else void this.#prepare(job, isolation);
+    else void this.#prepare(job, isolation, makingRoom);
   }
 
-  async #prepare(job: LiveJob, isolation: Isolation | MachineObstacle): Promise<void> {
+  async #prepare(
+    job: LiveJob,
+    isolation: Isolation | MachineObstacle,
+    makingRoom: Promise<unknown> | null,
+  ): Promise<void> {
     const { files, images, commandLine, helperImage } = this.#dependencies;
     const { spec } = job;
     const chosen = typeof isolation === 'string' ? isolation : 'process';
@@ -91,6 +98,7 @@ export class Starter {
       pulling,
       spec.commandLine === true ? commandLine.prepare() : null,
       spec.helper === undefined ? null : helperImage.prepare(),
+      makingRoom,
     ]);
     const isWanted = this.#isWanted(job);
     const failure = [inputs, pulled].find((prepared) => prepared.kind === 'failed');
@@ -153,12 +161,14 @@ export class Starter {
   }
 
   stop(attempt: AttemptKey): void {
+    this.#dependencies.disk.release(attemptName(attempt));
     this.#dependencies.files.stop(attempt);
     this.#dependencies.images.stop(attempt);
   }
 
   ended(attempt: AttemptKey): void {
     this.#dependencies.images.ended(attempt);
+    this.#dependencies.disk.release(attemptName(attempt));
     this.#claimed.delete(attemptName(attempt));
     this.#heldBack.delete(attemptName(attempt));
   }

@@ -38,14 +38,14 @@ export class ImageEviction {
 
   /**
    * Removes unused images, and returns how many.
-   * @param goal `enough` to remove as few as necessary
+   * @param isEnough is asked before each removal
    */
-  async free(engine: Pick<ImageEngine, 'remove'>, goal: 'enough' | 'all'): Promise<number> {
+  async free(engine: Pick<ImageEngine, 'remove'>, isEnough: () => boolean): Promise<number> {
     const { records, reserved, logger } = this.#dependencies;
     let removed = 0;
     const running = await imagesOfAttempts(this.#attempts);
     for (const id of await records.leastUsed()) {
-      if (goal === 'enough' && !this.isNeeded) break;
+      if (isEnough()) break;
       // Further jobs may have been given an image meanwhile.
       if (running.has(id) || new Set(reserved()).has(id)) continue;
       try {

@@ -35,6 +35,8 @@ export interface JobImagesDependencies {
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** Returns the space on the disk of a folder. */
   readonly room: (folder: string) => DiskRoom;
+  /** Removes all idle content of this machine, and returns whether that freed anything. */
+  readonly freeAll: () => Promise<boolean>;
   readonly logger: Logger;
 }
 
@@ -46,6 +48,7 @@ export type PreparedImages =
 /** The images of the jobs on this machine. Those that are missing are pulled, once for all jobs that wait for them. */
 export class JobImages {
   readonly #dependencies: JobImagesDependencies;
+  readonly #dataDir: string;
   readonly #folder: string;
   readonly #records: ImageRecords;
   readonly #pending: PendingPulls;
@@ -65,6 +68,7 @@ export class JobImages {
 
   constructor(dependencies: JobImagesDependencies, { dataDir }: { readonly dataDir: string }) {
     this.#dependencies = dependencies;
+    this.#dataDir = dataDir;
     this.#folder = imagesFolder(dataDir);
     this.#folders = [dataDir];
     this.#records = new ImageRecords({ folder: join(this.#folder, 'used') });
@@ -120,15 +124,24 @@ export class JobImages {
     if (this.#isFreeing || !this.#eviction.isNeeded) return;
     this.#isFreeing = true;
     try {
-      if ((await this.#records.leastUsed()).length === 0 && (await this.#pending.isEmpty())) return;
-      const engine = await this.#openEngine();
-      await this.#pending.complete((name) => this.#find(engine, name));
-      await this.#free(engine, 'enough');
+      await this.#evict(() => !this.#eviction.isNeeded);
     } catch (err) {
       this.#dependencies.logger.warn({ err }, 'images that no job uses could not be removed');
     } finally {
       this.#isFreeing = false;
     }
+  }
+
+  /** Removes images until this many bytes of the data folder's disk are free. See `IdleContent`. */
+  async giveWay(freeBytes: number): Promise<void> {
+    await this.#evict(() => this.#dependencies.room(this.#dataDir).free >= freeBytes);
+  }
+
+  async #evict(isEnough: () => boolean): Promise<void> {
+    if ((await this.#records.leastUsed()).length === 0 && (await this.#pending.isEmpty())) return;
+    const engine = await this.#openEngine();
+    await this.#pending.complete((name) => this.#find(engine, name));
+    await this.#free(engine, isEnough);
   }
 
   #credentials({ plan }: LiveJob, name: string): string {
@@ -236,14 +249,17 @@ export class JobImages {
     try {
       await this.#store(engine, source, signal);
     } catch (error) {
-      if (!isDiskFull(error) || (await this.#free(engine, 'all')) === 0) throw error;
+      if (!isDiskFull(error)) throw error;
+      // The images may be on another disk than the rest.
+      const removed = await this.#free(engine, () => false);
+      if (!(await this.#dependencies.freeAll()) && removed === 0) throw error;
       await this.#store(engine, source, signal);
     }
   }
 
-  async #free(engine: ImageEngine, goal: 'enough' | 'all'): Promise<number> {
+  async #free(engine: ImageEngine, isEnough: () => boolean): Promise<number> {
     try {
-      return await this.#eviction.free(engine, goal);
+      return await this.#eviction.free(engine, isEnough);
     } finally {
       // The cached lookups are dropped, because removing only an unpacked copy does not change the engine's version.
       this.#known = null;

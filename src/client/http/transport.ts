@@ -227,13 +227,15 @@ export class Transport {
     const signals = request.signal === undefined ? [deadline.signal] : [deadline.signal, request.signal];
     const endWatch = watchForStall((request.waitsMs ?? 0) + (request.sendsMs ?? 0), () => this.#reportStall());
     try {
+      const body = request.body?.(progressed);
       const response = await this.#fetch(url + request.path, {
         method: request.method,
         headers: this.#headers(request),
         signal: AbortSignal.any(signals),
-        // With `error`, the `fetch` of Node.js 20 and 22 ignores the signal after a garbage collection.
-        redirect: 'manual',
-        ...(request.body === undefined ? {} : { body: request.body(progressed), duplex: 'half' }),
+        // With `error`, the `fetch` of Node.js 20 and 22 ignores the signal after a garbage collection. With `manual`,
+        // it keeps the whole body of the request in memory.
+        redirect: body === undefined || typeof body === 'string' ? 'manual' : 'error',
+        ...(body === undefined ? {} : { body, duplex: 'half' }),
       });
       endWatch();
       await refuseRedirect(response);

@@ -51,6 +51,7 @@ function hostOf(worker: ConnectedWorker, self: NodeId, { name, cpu, jobMs }: Fle
       lease,
       secrets: { reveal: notSimulated, apiEnvironment: () => ({}), routePaths: () => null },
       logs: { ended() {} },
+      disk: { reserve: () => null, release() {} },
       supervisor: new SimulatedRunner(jobMs),
       files: {
         release: () => null,

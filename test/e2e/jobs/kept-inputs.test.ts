@@ -192,6 +192,10 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     expect(attempts.at(-1)?.reason).toBe("workdir lib/c leaves the job's work folder");
   });
 
+  it('leave the builds folder to the user of the job', async () => {
+    expect((await run('test -O /builds && echo own', { buildsFolder: true })).log).toBe('own\n');
+  });
+
   it('are given to the user of an image', async () => {
     const image = { name: (await startImageRegistry([system])).image, user: 'app' };
     const command = ['perl', '-e', 'rename("lib/deep", "lib/moved") or die $!; print <lib/moved/*>'];

@@ -60,6 +60,8 @@ interface Folder {
   diskBytes: number | null;
 }
 
+type Measure = (folders: readonly Folder[]) => number;
+
 export const TRIM_EVERY_MS = 60_000;
 const MACHINE_SHARE = { part: 0.1, bytes: LIMITS.machineCacheBytes };
 /** The name of a kept folder, which holds all that a restarted node must know. Entries with other names are removed. */
@@ -146,6 +148,17 @@ export class CacheFolders {
     return this.#trimming;
   }
 
+  /** Removes folders until this many bytes of the disk are free. See `IdleContent`. */
+  async giveWay(freeBytes: number): Promise<void> {
+    await this.#trimming;
+    await this.#removeUnwanted();
+    // The size of a folder may be an estimate, so the disk is measured again after each removal.
+    while (this.#folders.size > 0 && this.#dependencies.room(this.#root).free < freeBytes) {
+      await this.#discardOne(sizeOf);
+      await this.#removeUnwanted();
+    }
+  }
+
   /**
    * Whether a folder was kept before the machine's last boot. The boot id is compared too, because the time alone is
    * unreliable with a wrong clock, or if the volume has moved to a machine with a longer uptime.
@@ -165,6 +178,10 @@ export class CacheFolders {
     const available = sizeOf([...this.#folders]) + free - shareInBytes(total, AMPLE_FREE_SPACE);
     await this.#shrink(sizeOf, Math.min(shareInBytes(total, MACHINE_SHARE), available));
     await this.#shrink(({ length }) => length, LIMITS.machineCaches);
+    await this.#removeUnwanted();
+  }
+
+  async #removeUnwanted(): Promise<void> {
     for (const name of this.#unwanted) {
       this.#unwanted.delete(name);
       const path = join(this.#root, name);
@@ -173,15 +190,16 @@ export class CacheFolders {
     }
   }
 
-  /** Discards the least recently used folder of the largest project, until the rest is within the limit. */
-  async #shrink(measure: (folders: readonly Folder[]) => number, limit: number): Promise<void> {
-    while (measure([...this.#folders]) > limit) {
-      const projects = [...Map.groupBy(this.#folders, ({ project }) => project).values()];
-      const [largest = []] = projects.sort((a, b) => measure(b) - measure(a));
-      const [oldest] = largest.sort((a, b) => a.usedAt - b.usedAt);
-      if (oldest === undefined) return;
-      await this.#discard(oldest);
-    }
+  async #shrink(measure: Measure, limit: number): Promise<void> {
+    while (this.#folders.size > 0 && measure([...this.#folders]) > limit) await this.#discardOne(measure);
+  }
+
+  /** Discards the least recently used folder of the largest project. */
+  async #discardOne(measure: Measure): Promise<void> {
+    const projects = [...Map.groupBy(this.#folders, ({ project }) => project).values()];
+    const [largest = []] = projects.sort((a, b) => measure(b) - measure(a));
+    const [oldest] = largest.sort((a, b) => a.usedAt - b.usedAt);
+    if (oldest !== undefined) await this.#discard(oldest);
   }
 
   /**

@@ -34,7 +34,10 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
 }
 
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
-export interface FileTransfers extends Pick<JobTreeStore, 'lendInputs' | 'takeBackInputs' | 'detachFolders'> {
+export interface FileTransfers extends Pick<
+  JobTreeStore,
+  'lendInputs' | 'takeBackInputs' | 'detachFolders' | 'giveWay'
+> {
   materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
   /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
   keep(
@@ -122,6 +125,7 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
     takeBackInputs: (loan, returned) => trees.takeBackInputs(loan, returned),
     detachFolders: (overlay, paths) => trees.detachFolders(overlay, paths),
     keep: (outputs) => keep(outputs).catch(blameMachine),
+    giveWay: (freeBytes) => trees.giveWay(freeBytes),
     checkDisk: (removable) => trees.checkDisk(removable),
     call: (name, request, patienceMs) => calls.call(name, request, patienceMs),
     held: async (name) => calls.held(name),

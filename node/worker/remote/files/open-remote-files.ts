@@ -137,6 +137,7 @@ function remoteTrees(remote: Remote): RemoteFiles['trees'] {
       if (kept?.sealed && places.owner) remote.seals.set(sealKey(places.owner, kept.sealed.root), kept.sealed.seal);
       return kept?.outputs ?? null;
     },
+    giveWay: (freeBytes) => transfers.giveWay(freeBytes),
     checkDisk: (removable = []) => transfers.checkDisk(removable),
   };
 }

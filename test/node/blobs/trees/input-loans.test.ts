@@ -278,6 +278,19 @@ describe('what a job has done to its folder', () => {
     expect(lstatSync(join((await machine.lend(tree)).path, 'a')).mtimeMs).toBeGreaterThan(1000);
   });
 
+  it.each([
+    ['added a file', (lib: string) => writeFileSync(join(lib, 'new'), '')],
+    ['removed it', (lib: string) => rmSync(lib, { recursive: true })],
+  ])('does not change the time of a folder, which make compares, if it has %s', async (_, change) => {
+    const machine = await Machine.start();
+    const tree = { lib: packageOf('lib') };
+    const first = await machine.lend(tree);
+    const { mtimeMs } = lstatSync(join(first.path, 'lib'));
+    change(join(first.path, 'lib'));
+    await first.giveBack();
+    expect(lstatSync(join((await machine.lend(tree)).path, 'lib')).mtimeMs).toBeCloseTo(mtimeMs, 2);
+  });
+
   it('leaves no hard link that leads out of it', async () => {
     const machine = await Machine.start();
     const first = await machine.lend(tree);

@@ -127,6 +127,7 @@ function setUp(
       supervisor,
       files,
       images: NO_IMAGES,
+      disk: { reserve: () => null, release() {} },
       offer: new MachineOffer(
         { engine: new EngineCheck(tryEngine), adb: { devices: [], onChange() {} }, warnings: { set() {} }, logger },
         { isolations, namedIsolations: [] },

@@ -40,6 +40,7 @@ function setUp(spec: object = { inputs }, options: Partial<StarterOptions> = {})
   const starter = new Starter(
     {
       assignments: assignmentsOf({ state: replica.state, barrier: async () => undefined }, R1),
+      disk: { reserve: () => null, release() {} },
       secrets: {
         reveal: (secret) =>
           revealSecret(

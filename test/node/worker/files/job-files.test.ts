@@ -34,6 +34,7 @@ const trees: JobTreeStore = {
   takeBackInputs: () => expect.unreachable(),
   detachFolders: () => expect.unreachable(),
   keep: async () => null,
+  giveWay: () => expect.unreachable(),
   checkDisk: async () => 0,
 };
 const DISK_FULL = new Fault('diskFull', 'no room', { causedBy: 'machine' });

@@ -92,6 +92,7 @@ function setUp() {
       {
         openEngine: async () => engine,
         engineCheck: { recheck() {} },
+        freeAll: async () => false,
         registry: {
           async find(name) {
             if (name === 'team/gone') throw new Rejection('notFound', 'the registry of this cluster has no team/gone');

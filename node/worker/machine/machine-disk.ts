@@ -1,0 +1,142 @@
+import { existsSync, readdirSync } from 'node:fs';
+import type { Logger } from 'pino';
+import { Semaphore } from '../../../src/async/semaphore.ts';
+import { sleep } from '../../../src/async/sleep.ts';
+import { Fault } from '../../../src/base/errors.ts';
+import type { JobTreeStore } from '../../blobs/index.ts';
+import { AMPLE_FREE_SPACE, type DiskRoom, shareInBytes } from '../../platform/fs/disk-room.ts';
+
+/** Content that a machine keeps only to make later jobs faster. */
+export interface IdleContent {
+  /** Removes its least useful parts until this many bytes of the disk are free, or none is left. */
+  giveWay(freeBytes: number): Promise<void>;
+}
+
+export interface MachineDiskDependencies {
+  /** @throws a system error */
+  readonly room: () => DiskRoom;
+  /** Returns the kinds of idle content in the order in which they give way. */
+  readonly idle: () => readonly IdleContent[];
+  readonly logger: Logger;
+}
+
+/** How often the free space is checked while jobs may be filling the disk. */
+export const DISK_WATCH_MS = 1_000;
+/** How long the removal of ended attempts is awaited. One that has failed never ends. */
+const REMOVAL_WAIT_MS = 5_000;
+const REMOVAL_POLL_MS = 100;
+
+/**
+ * Makes room on the disk of the data folder. Whatever needs space asks here, so that no job lacks it while idle content
+ * of any kind is left. Each kind also has limits of its own.
+ */
+export class MachineDisk {
+  readonly #dependencies: MachineDiskDependencies;
+  readonly #oneAtATime = new Semaphore(1);
+  /** The bytes that each running attempt has requested, by its name. */
+  readonly #reserved = new Map<string, number>();
+  #isWatching = false;
+
+  constructor(dependencies: MachineDiskDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * Reserves space for an attempt until `release`. It is unknown how much the other attempts have written, so their
+   * reservations count in full.
+   * @returns null if the space is free already, and otherwise a promise that never rejects
+   */
+  reserve(attempt: string, bytes: number): Promise<unknown> | null {
+    if (bytes === 0) return null;
+    this.#reserved.set(attempt, bytes);
+    const all = this.#reserved.values().reduce((sum, one) => sum + one);
+    const room = this.#roomOrNull();
+    const lacking = room === null ? 0 : all + shareInBytes(room.total, AMPLE_FREE_SPACE) - room.free;
+    return lacking > 0 ? this.#free(lacking) : null;
+  }
+
+  release(attempt: string): void {
+    this.#reserved.delete(attempt);
+  }
+
+  /** Runs a write that says how much space it lacks, and runs it again if that could be freed. */
+  async withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
+    try {
+      return await write();
+    } catch (error) {
+      const lacking = error instanceof Fault ? error.lackingBytes : null;
+      const room = this.#roomOrNull();
+      // Nothing is removed for a write that would not fit on the empty disk.
+      if (lacking === null || room === null || room.free + lacking > room.total) throw error;
+      if (!(await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE)))) throw error;
+      return await write();
+    }
+  }
+
+  /** Removes all idle content, for a write of unknown size that has failed. Returns whether that freed anything. */
+  freeAll(): Promise<boolean> {
+    return this.#free(Infinity);
+  }
+
+  /** Makes room for running jobs, which may write more than they have requested. Never rejects. */
+  async watch(): Promise<void> {
+    const room = this.#roomOrNull();
+    const lacking = room === null ? 0 : shareInBytes(room.total, AMPLE_FREE_SPACE) - room.free;
+    if (this.#isWatching || lacking <= 0) return;
+    this.#isWatching = true;
+    await this.#free(lacking);
+    this.#isWatching = false;
+  }
+
+  /** Tries to free this many bytes, and returns whether it has freed any. */
+  async #free(bytes: number): Promise<boolean> {
+    const { idle, logger } = this.#dependencies;
+    const freeNow = (): number => this.#roomOrNull()?.free ?? 0;
+    const before = freeNow();
+    await this.#oneAtATime.run(async () => {
+      for (const content of idle()) {
+        if (freeNow() >= before + bytes) return;
+        await content.giveWay(before + bytes).catch((err: unknown) => logger.warn({ err }, 'no room could be made'));
+      }
+    });
+    return freeNow() > before;
+  }
+
+  #roomOrNull(): DiskRoom | null {
+    try {
+      return this.#dependencies.room();
+    } catch {
+      // A disk that cannot be measured fails the next write, which reports it.
+      return null;
+    }
+  }
+}
+
+/**
+ * Returns the folders of ended attempts as idle content. The runner process is removing them anyway, so this only waits.
+ * @param removed the folder to which the runner process moves them
+ */
+export function endedAttempts(removed: string, room: () => DiskRoom): IdleContent {
+  const isRemoving = (): boolean => existsSync(removed) && readdirSync(removed).length > 0;
+  return {
+    async giveWay(freeBytes) {
+      const giveUpAt = performance.now() + REMOVAL_WAIT_MS;
+      // The first pause lets the runner process learn of the attempts that have just ended.
+      do await sleep(REMOVAL_POLL_MS);
+      while (room().free < freeBytes && isRemoving() && performance.now() < giveUpAt);
+    },
+  };
+}
+
+/** Returns a store whose writes of inputs, caches and image layers make room when they lack it. */
+export function makingRoom(trees: JobTreeStore, disk: Pick<MachineDisk, 'withRoom'>): JobTreeStore {
+  return {
+    materialise: (...request) => disk.withRoom(() => trees.materialise(...request)),
+    lendInputs: (...request) => disk.withRoom(() => trees.lendInputs(...request)),
+    takeBackInputs: (loan, returned) => trees.takeBackInputs(loan, returned),
+    detachFolders: (overlay, paths) => trees.detachFolders(overlay, paths),
+    keep: (places) => trees.keep(places),
+    giveWay: (freeBytes) => trees.giveWay(freeBytes),
+    checkDisk: (removable) => trees.checkDisk(removable),
+  };
+}

@@ -1,0 +1,64 @@
+import { mkdirSync, rmdirSync } from 'node:fs';
+import { pino } from 'pino';
+import { expect, it, onTestFinished } from 'vitest';
+import { endedAttempts, MachineDisk } from '../../../../node/worker/machine/machine-disk.ts';
+import { Fault } from '../../../../src/base/errors.ts';
+import { makeTempFolder } from '../../../support/temp-folder.ts';
+
+/** A disk of 1,000 bytes, of which a tenth should be free. Each of three kinds of idle content has 200. */
+function setUp(free: number) {
+  const idle = [200, 200, 200];
+  const room = { free, total: 1000 };
+  const kinds = idle.map((_, kind) => ({
+    async giveWay(freeBytes: number) {
+      const removed = Math.min(idle[kind]!, freeBytes - room.free);
+      idle[kind]! -= removed;
+      room.free += removed;
+    },
+  }));
+  const disk = new MachineDisk({ room: () => ({ ...room }), idle: () => kinds, logger: pino({ level: 'silent' }) });
+  const write = (bytes: number) => async () => {
+    if (bytes > room.free) throw new Fault('diskFull', 'full', { lackingBytes: bytes - room.free });
+  };
+  return { disk, idle, write };
+}
+
+it('removes idle content in its order, and only as much as a write lacks', async () => {
+  const { disk, idle, write } = setUp(100);
+  await disk.withRoom(write(300));
+  expect(idle).toEqual([0, 100, 200]);
+});
+
+it('removes nothing for a write that is larger than the disk', async () => {
+  const { disk, idle, write } = setUp(100);
+  await expect(disk.withRoom(write(1001))).rejects.toMatchObject({ code: 'diskFull' });
+  expect(idle).toEqual([200, 200, 200]);
+});
+
+it('makes room for the requests of all running attempts', async () => {
+  const { disk, idle } = setUp(300);
+  expect(disk.reserve('ended', 200)).toBeNull();
+  disk.release('ended');
+  expect(disk.reserve('first', 200)).toBeNull();
+  await disk.reserve('second', 50);
+  expect(idle).toEqual([150, 200, 200]);
+});
+
+it('makes room for jobs that write more than they have requested', async () => {
+  const { disk, idle } = setUp(40);
+  await disk.watch();
+  expect(idle).toEqual([140, 200, 200]);
+});
+
+it('waits until the folders of ended attempts are removed', async () => {
+  const removed = await makeTempFolder('removed');
+  onTestFinished(() => removed.remove());
+  mkdirSync(`${removed.path}/batch`);
+  let checks = 0;
+  const room = () => {
+    if ((checks += 1) === 3) rmdirSync(`${removed.path}/batch`);
+    return { free: 0, total: 1000 };
+  };
+  await endedAttempts(removed.path, room).giveWay(100);
+  expect(checks).toBe(3);
+});
