@@ -9,7 +9,7 @@ import { rebuildCatalog } from './rebuild-catalog.ts';
 import { writeChanges, writeParts } from './write-objects.ts';
 
 /** The fields of a bucket's record that describe its content. */
-export type AdoptedContent = Pick<BucketRecord, 'origin' | 'round' | 'position' | 'checkpoint'>;
+export type AdoptedContent = Pick<BucketRecord, 'origin' | 'round' | 'movedIn' | 'position' | 'checkpoint'>;
 
 /**
  * Gives a bucket to a cluster that is being restored from a backup of the earlier owner's state. The bucket may have
@@ -42,5 +42,6 @@ export async function adoptBucket(
   const marks = parseMarks(await objects.listMarks());
   const position = marks.reduce((last, mark) => Math.max(last, mark.position), earlier.position) + 1;
   await objects.putMark(markName({ position, segment: segment.id }));
-  return { origin, round, position, checkpoint: { position, segment: segment.id, parts } };
+  // The adoption counts as a move, because the cluster may have left other prefixes since the backup, or before it.
+  return { origin, round, movedIn: round, position, checkpoint: { position, segment: segment.id, parts } };
 }

@@ -21,7 +21,7 @@ export interface CollectorDependencies {
   readonly marks: JournalMarks;
   readonly retention: Pick<BucketRetention, 'collect'>;
   readonly housekeeping: Housekeeping;
-  readonly jobs: Pick<JobRetention, 'renew'>;
+  readonly jobs: Pick<JobRetention, 'renew' | 'renewLogs'>;
   readonly repair: Pick<ObjectRepair, 'repair'>;
   readonly move: Pick<BucketMove, 'run'>;
   /** A monotonic clock in milliseconds. */
@@ -111,13 +111,14 @@ export class BucketCollector {
   }
 
   async #collect(): Promise<void> {
-    const { log, objects, journal, marks, retention, housekeeping, clock } = this.#dependencies;
+    const { log, objects, journal, marks, jobs, retention, housekeeping, clock } = this.#dependencies;
     await objects.expectOwner();
     const isHeld = (await marks.compare()).length > 0;
     await log.beginRound();
     this.#began.round = clock();
     this.#isCollecting = true;
     await housekeeping.shortenJournal();
+    await jobs.renewLogs();
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
     // The repair comes first, because an unused object may have the last copy of a blob.

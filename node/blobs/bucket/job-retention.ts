@@ -1,7 +1,7 @@
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { ContentRoot } from '../../../src/content/cas/walk-content.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
-import type { BucketLog } from '../api/bucket.ts';
+import type { BucketLog, OwnedContent } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { keepingOf, logsAccount } from '../local/stored-keeping.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
@@ -65,12 +65,21 @@ export class JobRetention {
 
   /** Records the retention of every job's outputs and logs where the catalog has a shorter one. */
   async renew(signal?: AbortSignal): Promise<void> {
+    await this.#renew(['outputs', 'log'], signal);
+  }
+
+  /** Renews only logs. They are archived when their attempt ends, but their retention counts from the job's end. */
+  async renewLogs(): Promise<void> {
+    await this.#renew(['log']);
+  }
+
+  async #renew(parts: readonly OwnedContent['part'][], signal?: AbortSignal): Promise<void> {
     const { log, journal, now } = this.#dependencies;
     const changes: CatalogChange[] = [];
     const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
     for await (const { project, part, roots, keepUntil } of ownedContent(log, 'jobs')) {
       signal?.throwIfAborted();
-      if (keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
+      if (!parts.includes(part) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
       const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
       for await (const entries of this.#entriesBelow(roots)) {
         for (const entry of entries)

@@ -1,6 +1,6 @@
 // A job gets a kept folder itself, and may change anything in it. Before the job, the inode and ctime of each entry are
 // recorded. Afterwards, only the entries that still match the record stay.
-import { lstatSync, type Stats, utimesSync } from 'node:fs';
+import { lstatSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../../src/base/errors.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
@@ -12,11 +12,6 @@ export interface FolderRecord {
   readonly folders: ReadonlyMap<string, FolderRecord>;
   /** Null from a change of the folder's entries until `stampFolders` has run. */
   stamps: FolderStamps | null;
-  /**
-   * The modification time that the folder had when it was first written, and null until then. It keeps that time,
-   * because `make` compares folders too, and earlier jobs must not decide what it builds.
-   */
-  modifiedAt: number | null;
 }
 
 /** The status of a folder, and of the files and symbolic links directly in it. */
@@ -55,8 +50,6 @@ export async function stampFolders(path: string, record: FolderRecord, pace = ne
     changeTimes[at] = ctimeMs;
     if (pace.isDue()) await nextTurn();
   }
-  if (record.modifiedAt === null) record.modifiedAt = lstatSync(path).mtimeMs;
-  else utimesSync(path, record.modifiedAt / 1000, record.modifiedAt / 1000);
   record.stamps = { own: stampOfFolder(path), names: names.join('/'), inodes, changeTimes };
   for (const [name, inner] of record.folders) {
     await stampFolders(`${path}/${name}`, inner, pace);

@@ -90,7 +90,7 @@ export class FolderUpdate {
     }
     mkdirSync(path);
     this.created.push(path);
-    return { outline: EMPTY_OUTLINE, folders: new Map(), stamps: null, modifiedAt: null };
+    return { outline: EMPTY_OUTLINE, folders: new Map(), stamps: null };
   }
 
   /** Returns false, and removes the folder, if it has lost entries while it was idle. */
@@ -172,7 +172,7 @@ export class FolderUpdate {
     const folders = new Map<string, FolderRecord>();
     for (const [name, folder] of wanted.folders)
       folders.set(name, await this.#provide(`${origin}/${name}`, base.folders.get(name), folder));
-    return { outline: wanted, folders, stamps: null, modifiedAt: base.modifiedAt };
+    return { outline: wanted, folders, stamps: null };
   }
 
   #setAside(origin: string, record: FolderRecord): void {

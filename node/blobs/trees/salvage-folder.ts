@@ -83,16 +83,10 @@ async function rebuild(
     const move = { from: `${from}/${name}`, to: `${to}/${name}`, owner };
     const finding = changes.folders.get(name) ?? 'intact';
     if (finding === 'intact') folders.set(name, moveWhole(inner, move));
-    else folders.set(name, await rebuild(inner, finding === 'gone' ? emptied(inner) : finding, move, pace));
+    else if (finding !== 'gone') folders.set(name, await rebuild(inner, finding, move, pace));
     if (pace.isDue()) await nextTurn();
   }
-  const outline = outlineAfter(record.outline, changes.leaves, folders);
-  return { outline, folders, stamps: null, modifiedAt: record.modifiedAt };
-}
-
-/** Describes a removed folder as one without files, so that it and its subfolders keep their times. */
-function emptied({ outline, folders }: FolderRecord): Changes {
-  return { leaves: new Set(leavesOf(outline).keys()), folders: new Map(folders.keys().map((name) => [name, 'gone'])) };
+  return { outline: outlineAfter(record.outline, changes.leaves, folders), folders, stamps: null };
 }
 
 function moveWhole(record: FolderRecord, { from, to }: Move): FolderRecord {

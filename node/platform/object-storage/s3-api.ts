@@ -301,7 +301,8 @@ function isRefusalInAnyRegion(error: unknown): boolean {
 
 function adviceFor({ method, headers = {}, query }: S3Request, reason: string): string {
   if (/^(SecondLevel|PathStyle)DomainForbidden$/.test(reason)) return '; add ?addressing=virtual to the target';
-  if (/Quota|StorageFull/.test(reason)) return '; to make room, see quorate backup prune --help';
+  if (/Quota|StorageFull/.test(reason))
+    return '; raise the quota or, in a target of backups, see quorate backup prune --help';
   const isPlainWrite = method === 'PUT' && query === undefined && !('x-amz-server-side-encryption' in headers);
   if (reason !== 'AccessDenied' || !isPlainWrite) return '';
   return '; if the bucket requires encryption, add ?sse=AES256 or ?sse=aws:kms to the target';

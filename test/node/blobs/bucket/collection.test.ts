@@ -98,6 +98,16 @@ describe('retention in the bucket', () => {
     expect(cluster.objects).toHaveLength(1);
   });
 
+  it('keeps the log of an earlier attempt for as long as its job says', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([BLOB], Date.now() + DAY_MS);
+    const roots = [{ content: 'blob', digest: formatName(BLOB.name) } as const];
+    const keepUntil = Date.now() + 30 * DAY_MS;
+    cluster.log.owned = [{ kind: 'job', project: 'team/app', name: 'long', part: 'log', roots, keepUntil }];
+    await cluster.collect(30 * DAY_MS);
+    expect(await kept(cluster)).toBe(1);
+  });
+
   it('counts it as a use that a client was told of a blob', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([BLOB]);

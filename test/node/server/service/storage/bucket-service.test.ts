@@ -201,6 +201,13 @@ describe('setting the bucket', () => {
     expect(ownerIn(buckets.first)).toMatchObject({ clusterId: 'restored' });
   });
 
+  it('counts an adoption as a move, so that a prefix from before it is refused', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    const adopted = await adoptBucket(buckets.first.target(), bucketOf(log.state) ?? expect.unreachable(), 'restored');
+    expect(adopted.movedIn).toBe(adopted.round);
+  });
+
   it('takes the prefix over after a recovery', async () => {
     const { log, buckets, set } = setUp();
     await set();
