@@ -2,7 +2,7 @@ import { mkdirSync, unlinkSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TreeEntry } from '../../../src/content/cas/tree.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { type FolderRecord, isComplete, noteMove } from './folder-record.ts';
+import { type FolderRecord, isComplete, restamp } from './folder-record.ts';
 import { diskBytesOf, type KeptFolder, type KeptFolders } from './kept-folders.ts';
 import type { FolderSource } from './materialise.ts';
 import { EMPTY_OUTLINE, type Leaf, leavesOf, type Outline } from './outlines.ts';
@@ -85,7 +85,7 @@ export class FolderUpdate {
     if (present !== undefined) this.#setAside(origin, present);
     if (typeof base === 'object') {
       kept.moveOut(base, path);
-      noteMove(base.record, path);
+      restamp(base.record, path);
       return base.record;
     }
     mkdirSync(path);

@@ -7,7 +7,7 @@ import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { FileOwner, LoanTerms, TreePart } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { type FolderRecord, stampFolders } from './folder-record.ts';
+import { dateFolders, type FolderRecord, stampFolders } from './folder-record.ts';
 import { kindOf } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
@@ -73,6 +73,7 @@ export class InputLoans {
     const root = kept.newPath();
     try {
       const record = await this.#build(root, outline, { source, terms, signal });
+      await dateFolders(root, record);
       await stampFolders(root, record);
       await untilNextTick(clockAt(root));
       renameSync(root, folder);

@@ -7,7 +7,7 @@ import {
   findChangedLeaves,
   type FolderRecord,
   isUntouched,
-  noteMove,
+  restamp,
   Pace,
   stampFolders,
   statFolder,
@@ -91,7 +91,7 @@ async function rebuild(
 
 function moveWhole(record: FolderRecord, { from, to }: Move): FolderRecord {
   renameSync(from, to);
-  noteMove(record, to);
+  restamp(record, to);
   return record;
 }
 

@@ -215,7 +215,8 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
       open: { ...common, variables: { FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR: 'false' }, script: [build] },
       given: { ...common, script: [`perl -e 'chown 1000, 1000, ".", ".git"'`, build] },
     });
-    expect([read('open/out/result'), read('given/out/result')]).toEqual(['built', 'built']);
+    expect(read('open/out/result')).toBe('built');
+    expect(read('given/out/result')).toBe('built');
   });
 
   describe('of a server', () => {

@@ -126,7 +126,8 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
         const { state } = await node.api.waitFinal(id);
         return { state, log: await node.api.logs(id), outputs: await listOutputs(id) };
       };
-      const [inKept, inNew] = [await observe(true), await observe(false)];
+      const inKept = await observe(true);
+      const inNew = await observe(false);
       expect(inNew.state).toBe(end.length === 0 ? 'succeeded' : 'failed');
       expect(inKept).toEqual(inNew);
     }

@@ -16,7 +16,8 @@ export function withDependencyProxy(given: GivenVariables, job: JobVariables, ke
     .filter((name) => name.includes('$'));
   if (names.length === 0) return job;
   const withPrefixes = { ...job, predefined: [...job.predefined, ...PREFIXES] };
-  const [without, withThem] = [Variables.ofJob(given, job), Variables.ofJob(given, withPrefixes)];
+  const without = Variables.ofJob(given, job);
+  const withThem = Variables.ofJob(given, withPrefixes);
   const needsPrefix = (name: string): boolean =>
     without.expand(name).startsWith('/') && !withThem.expand(name).startsWith('/');
   return names.some(needsPrefix) ? withPrefixes : job;

@@ -9,7 +9,7 @@ export interface ServicePorts {
   /** The ports at which it is expected to listen. */
   readonly ports: readonly number[];
   readonly env: Readonly<Record<string, string>>;
-  /** Its entrypoint and command. */
+  /** The entrypoint and the command. */
   readonly words: readonly string[];
   readonly isPrivileged: boolean;
 }
@@ -47,7 +47,8 @@ export function chooseAddresses(services: readonly ServicePorts[]): readonly (st
 function collide(one: ServicePorts, other: ServicePorts): boolean {
   const port = one.ports.find((wanted) => other.ports.includes(wanted));
   if (port === undefined) return false;
-  const [ofOne, ofOther] = [new Set(settingsOf(one)), new Set(settingsOf(other))];
+  const ofOne = new Set(settingsOf(one));
+  const ofOther = new Set(settingsOf(other));
   // A setting that two equal servers have in common cannot keep them apart.
   const settings = one.repository === other.repository ? ofOne.symmetricDifference(ofOther) : ofOne.union(ofOther);
   const numbers = settings.values().flatMap((setting) => (PORT_SETTING.test(setting) && setting.match(NUMBER)) || []);

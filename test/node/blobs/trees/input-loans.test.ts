@@ -278,17 +278,17 @@ describe('what a job has done to its folder', () => {
     expect(lstatSync(join((await machine.lend(tree)).path, 'a')).mtimeMs).toBeGreaterThan(1000);
   });
 
-  it.each([
-    ['added a file', (lib: string) => writeFileSync(join(lib, 'new'), '')],
-    ['removed it', (lib: string) => rmSync(lib, { recursive: true })],
-  ])('does not change the time of a folder, which make compares, if it has %s', async (_, change) => {
+  it('does not decide which of two folders is newer, or make a folder look old', async () => {
     const machine = await Machine.start();
-    const tree = { lib: packageOf('lib') };
+    const tree = { docs: packageOf('docs'), src: packageOf('src') };
     const first = await machine.lend(tree);
-    const { mtimeMs } = lstatSync(join(first.path, 'lib'));
-    change(join(first.path, 'lib'));
+    writeFileSync(join(first.path, 'docs/new'), '');
     await first.giveBack();
-    expect(lstatSync(join((await machine.lend(tree)).path, 'lib')).mtimeMs).toBeCloseTo(mtimeMs, 2);
+    const began = Date.now();
+    const { path } = await machine.lend(tree);
+    const docsTime = lstatSync(join(path, 'docs')).mtimeMs;
+    expect(docsTime).toBeGreaterThan(began - 1);
+    expect(lstatSync(join(path, 'src')).mtimeMs).toBeGreaterThan(docsTime);
   });
 
   it('leaves no hard link that leads out of it', async () => {

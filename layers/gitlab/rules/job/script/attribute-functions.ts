@@ -7,19 +7,19 @@ import { ESCAPED_NEWLINE } from '../../../../../src/content/file-attributes.ts';
 const FILES_PER_CALL = 200;
 
 /**
- * `_for_tree FOLDER SCRIPT ARGUMENT` runs the script in the folder, with the argument as `$0` and batches of the
- * paths below it, except links.
+ * `_for_tree FOLDER SCRIPT ARGUMENT [d]` runs the script in the folder, with the argument as `$0` and batches of the
+ * paths below it, except links. With `d`, folders are left out too.
  */
 const FOR_TREE = `_for_tree() (
   cd "$1" || exit
   export LC_ALL=C _newline _stat
-  command -v find >/dev/null || { _script=$2 _argument=$3; _walk .; exit; }
-  exec find . ! -type l ! -name . -exec sh -c "$2" "$3" {} +
+  command -v find >/dev/null || { _script=$2 _argument=$3 _skipped=\${4-}; _walk .; exit; }
+  exec find . ! -type l ! -type "\${4:-l}" ! -name . -exec sh -c "$2" "$3" {} +
 )
 _walk() {
   for _entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
     [ -e "$_entry" ] && [ ! -L "$_entry" ] || continue
-    set -- "$@" "$_entry"
+    [ "$_skipped" ] && [ -d "$_entry" ] || set -- "$@" "$_entry"
     [ ! -d "$_entry" ] || _walk "$_entry" || return
     [ $# -le ${FILES_PER_CALL} ] || { _visit "$@" && set -- "$1"; } || return
   done
@@ -118,5 +118,15 @@ const MAKE_RECENT = `_make_recent() {
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
 }`;
 
-export const CHECKOUT_TIME_FUNCTIONS = [FOR_TREE, MAKE_RECENT].join('\n');
-export const ATTRIBUTE_FUNCTIONS = [CHECKOUT_TIME_FUNCTIONS, ATTRIBUTES].join('\n');
+/**
+ * `_date_files FOLDER` gives files the time at which the folder was written for the job. Its subfolders stay newer than
+ * the files, and in the order of their paths.
+ */
+const DATE_FILES = `_date_files() {
+  [ -d "$1" ] && command -v touch >/dev/null || return 0
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' . d
+}`;
+
+/** The functions for a job without caches and artifacts. */
+export const CHECKOUT_TIME_FUNCTIONS = [FOR_TREE, DATE_FILES].join('\n');
+export const ATTRIBUTE_FUNCTIONS = [FOR_TREE, MAKE_RECENT, ATTRIBUTES].join('\n');

@@ -23,7 +23,8 @@ export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean
 
 /** Returns the commands that give the inputs the time of the job's start, as a clone does. */
 export function touchInputs(job: CiJob, { project }: ScriptContents): readonly string[] {
-  const touchCheckout = `_make_recent ${quote(checkoutFolder(project))} || _fail 1`;
+  // Caches and artifacts may have been written after the folders of this job.
+  const touchCheckout = `${sharesFiles(job) ? '_make_recent' : '_date_files'} ${quote(checkoutFolder(project))} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
     // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
