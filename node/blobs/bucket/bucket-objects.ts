@@ -71,6 +71,7 @@ export class BucketObjects {
   #bytesWritten = 0;
   #bytesRead = 0;
   #isPrefixLost = false;
+  #hasOwnerFailed = false;
   #hasPreviousFailed = false;
   #noWatchUntil = Number.NEGATIVE_INFINITY;
   #readFailure: BucketFailure | null = null;
@@ -88,6 +89,11 @@ export class BucketObjects {
   /** Whether the latest check of the owner has found the prefix emptied, or owned by an unrelated cluster. */
   get isPrefixLost(): boolean {
     return this.#isPrefixLost;
+  }
+
+  /** Whether the latest read of the owner has failed. Unlike a failure of one object, that shows an outage. */
+  get hasOwnerFailed(): boolean {
+    return this.#hasOwnerFailed;
   }
 
   get isMoving(): boolean {
@@ -221,7 +227,7 @@ export class BucketObjects {
   /** @throws Fault `bucketUnavailable` unless the prefix names this cluster as its owner */
   async expectOwner(): Promise<void> {
     const own = this.#dependencies.owner();
-    const owner = await this.#read(async (target) => {
+    const reading = this.#read(async (target) => {
       const found = await readOwner(target);
       const wasLost = this.#isPrefixLost;
       this.#isPrefixLost = found?.origin !== own.origin;
@@ -230,24 +236,17 @@ export class BucketObjects {
       // An absent object proves nothing here: the service may have lost its disks, or the endpoint may be wrong.
       throw new Rejection('notFound', `${target.name} does not have the content of this cluster`);
     }, 'current');
+    const owner = await reading.catch((error: unknown) => {
+      this.#hasOwnerFailed = true;
+      throw error;
+    });
+    this.#hasOwnerFailed = false;
     if (owner.clusterId === own.clusterId) return;
     const next = 'if that cluster is gone, as after a recovery, run quorate storage set again';
     throw new Fault(
       'bucketUnavailable',
       `the bucket belongs to the cluster ${owner.clusterId}, and is only read; ${next}`,
     );
-  }
-
-  /** Returns the result of a read, or null if the bucket refuses only this object, as when its key is disabled. */
-  async unlessRefused<Result>(reading: Promise<Result>): Promise<Result | null> {
-    try {
-      return await reading;
-    } catch (error) {
-      if (!isRefusal(error)) throw error;
-      await this.expectOwner();
-      if (this.isMoving) await this.expectPrevious();
-      return null;
-    }
   }
 
   /** @throws Fault `bucketUnavailable` unless the previous bucket still has content of this cluster's origin */

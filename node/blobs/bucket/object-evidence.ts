@@ -10,9 +10,10 @@ import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogedBlob, endOf } from './catalog-format.ts';
 import type { Observations } from './observations.ts';
 import { hasEnd, hasRightEnd } from './read-objects.ts';
+import { type OwnedObjects, unlessBroken } from './single-failures.ts';
 
 export interface EvidenceDependencies {
-  readonly objects: Pick<BucketObjects, 'get' | 'expectOwner' | 'isPrefixLost' | 'isMoving' | 'readFailure'>;
+  readonly objects: Pick<BucketObjects, 'get' | 'isPrefixLost' | 'hasOwnerFailed'> & OwnedObjects;
   readonly observations: Pick<Observations, 'recordCheck'>;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
@@ -102,16 +103,21 @@ export class ObjectEvidence {
 
   async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {
     const { bucketProbeMs, retryMs } = this.#limits;
+    const { objects } = this.#dependencies;
     let answers = 0;
     const test = async (blob: CatalogedBlob): Promise<boolean> => {
-      const isRight = await hasRightEnd(this.#dependencies.objects, blob);
+      const isRight = (await unlessBroken(objects, () => hasRightEnd(objects, blob))) ?? false;
       answers += 1;
       return isRight;
     };
     const probing = this.#probe(blobs, { test, verifies: true, onMissing: (lost) => this.#reportLoss(lost) });
     const isSilent = await withTimeout(probing, bucketProbeMs).then(
-      // Slow reads continue, and the next eviction has their results. Only a read that has failed shows an outage.
-      (result) => result === TIMED_OUT && answers === 0 && this.#dependencies.objects.readFailure !== null,
+      (result) => {
+        if (result !== TIMED_OUT || answers > 0) return false;
+        // Slow reads continue, and the next eviction has their results. It also knows whether this read has failed.
+        objects.expectOwner().catch(() => {});
+        return objects.hasOwnerFailed;
+      },
       (error: unknown) => {
         if (error instanceof Fault) return true;
         throw error;

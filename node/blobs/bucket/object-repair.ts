@@ -11,6 +11,7 @@ import { entriesOfObjects, idsOf, type BucketInventory, isLacking } from './inve
 import type { Journal } from './journal.ts';
 import { hasEnd, intactAmong, intactBlocks, readIndex, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
+import { unlessUnreadable } from './single-failures.ts';
 
 export interface ObjectRepairDependencies {
   readonly objects: BucketObjects;
@@ -61,8 +62,8 @@ export class ObjectRepair {
   async read(inventory: BucketInventory, ids: readonly string[], signal?: AbortSignal): Promise<number> {
     const { objects } = this.#dependencies;
     // An object that the bucket refuses to show, such as an archived one, is of no more use than a damaged one.
-    const read = (entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> =>
-      intactAmong(objects, entries).catch(noneIfRefused);
+    const read = async (entries: readonly CatalogEntry[]): Promise<readonly CatalogEntry[]> =>
+      (await unlessUnreadable(objects, () => intactAmong(objects, entries))) ?? [];
     let healed = 0;
     await this.#check(inventory, ids, async (entries) => {
       signal?.throwIfAborted();
@@ -129,10 +130,8 @@ export class ObjectRepair {
     const recovered = new Set<string>();
     await this.#forEachUnused(inventory, async (copies) => {
       const { round } = journal;
-      const moves = await this.#copyOut(
-        copies.filter(({ entry }) => entry.isDamaged),
-        round,
-      ).catch(noneIfRefused);
+      const wanted = copies.filter(({ entry }) => entry.isDamaged);
+      const moves = await this.#copyOut(wanted, round).catch(noneIfRefused);
       await journal.append(moves, round);
       for (const { name } of moves) recovered.add(name.hash);
     });
@@ -166,7 +165,7 @@ export class ObjectRepair {
     const { objects, journal } = this.#dependencies;
     const withContent = unused.filter(({ folder }) => folder === 'content');
     await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
-      const blobs = (await readIndex(objects, id).catch(noneIfRefused)) ?? [];
+      const blobs = (await unlessUnreadable(objects, () => readIndex(objects, id))) ?? [];
       const entries = await journal.findLatest(blobs.map(({ name }) => name));
       await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
     });

@@ -13,6 +13,7 @@ import {
   type ObjectLocation,
 } from './catalog-format.ts';
 import { readIndex } from './read-objects.ts';
+import { type OwnedObjects, unlessUnreadable } from './single-failures.ts';
 
 const INDEX_READS_AT_ONCE = 32;
 /** The parts of a checkpoint are large, so few are read at a time. */
@@ -26,7 +27,7 @@ const JOURNAL_READS_AT_ONCE = 4;
  * @param known further blobs, such as those of an outdated catalog
  */
 export async function* rebuildCatalog(
-  objects: Pick<BucketObjects, 'listEither' | 'get' | 'unlessRefused'>,
+  objects: Pick<BucketObjects, 'listEither' | 'get'> & OwnedObjects,
   now: Timestamp,
   known: AsyncIterable<readonly CatalogedBlob[]> | readonly never[] = [],
 ): AsyncGenerator<readonly CatalogChange[], void> {
@@ -41,7 +42,7 @@ export async function* rebuildCatalog(
   // The first addition of a blob counts. A later object is preferred, because it may replace a damaged one.
   for await (const blobs of readEach(
     indexed,
-    (id) => objects.unlessRefused(readIndex(objects, id)),
+    (id) => unlessUnreadable(objects, () => readIndex(objects, id)),
     INDEX_READS_AT_ONCE,
   )) {
     for (const { object } of blobs) hasIndex.add(object);
@@ -49,7 +50,7 @@ export async function* rebuildCatalog(
   }
 
   const readJournal = (): AsyncIterable<readonly CatalogChange[]> =>
-    readEach(journal, (id) => objects.unlessRefused(readChanges(objects, id)), JOURNAL_READS_AT_ONCE);
+    readEach(journal, (id) => unlessUnreadable(objects, () => readChanges(objects, id)), JOURNAL_READS_AT_ONCE);
   const moves = new Map<string, ObjectLocation>();
   for await (const changes of readJournal()) {
     for (const change of changes) {

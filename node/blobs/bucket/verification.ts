@@ -18,6 +18,7 @@ import type { ObjectRepair } from './object-repair.ts';
 import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
 import { readIndex } from './read-objects.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
+import { unlessUnreadable } from './single-failures.ts';
 
 export interface VerificationDependencies {
   readonly log: Pick<BucketLog, 'read' | 'owners' | 'beginRound' | 'acceptGaps'>;
@@ -125,7 +126,7 @@ export class Verification {
       QUESTIONS_AT_ONCE,
       async (id) => {
         signal.throwIfAborted();
-        if ((await objects.unlessRefused(readIndex(objects, id))) === null) damaged.push(id);
+        if ((await unlessUnreadable(objects, () => readIndex(objects, id))) === null) damaged.push(id);
       },
     );
     return damaged;

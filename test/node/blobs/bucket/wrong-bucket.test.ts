@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { MemoryBucket } from '../../../support/bucket/memory-target.ts';
 import { blobOf, blobsOf, BucketCluster, DAY_MS, expectReadable, KIB, MIB, put, statusOf } from './start-cluster.ts';
 
@@ -54,6 +54,17 @@ describe('the last copy on a disk', () => {
     const refused = new Set(cluster.objects);
     cluster.bucket.beforeRequest = ({ key }) => {
       if (refused.has(key)) throw new Rejection('forbidden', 'InvalidObjectState');
+    };
+    await turnOver(cluster);
+    await expectReadable(cluster.a, BLOBS);
+  });
+
+  it('is uploaded again if the reads of only its object fail, which is no outage', async () => {
+    const cluster = await BucketCluster.start(SMALL_DISK);
+    await cluster.store(BLOBS);
+    const broken = new Set(cluster.objects);
+    cluster.bucket.beforeRequest = ({ key }) => {
+      if (broken.has(key)) throw new Fault('peerUnreachable', 'the connection was closed');
     };
     await turnOver(cluster);
     await expectReadable(cluster.a, BLOBS);

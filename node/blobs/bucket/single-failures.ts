@@ -1,0 +1,45 @@
+// Tells the failure of one object from that of the bucket: the bucket works if its owner can be read.
+import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
+import { isRefusal } from './bucket-failures.ts';
+import type { BucketObjects } from './bucket-objects.ts';
+
+export type OwnedObjects = Pick<BucketObjects, 'expectOwner' | 'expectPrevious' | 'isMoving'>;
+
+/**
+ * Returns the result of a read, or null if it fails twice while the bucket works. Services report an object whose data
+ * they have lost with status 500 or a closed connection.
+ * @throws Fault `bucketUnavailable` for an outage or a refusal
+ */
+export async function unlessBroken<Result>(objects: OwnedObjects, read: () => Promise<Result>): Promise<Result | null> {
+  for (let tries = 0; tries < 2; tries += 1) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!isBucketFault(error) || isRefusal(error)) throw error;
+      await expectBuckets(objects);
+    }
+  }
+  return null;
+}
+
+/**
+ * Returns null also if the bucket refuses only this object, as when its key is disabled.
+ * @throws Fault `bucketUnavailable`
+ */
+export async function unlessUnreadable<Result>(
+  objects: OwnedObjects,
+  read: () => Promise<Result>,
+): Promise<Result | null> {
+  try {
+    return await unlessBroken(objects, read);
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    await expectBuckets(objects);
+    return null;
+  }
+}
+
+async function expectBuckets(objects: OwnedObjects): Promise<void> {
+  await objects.expectOwner();
+  if (objects.isMoving) await objects.expectPrevious();
+}
