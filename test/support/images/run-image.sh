@@ -14,7 +14,7 @@ mknod -m 666 dev/urandom c 1 9
 mount -t tmpfs -o mode=1777 tmpfs tmp
 
 while [ "$1" != -- ]; do
-  export "$1"
+  export "${1?}"
   shift
 done
 shift

@@ -97,6 +97,7 @@ export const REQUIREMENTS = {
   s3: program('weed', 'conda', 'seaweedfs=4.18'),
   sccache: program('sccache', 'conda', 'sccache=0.11.0'),
   script: { probe: 'script --version', packages: { apt: 'bsdutils' } },
+  shellcheck: program('shellcheck', 'apt'),
   skopeo: program('skopeo', 'apt'),
   slurm: program('slurmctld slurmd sbatch munged', 'apt', 'slurm-wlm munge'),
 

@@ -4,9 +4,11 @@ import { quote } from '../../../../../src/base/text.ts';
 import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/file-attributes.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type CiJob, FOLDERS, type KeptFiles } from '../ci-job.ts';
-import { MOVES_PER_CACHE } from './cache-functions.ts';
 import { checkoutFolder } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
+
+/** The maximum number of a cache's folders that are moved. Each move starts a process, so the rest are hard-linked. */
+const MOVES_PER_CACHE = 100;
 
 /** For each value of `when`, a command that succeeds if the files are not to be kept. */
 const SKIPS = { on_success: '! _continues', on_failure: '_continues', always: 'false' } as const;

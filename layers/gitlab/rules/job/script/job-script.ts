@@ -1,20 +1,25 @@
 import { quote } from '../../../../../src/base/text.ts';
 import { BUILDS_FOLDER, ISOLATED_PATHS } from '../../../../../src/jobs/isolation.ts';
 import { MASKED_VARIABLES } from '../../../../../src/jobs/masked-variables.ts';
+import {
+  ATTRIBUTE_FUNCTIONS,
+  CACHE_FUNCTIONS,
+  FILE_FUNCTIONS,
+  RUN_STEP,
+  TIME_FUNCTIONS,
+  TIMER_FUNCTIONS,
+} from '../../../shell/shell-functions.ts';
 import { type CiJob, FOLDERS } from '../ci-job.ts';
 import { FIND_REGISTRY, RECORD_REGISTRY } from '../cluster-registry.ts';
 import type { Variables } from '../variables.ts';
-import { ATTRIBUTE_FUNCTIONS, CHECKOUT_TIME_FUNCTIONS } from './attribute-functions.ts';
-import { CACHE_FUNCTIONS } from './cache-functions.ts';
 import { defineVariables } from './define-variables.ts';
 import { linkEarlierPaths } from './earlier-paths.ts';
-import { FILE_FUNCTIONS } from './file-functions.ts';
 import { archiveAll, openCheckout, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
 import { completeSources, getSources } from './get-sources.ts';
 import { stagesWithHelper } from './helper-stages.ts';
-import { runAfterScript, runSteps, TIMER_FUNCTIONS } from './run-steps.ts';
+import { runAfterScript, runSteps } from './run-steps.ts';
 import type { ScriptContents } from './script-contents.ts';
-import { printWarning, RUN_STEP, shellFunction, wholeScript } from './shell.ts';
+import { printWarning, shellFunction, wholeScript } from './shell.ts';
 
 /**
  * The stages of a job without a helper. `_archiver` says who archives the files: the shell of the `job`, its `helper`,
@@ -56,7 +61,8 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     FIND_REGISTRY,
     RUN_STEP,
     FILE_FUNCTIONS,
-    sharesFiles(job) ? ATTRIBUTE_FUNCTIONS : CHECKOUT_TIME_FUNCTIONS,
+    TIME_FUNCTIONS,
+    ...(sharesFiles(job) ? [ATTRIBUTE_FUNCTIONS] : []),
     ...(caches.some(({ spec }) => spec.keepTimes === true) ? [CACHE_FUNCTIONS] : []),
     TIMER_FUNCTIONS,
     defineVariables(variables, Object.keys(job.identities)),

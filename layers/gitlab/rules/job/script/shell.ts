@@ -10,23 +10,6 @@ import type { CiJobSettings } from '../settings.ts';
 export const SHELL = 'if command -v bash >/dev/null 2>&1; then exec bash -s "$@"; else exec sh -s "$@"; fi';
 
 /**
- * `_run FOLDER TEXT` runs a step in a shell of its own with the variables of the job, until a command fails, and sets
- * `_code`. It must not be called in a condition, where the shell would ignore failures.
- */
-export const RUN_STEP = `_run() {
-  (
-    _text=$2
-    cd "$1" || exit 1
-    set --
-    command set -o pipefail 2>/dev/null || :
-    set -e
-    _variables
-    eval "$_text"
-  )
-  _code=$?
-}`;
-
-/**
  * Joins the parts of a script for `SHELL`. They are wrapped in one function, so that nothing of the script is left on
  * standard input for its commands to read.
  */

@@ -1,0 +1,29 @@
+# These functions keep the modes and times of files (docs/internals/formats.md#gitlab-jobs). `_print_lines` and
+# `_apply_list` hold the scripts of those names.
+
+# `_list_attributes FOLDER LIST` records the modes and times that the files of the folder have in the project,
+# and `_set_attributes LIST` restores them, in sh because dash is faster than bash. An image may lack the programs
+# for this. Then files are passed on without a list, and the log says so once.
+_has_warned=
+_has_programs() {
+  for _name in stat sort touch chmod; do
+    command -v $_name >/dev/null && continue
+    [ "$_has_warned" ] || echo "WARNING: artifacts and caches lose their modes and times, because the program $_name is missing"
+    _has_warned=1
+    return 1
+  done
+}
+_list_attributes() {
+  [ -d "$1" ] || return 0
+  rm -f "$2" || return
+  _has_programs || return 0
+  case $_system in darwin/) _stat='/usr/bin/stat -L -f "%m %Lp %N"' ;; *) _stat='stat -L -c "%Y %a %n"' ;; esac
+  _for_tree "$1" "$_print_lines" "$_project" >"$_files/.list" &&
+    LC_ALL=C sort "$_files/.list" >"$2"
+}
+_set_attributes() {
+  [ ! -f "$1" ] || ! _has_programs || (
+    export LC_ALL=C TZ=UTC0 _system _newline
+    cd "$_project" && exec sh -c "$_apply_list" "$_root/$1"
+  )
+}

@@ -1,0 +1,34 @@
+# A number of paths that fits into the arguments of a program on every system.
+_files_per_call=200
+
+# `_for_tree FOLDER SCRIPT ARGUMENT [d]` runs the script in the folder, with the argument as `$0` and batches of the
+# paths below it, except links. With `d`, folders are left out too.
+_for_tree() (
+  cd "$1" || exit
+  export LC_ALL=C _newline _stat
+  command -v find >/dev/null || { _script=$2 _argument=$3 _skipped=${4-}; _walk .; exit; }
+  exec find . ! -type l ! -type "${4:-l}" ! -name . -exec sh -c "$2" "$3" {} +
+)
+_walk() {
+  for _entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    [ -e "$_entry" ] && [ ! -L "$_entry" ] || continue
+    [ "$_skipped" ] && [ -d "$_entry" ] || set -- "$@" "$_entry"
+    [ ! -d "$_entry" ] || _walk "$_entry" || return
+    [ $# -le "$_files_per_call" ] || { _visit "$@" && set -- "$1"; } || return
+  done
+  _visit "$@"
+}
+_visit() { shift; [ $# = 0 ] || sh -c "$_script" "$_argument" "$@"; }
+
+# `_make_recent FOLDER` gives inputs the time of the job's start, as a clone does.
+_make_recent() {
+  [ -d "$1" ] && command -v touch >/dev/null || return 0
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
+}
+
+# `_date_files FOLDER` gives files the time at which the folder was written for the job. Its subfolders stay newer than
+# the files, and in the order of their paths.
+_date_files() {
+  [ -d "$1" ] && command -v touch >/dev/null || return 0
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' . d
+}
