@@ -12,6 +12,7 @@ import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { BLOCK_BYTES, type CatalogEntry } from './catalog-format.ts';
 import type { Journal } from './journal.ts';
+import type { ObjectEvidence } from './object-evidence.ts';
 import type { Observations } from './observations.ts';
 import { intactBlocks } from './read-objects.ts';
 
@@ -19,6 +20,7 @@ export interface BucketReaderDependencies {
   readonly objects: BucketObjects;
   readonly journal: Pick<Journal, 'findLatest'>;
   readonly observations: Observations;
+  readonly evidence: Pick<ObjectEvidence, 'suspect'>;
   readonly logger: Logger;
 }
 
@@ -70,7 +72,10 @@ export class BucketReader {
       Map.groupBy(entries, ({ object }) => object),
       PACKS_AT_ONCE,
       async ([object, wanted]) => {
-        const blobs = await this.#readUnverified(object, wanted);
+        const blobs = await this.#readUnverified(object, wanted).catch((error: unknown) => {
+          for (const entry of wanted) this.#dependencies.evidence.suspect(entry);
+          throw error;
+        });
         const intact = await areIntact(blobs);
         if (intact.includes(false)) this.#packs.delete(object);
         for (const blob of blobs.filter((_, at) => intact[at])) {
@@ -116,7 +121,7 @@ export class BucketReader {
     let entry = first;
     let offset = start - (start % BLOCK_BYTES);
     for (let isRetry = false; ; isRetry = true) {
-      for await (const block of intactBlocks(this.#dependencies.objects, entry, { start: offset, end })) {
+      for await (const block of this.#intactBlocks(entry, { start: offset, end })) {
         const wanted = new Uint8Array(block.subarray(Math.max(0, start - offset), end - offset));
         offset += block.length;
         isRetry = false;
@@ -126,6 +131,16 @@ export class BucketReader {
       entry = await this.#entryForRetry(entry, isRetry);
     }
     if (start === 0 && end === entry.size) this.#dependencies.observations.recordCheck(entry, false);
+  }
+
+  async *#intactBlocks(entry: CatalogEntry, range: BlobRange): AsyncGenerator<Uint8Array, void> {
+    const { objects, evidence } = this.#dependencies;
+    try {
+      yield* intactBlocks(objects, entry, range);
+    } catch (error) {
+      evidence.suspect(entry);
+      throw error;
+    }
   }
 
   async #readUnverified(object: string, wanted: readonly CatalogEntry[]): Promise<(CatalogEntry & { bytes: Bytes })[]> {

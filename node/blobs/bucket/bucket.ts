@@ -93,7 +93,8 @@ export class Bucket {
       limits,
     );
     const common = { ...dependencies, log, signal, objects, catalog, journal, observations };
-    const parts = { ...common, evidence: new ObjectEvidence(common, limits), reader: new BucketReader(common, limits) };
+    const evidence = new ObjectEvidence(common, limits);
+    const parts = { ...common, evidence, reader: new BucketReader({ ...common, evidence }, limits) };
     this.#upkeep = createUpkeep({ ...parts, spaceBytes: () => this.spaceBytes }, limits);
     const { duties } = this.#upkeep;
     this.cache = new DiskCache(

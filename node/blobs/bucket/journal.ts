@@ -14,6 +14,7 @@ import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, type CatalogEntry, decodeChanges } from './catalog-format.ts';
 import type { BucketCatalog, CatalogHead, CatalogPage, EntryChange } from './bucket-catalog.ts';
 import { lastMarkOf, markName } from './journal-marks.ts';
+import { unlessBroken } from './single-failures.ts';
 import { writeChanges } from './write-objects.ts';
 
 export interface JournalDependencies {
@@ -287,8 +288,11 @@ export class Journal {
   }
 
   async #download(object: CatalogObject): Promise<Uint8Array> {
-    const stream = await this.#dependencies.objects.get('catalog', object.id, { offset: 0, length: object.bytes });
-    const bytes = stream === null ? null : await concat(stream);
+    const { objects } = this.#dependencies;
+    const bytes = await unlessBroken(objects, async () => {
+      const stream = await objects.get('catalog', object.id, { offset: 0, length: object.bytes });
+      return stream === null ? null : await concat(stream);
+    });
     if (bytes !== null && matches(bytes, object)) return bytes;
     throw new JournalGap(object.id);
   }

@@ -9,7 +9,7 @@ import { isRefusal } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogedBlob, endOf } from './catalog-format.ts';
 import type { Observations } from './observations.ts';
-import { hasEnd, hasRightEnd } from './read-objects.ts';
+import { hasEnd, hasRightEnd, intactAmong } from './read-objects.ts';
 import { type OwnedObjects, unlessBroken } from './single-failures.ts';
 
 export interface EvidenceDependencies {
@@ -46,6 +46,7 @@ export class ObjectEvidence {
   #sightings: LRUCache<string, Sighting>;
   /** The bucket has not answered, and is not asked again before this time. */
   #silentUntil = Number.NEGATIVE_INFINITY;
+  #isSuspecting = false;
 
   constructor(dependencies: EvidenceDependencies, limits: BlobLimits) {
     this.#dependencies = dependencies;
@@ -92,13 +93,32 @@ export class ObjectEvidence {
     const { isMoving } = objects;
     const unseen = blobs.filter((blob) => this.#sightingOf(blob) === null);
     const lacking: CatalogedBlob[] = [];
+    const broken = new Set<string>();
+    const test = async (blob: CatalogedBlob): Promise<boolean> => {
+      if (broken.has(blob.object)) return false;
+      const isThere = await unlessBroken(objects, () => hasEnd(objects, blob, 'current'));
+      if (isThere === null) broken.add(blob.object);
+      return isThere ?? false;
+    };
     const onMissing = async (some: readonly CatalogedBlob[]): Promise<void> => {
       for (const blob of some) lacking.push(blob);
-      // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost.
-      if (!isMoving) await this.#reportLoss(some);
+      // Uploads must not depend on the previous bucket of a move, and an object that only it has is not lost. A broken
+      // one is left to the eviction: if all reads failed, each upload would otherwise cause another.
+      if (!isMoving && !some.some(({ object }) => broken.has(object))) await this.#reportLoss(some);
     };
-    await this.#probe(unseen, { test: (blob) => hasEnd(objects, blob, 'current'), verifies: false, onMissing });
+    await this.#probe(unseen, { test, verifies: false, onMissing });
     return lacking;
+  }
+
+  /** Checks in the background whether a failed read of a blob is the fault of its object. One check runs at a time. */
+  suspect(blob: CatalogedBlob): void {
+    const { objects, logger } = this.#dependencies;
+    if (this.#isSuspecting || objects.hasOwnerFailed) return;
+    this.#isSuspecting = true;
+    unlessBroken(objects, () => intactAmong(objects, [blob]))
+      .then((intact) => (intact === null ? this.#reportLoss([blob]) : undefined))
+      .catch((err: unknown) => logger.debug({ err }, 'an object in the bucket could not be checked'))
+      .finally(() => (this.#isSuspecting = false));
   }
 
   async #verify(blobs: readonly CatalogedBlob[]): Promise<void> {

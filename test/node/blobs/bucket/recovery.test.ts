@@ -3,7 +3,7 @@ import type { OwnedContent } from '../../../../node/blobs/api/bucket.ts';
 import { adoptBucket } from '../../../../node/blobs/bucket/adopt-bucket.ts';
 import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
 import {
@@ -85,6 +85,45 @@ it('no client relies on the catalog of a bucket that was emptied', async () => {
   await claimPrefix(cluster.bucket.target(), { origin: 'one', clusterId: 'one' });
   expect(await cluster.a.store.stat(LARGE.name)).toBeNull();
   expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
+});
+
+describe('an object whose reads fail while the bucket works', () => {
+  function breakObjects({ bucket }: BucketCluster, part: string): void {
+    const broken = new Set(bucket.keys(part));
+    bucket.beforeRequest = ({ key }) => {
+      if (broken.has(key)) throw new Fault('peerUnreachable', 'the connection was closed');
+    };
+  }
+
+  async function startWithBrokenObject(): Promise<BucketCluster> {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    await cluster.loseDisks();
+    await cluster.uploaded();
+    breakObjects(cluster, '/content/');
+    return cluster;
+  }
+
+  it('is reported as lost by a verification that reads', async () => {
+    const cluster = await startWithBrokenObject();
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ lostBlobs: 1 });
+  });
+
+  it('counts as absent after a client has failed to read it', async () => {
+    const { a } = await startWithBrokenObject();
+    await expect(a.store.open(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    await expect.poll(() => a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
+  });
+
+  it('stops no uploads after a restart', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    await cluster.stop('a');
+    breakObjects(cluster, '/content/');
+    await cluster.start('a');
+    await cluster.store(SMALL);
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: BLOBS.length });
+  });
 });
 
 describe('a lost journal', () => {
