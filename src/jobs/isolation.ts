@@ -95,6 +95,11 @@ export function wantsOwnAddress({ env }: { readonly env?: Readonly<Record<string
   return env?.['QUORATE_OWN_ADDRESS'] === 'true';
 }
 
+/** Returns whether a service asks to share its job's network, although its ports seem to be taken there. */
+export function refusesOwnAddress({ env }: { readonly env: Readonly<Record<string, string>> }): boolean {
+  return env['QUORATE_OWN_ADDRESS'] === 'false';
+}
+
 /** Where `helper.before` in the job's image sees the helper's image, and its programs that work in any image. */
 export const HELPER_FOLDERS = { image: '/quorate/helper', programs: '/quorate/helper/portable/bin' } as const;
 /** The variable with the folder of these programs. It is set only while `helper.before` runs in the job's image. */

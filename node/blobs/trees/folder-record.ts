@@ -1,9 +1,10 @@
 // A job gets a kept folder itself, and may change anything in it. Before the job, the inode and ctime of each entry are
 // recorded. Afterwards, only the entries that still match the record stay.
-import { lstatSync, type Stats, utimesSync } from 'node:fs';
+import { lstatSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../../../src/base/errors.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
+import { folderDater } from './folder-times.ts';
 import { leavesOf, type Outline } from './outlines.ts';
 
 /** What a folder on the disk contains. */
@@ -24,8 +25,6 @@ interface FolderStamps {
 }
 
 const OPTIONAL = { throwIfNoEntry: false } as const;
-/** This is less than dating a folder takes, so no time is in the future. */
-const FOLDER_TIME_STEP_MS = 0.002;
 
 /** Lets a walk of many folders yield to the event loop. Its calls are synchronous, which is many times faster. */
 export class Pace {
@@ -38,16 +37,14 @@ export class Pace {
 }
 
 /**
- * Gives all folders the present time, ascending in the order of their paths, as writing them anew would. `make` compares
- * folders too, and earlier jobs must not decide what it builds.
+ * Dates all folders in the order of their paths: see `folderDater`.
  * @throws a system error
  */
 export async function dateFolders(root: string, ofRoot: FolderRecord): Promise<void> {
   const pace = new Pace();
-  let time = 0;
+  const dateOne = folderDater();
   async function date(path: string, record: FolderRecord): Promise<void> {
-    time = Math.max(Date.now(), time + FOLDER_TIME_STEP_MS);
-    utimesSync(path, time / 1000, time / 1000);
+    dateOne(path);
     if (record.stamps !== null) restamp(record, path);
     if (pace.isDue()) await nextTurn();
     for (const [name, inner] of record.folders) await date(`${path}/${name}`, inner);

@@ -181,7 +181,7 @@ export class DiskJobTrees implements JobTreeStore {
   ): Promise<void> {
     mkdirSync(folder, 0o755);
     try {
-      await materialise(parts, folder, this.#sourceFor(sharing), signal);
+      await materialise(parts, folder, this.#sourceFor(sharing), signal, sharing === 'writable' ? 'ordered' : 'any');
     } catch (error) {
       await this.#files.settled();
       // The removal is retried, because a file that was being written may appear in the meantime.

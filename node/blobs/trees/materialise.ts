@@ -16,6 +16,7 @@ import type { TreePart } from '../api/job-trees.ts';
 import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { type InputFile, kindOf } from './file-kinds.ts';
+import { folderDater } from './folder-times.ts';
 import type { PlacedFile } from './input-files.ts';
 
 export interface FolderSource {
@@ -48,6 +49,7 @@ export const DECODED_FOLDERS = 100_000;
 
 /**
  * Creates trees in an empty folder. Symbolic links are created last, so that nothing is written through one.
+ * @param times `ordered` dates the folders in the order of their paths, and `any` leaves them the times of the writes
  * @throws Rejection `invalidTree`, also when two trees contain the same path, `tooLarge`; the errors of the source; a
  *   system error. After an error, entries that were already created stay, and only copies in progress are still added
  */
@@ -56,6 +58,7 @@ export async function materialise(
   folder: string,
   source: TreeSource,
   signal: AbortSignal,
+  times: 'ordered' | 'any' = 'any',
 ): Promise<void> {
   const folders = new TreeFolders((name) => source.read(name), DECODED_FOLDERS);
   await readLevels(parts, { decoded: folders, source }, signal);
@@ -73,6 +76,13 @@ export async function materialise(
     const { code, path = folder, dest = path } = error as NodeJS.ErrnoException & { readonly dest?: string };
     const isTaken = (code === 'EEXIST' || code === 'ENOTDIR') && dest.startsWith(join(folder, '/'));
     throw isTaken ? invalidTreeError(`${relative(folder, dest)} exists twice among the inputs`) : error;
+  }
+  if (times === 'any') return;
+  const date = folderDater();
+  let seen = 0;
+  for await (const { kind, path } of entriesOf(parts, folder, folders)) {
+    if (kind === 'directory') date(path);
+    if ((seen += 1) % FILES_PER_TURN === 0) await nextTurn();
   }
 }
 

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { retry, type RetryOptions } from '../../../src/async/retry.ts';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
-import { errorMessage } from '../../../src/base/errors.ts';
+import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
@@ -105,11 +105,13 @@ export class JobFiles {
   /**
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
    * @param loan if set, large inputs are made from a kept folder, which `release` takes back
+   * @param onFullDisk how the job gets its inputs if there is no room for copies
    */
   async prepare(
     job: LiveJob,
     sharing: Exclude<InputSharing, 'cache'> = 'shared',
     loan: LoanPlan | null = null,
+    onFullDisk: 'share' | 'fail' = 'fail',
   ): Promise<PreparedInputs> {
     const key = attemptOf(job);
     const name = attemptName(key);
@@ -120,10 +122,15 @@ export class JobFiles {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
       const { trees } = this.#dependencies;
-      const create = (): Promise<void> =>
+      const createAsAsked = (): Promise<void> =>
         loan === null || !this.#mayKeepInputs || sharing === 'shared'
           ? trees.materialise(parts, folder, signal, sharing)
           : this.#kept.borrow(key, parts, folder, { ...loan, sharing }, signal);
+      const create = (): Promise<void> =>
+        createAsAsked().catch((error: unknown) => {
+          if (onFullDisk === 'fail' || !(error instanceof Fault) || error.code !== 'diskFull') throw error;
+          return trees.materialise(parts, folder, signal, 'shared');
+        });
       const onWait = this.#waitReporter(job);
       const delayMs = inputDelays(job, { signal, onWait });
       await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });

@@ -1,6 +1,6 @@
 // The containers of a job share one network, so a service is at `localhost` too. A service that needs its own ports gets
 // another network instead, and a bridge in the job's network connects them all.
-import { wantsOwnAddress } from '../../../../src/jobs/isolation.ts';
+import { refusesOwnAddress, wantsOwnAddress } from '../../../../src/jobs/isolation.ts';
 
 /** What decides whether a service needs its own address. */
 export interface ServicePorts {
@@ -34,7 +34,7 @@ export function chooseAddresses(services: readonly ServicePorts[]): readonly (st
   return services.map((service, at) => {
     const needsOwn = wantsOwnAddress(service) || sharing.some((other) => collide(service, other));
     // The containers of a Docker daemon find the job and the API in the daemon's own network.
-    if (needsOwn && !service.isPrivileged) return `${SUBNET}.${FIRST_SERVICE + at}`;
+    if (needsOwn && !service.isPrivileged && !refusesOwnAddress(service)) return `${SUBNET}.${FIRST_SERVICE + at}`;
     sharing.push(service);
     return null;
   });

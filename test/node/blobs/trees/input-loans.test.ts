@@ -291,6 +291,15 @@ describe('what a job has done to its folder', () => {
     expect(lstatSync(join(path, 'src')).mtimeMs).toBeGreaterThan(docsTime);
   });
 
+  it('is dated in the same order if writable inputs are too small to be kept', async () => {
+    const machine = await Machine.start();
+    const root = machine.store({ docs: packageOf('docs'), src: folder({}) });
+    const { path } = await machine.lendParts([{ root, at: 'build' }], 'writable');
+    const timeOf = (inner: string) => lstatSync(join(path, inner)).mtimeMs;
+    expect(timeOf('build/docs')).toBeGreaterThan(timeOf('build'));
+    expect(timeOf('build/src')).toBeGreaterThan(timeOf('build/docs'));
+  });
+
   it('leaves no hard link that leads out of it', async () => {
     const machine = await Machine.start();
     const first = await machine.lend(tree);

@@ -66,6 +66,16 @@ function jobWith(some: Partial<JobSpec>): Pick<Job, 'spec' | 'plan'> {
 }
 
 describe('the inputs of an attempt', () => {
+  it.each([
+    ['share', 'ready'],
+    ['fail', 'failed'],
+  ] as const)('without room for copies, and the choice %s, are %s', async (onFullDisk, kind) => {
+    const materialise: JobTreeStore['materialise'] = (_parts, folder, _signal, sharing) =>
+      sharing === 'shared' ? mkdir(folder) : isFull();
+    const files = await open({ trees: { materialise } });
+    expect(await files.prepare(live({ rootDigest: ROOT }), 'own', null, onFullDisk)).toMatchObject({ kind });
+  });
+
   it('are its tree and the outputs of other jobs, each at its path', async () => {
     const asked: unknown[] = [];
     const files = await open({

@@ -53,6 +53,7 @@ it.each<[string, Specs[number], boolean]>([
   ['another port in its command', { image: 'db:1', command: ['postgres', '-p', '5433'] }, false],
   ['another awaited port', { image: 'db:1', env: { HEALTHCHECK_TCP_PORT: '1' } }, false],
   ['a request', { image: 'web', env: { HEALTHCHECK_TCP_PORT: '1', QUORATE_OWN_ADDRESS: 'true' } }, true],
+  ['a refusal', { image: 'db:1', env: { QUORATE_OWN_ADDRESS: 'false' } }, false],
 ])('a second service with %s', (_what, second, hasAddress) => {
   const env = { ...(second.env?.['REDIS_PORT'] && second.env) };
   const addresses = withImages([{ image: 'db:1', env }, second]).map(({ address }) => address);
