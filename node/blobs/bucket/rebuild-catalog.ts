@@ -49,8 +49,15 @@ export async function* rebuildCatalog(
     yield blobs.filter(isStored).map(additionOf);
   }
 
+  // The journal is read three times, and the read of a broken object can take a minute.
+  const unreadable = new Set<string>();
+  const readSegment = async (id: string): Promise<readonly CatalogChange[] | null> => {
+    const changes = unreadable.has(id) ? null : await unlessUnreadable(objects, () => readChanges(objects, id));
+    if (changes === null) unreadable.add(id);
+    return changes;
+  };
   const readJournal = (): AsyncIterable<readonly CatalogChange[]> =>
-    readEach(journal, (id) => unlessUnreadable(objects, () => readChanges(objects, id)), JOURNAL_READS_AT_ONCE);
+    readEach(journal, readSegment, JOURNAL_READS_AT_ONCE);
   const moves = new Map<string, ObjectLocation>();
   for await (const changes of readJournal()) {
     for (const change of changes) {
