@@ -26,9 +26,15 @@ _make_recent() {
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$GITLAB_ENV"
 }
 
-# `_date_files FOLDER` gives files the time at which the folder was written for the job. Its subfolders stay newer than
-# the files, and in the order of their paths.
+# `_date_files FOLDER` dates files just before the folder was written for the job. Its subfolders stay newer than the
+# files, and in the order of their paths. The time is in an earlier second if the programs allow that, because Python
+# compares whole seconds, and would miss an edit that the job makes at once.
 _date_files() {
   [ -d "$1" ] && command -v touch >/dev/null || return 0
-  _for_tree "$1" 'exec touch -c -r "$0" "$@"' . d
+  _reference=$_files/.checkout-time
+  {
+    _time=$(date -r "$1" +%s) && _time=@$((_time - 1)) &&
+      { touch -d "$_time.999" "$_reference" || touch -d "$_time" "$_reference"; }
+  } 2>/dev/null || _reference=.
+  _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference" d
 }

@@ -6,7 +6,7 @@ import type { BlobVerdict } from '../../../src/space/verdict.ts';
 import type { ObjectRange, StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { asBucketFault, continuedFailure, isRefusal } from './bucket-failures.ts';
+import { asBucketFault, continuedFailure } from './bucket-failures.ts';
 import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 /**

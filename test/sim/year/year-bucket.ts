@@ -81,7 +81,12 @@ export class YearBucket {
     const marks = new JournalMarks(parts);
     const housekeeping = new Housekeeping({ ...parts, marks, reader: { readFromPacks } }, limits);
     // The company deletes no jobs, and its bucket loses nothing and never moves.
-    const jobs = { beginRelease: async () => {}, endRelease: async () => true, renew: async () => {} };
+    const jobs = {
+      beginRelease: async () => {},
+      endRelease: async () => true,
+      renew: async () => {},
+      renewLogs: async () => {},
+    };
     const retention = new BucketRetention({ ...parts, ...space, jobs }, limits);
     const repair = new ObjectRepair({ ...parts, housekeeping }, limits);
     const move = { run: async () => {} };

@@ -56,6 +56,13 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     expect(await run(keeping('touch a', { untracked: true }))).toMatchObject({ status: 0, files: [] });
   });
 
+  it('dates the checkout in an earlier second than its folder, so that Python notices an edit', async () => {
+    const before = 'mkdir build; : >build/file; touch -d @1000000 build';
+    const steps = [['date -r file +%s >time']];
+    const { read } = await run({ sources: { kind: 'uploaded' }, steps }, { before });
+    expect(read('builds/group/app/time')).toBe('999999\n');
+  });
+
   it('ends a step at its timeout', async () => {
     const variables = [{ key: 'RUNNER_SCRIPT_TIMEOUT', value: '1s' }];
     expect(await run({ variables, steps: [['sleep 30']] })).toMatchObject({ status: 124 });
