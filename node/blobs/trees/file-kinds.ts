@@ -2,7 +2,7 @@ import { closeSync, fchmodSync, futimesSync, openSync, writeSync } from 'node:fs
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Digest } from '../../../src/content/cas/digest.ts';
 import type { FileNode } from '../../../src/content/cas/directory.ts';
-import type { InputSharing } from '../api/job-trees.ts';
+import type { FileOwner, InputSharing } from '../api/job-trees.ts';
 
 /**
  * The mode of each kind of input file, and its suffix in the cache. A file that only its owner could read stays
@@ -81,4 +81,9 @@ export function createFile(path: string, bytes: Uint8Array, kind: FileKind, shar
   } finally {
     closeSync(file);
   }
+}
+
+/** Returns whether links can replace copies if space is short. A job of another user cannot change the shared files. */
+export function mayShareInputs(sharing: InputSharing, owner: FileOwner | null): boolean {
+  return sharing === 'own' && owner !== null;
 }

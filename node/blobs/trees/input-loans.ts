@@ -2,13 +2,14 @@ import { chownSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { withTimeout } from '../../../src/async/with-timeout.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import { expectWithinTreeLimit } from '../../../src/content/cas/tree.ts';
 import { clockAt, untilNextTick } from '../../platform/fs/change-times.ts';
 import { createLru } from '../../platform/lru.ts';
 import type { FileOwner, LoanTerms, TreePart } from '../api/job-trees.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { dateFolders, type FolderRecord, stampFolders } from './folder-record.ts';
-import { kindOf } from './file-kinds.ts';
+import { kindOf, mayShareInputs } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
 import type { KeptFolders } from './kept-folders.ts';
@@ -18,7 +19,7 @@ import { salvageFolder } from './salvage-folder.ts';
 
 export interface InputLoansDependencies {
   readonly kept: KeptFolders;
-  readonly files: Pick<InputFiles, 'settled' | 'trim'>;
+  readonly files: Pick<InputFiles, 'settled' | 'trim' | 'room'>;
 }
 
 interface Loan {
@@ -28,6 +29,8 @@ interface Loan {
 
 /** The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes little time. */
 export const MIN_LENT_INPUTS = { entries: 256, bytes: 16 * 1024 * 1024 } as const;
+/** Copies that the job does not need take at most this part of the free space, so that running jobs can still write. */
+const OPTIONAL_COPIES_PART = 1 / 16;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
 /** How long a job waits for a folder that is being checked. The checks of other projects may come first. */
@@ -134,6 +137,11 @@ export class InputLoans {
 
     const files = update.missing.flatMap((entry) => (entry.kind === 'file' ? { ...entry, kind: kindOf(entry) } : []));
     const bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
+    if (
+      mayShareInputs(terms.sharing, terms.owner) &&
+      bytes > this.#dependencies.files.room().free * OPTIONAL_COPIES_PART
+    )
+      throw new Fault('diskFull', 'copies of the inputs would take too much of the free space');
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 

@@ -31,7 +31,8 @@ export interface MachineForwardsOptions {
 /**
  * Where a forward on the server comes from.
  * - `own`: this job has made it.
- * - `left`: a job that has ended has made it. Its port counts as free, also with `--no-rebind`.
+ * - `left`: a job that has ended has made it, and no other running job has seen it in a list. Its port counts as free,
+ *   also with `--no-rebind`.
  * - `busy`: it leads to the device of another running job, and is not `left`. This job cannot change it.
  * - `unknown`: any other forward, such as an operator's.
  */
@@ -74,7 +75,11 @@ export class MachineForwards {
 
   async #list(): Promise<string> {
     const { devices, signal } = this.#options;
-    const forwards = await Promise.all(devices.map((device) => listServerForwards(device, signal)));
+    for (const device of devices) this.#held.noteListing(device);
+    // A change that has begun has not seen the note, so the list waits for it.
+    const listOf = (device: AndroidDevice): Promise<readonly AdbMapping[]> =>
+      this.#held.changeForwards(device, () => listServerForwards(device, signal));
+    const forwards = await Promise.all(devices.map(listOf));
     const lines = forwards.flat().map(({ owner, from, to }) => `${owner} ${from} ${to}\n`);
     return lines.join('');
   }
@@ -131,7 +136,8 @@ export class MachineForwards {
     const isOwnDevice = devices.some((device) => device.server === server && device.serial === target.serial);
     const forwarded = this.#held.forwardedBy(target);
     if (forwarded?.has(forward.from) === true) return isOwnDevice ? 'own' : 'busy';
-    if (left.includes(lineOfMapping('forward', forward))) return 'left';
+    if (left.includes(lineOfMapping('forward', forward)))
+      return !isOwnDevice && this.#held.wasListed(target) ? 'busy' : 'left';
     return forwarded === null || isOwnDevice ? 'unknown' : 'busy';
   }
 }

@@ -91,13 +91,11 @@ export class Starter {
     const chosen = typeof isolation === 'string' ? isolation : 'process';
     const sharing = spec.inputs?.writable === true ? 'writable' : chooseInputSharing(chosen);
     const loan = planLoan(job, chosen, this.#options.jobUser);
-    // A sandbox of another user cannot change files of this process, so it may share them rather than fail.
-    const onFullDisk = sharing === 'own' && loan !== null && loan.owner !== null ? 'share' : 'fail';
     const pulling = spec.image === undefined ? Promise.resolve(NOTHING) : this.#stopIfFailed(job, images.prepare(job));
     const [inputs, pulled, installed, helper] = await Promise.all([
       spec.inputs === undefined && spec.caches === undefined
         ? NOTHING
-        : this.#stopIfFailed(job, files.prepare(job, sharing, loan, onFullDisk)),
+        : this.#stopIfFailed(job, files.prepare(job, sharing, loan)),
       pulling,
       spec.commandLine === true ? commandLine.prepare() : null,
       spec.helper === undefined ? null : helperImage.prepare(),

@@ -36,6 +36,7 @@ import {
 import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
+import { mayShareInputs } from '../../blobs/job-files.ts';
 
 export interface JobFilesDependencies {
   readonly trees: JobTreeStore;
@@ -105,13 +106,11 @@ export class JobFiles {
   /**
    * Creates a folder with the inputs and caches of a job, which the runner then moves. Never rejects.
    * @param loan if set, large inputs are made from a kept folder, which `release` takes back
-   * @param onFullDisk how the job gets its inputs if there is no room for copies
    */
   async prepare(
     job: LiveJob,
     sharing: Exclude<InputSharing, 'cache'> = 'shared',
     loan: LoanPlan | null = null,
-    onFullDisk: 'share' | 'fail' = 'fail',
   ): Promise<PreparedInputs> {
     const key = attemptOf(job);
     const name = attemptName(key);
@@ -128,7 +127,8 @@ export class JobFiles {
           : this.#kept.borrow(key, parts, folder, { ...loan, sharing }, signal);
       const create = (): Promise<void> =>
         createAsAsked().catch((error: unknown) => {
-          if (onFullDisk === 'fail' || !(error instanceof Fault) || error.code !== 'diskFull') throw error;
+          const lacksRoom = error instanceof Fault && error.code === 'diskFull';
+          if (!lacksRoom || !mayShareInputs(sharing, loan?.owner ?? null)) throw error;
           return trees.materialise(parts, folder, signal, 'shared');
         });
       const onWait = this.#waitReporter(job);

@@ -214,6 +214,12 @@ describe('what a plain process leaves', () => {
     },
   );
 
+  it('belongs to a running job that has found it in the list', async () => {
+    const { next } = await afterPlainProcess();
+    expect(await next('mine').ask('host:list-forward')).toBe(okay(FORWARD));
+    expect(await next('other').ask('host:forward:norebind:tcp:6100;tcp:7100')).toContain('Address already in use');
+  });
+
   it('belongs to a running job that has made the same forward again', async () => {
     const { next } = await afterPlainProcess();
     await next('mine').ask('host:forward:tcp:6100;tcp:7100');

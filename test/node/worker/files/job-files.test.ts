@@ -67,13 +67,15 @@ function jobWith(some: Partial<JobSpec>): Pick<Job, 'spec' | 'plan'> {
 
 describe('the inputs of an attempt', () => {
   it.each([
-    ['share', 'ready'],
-    ['fail', 'failed'],
-  ] as const)('without room for copies, and the choice %s, are %s', async (onFullDisk, kind) => {
+    [{ uid: 65534, gid: 65534 }, 'ready'],
+    [null, 'failed'],
+  ] as const)('without room for copies, for the user %j, are %s', async (owner, kind) => {
     const materialise: JobTreeStore['materialise'] = (_parts, folder, _signal, sharing) =>
       sharing === 'shared' ? mkdir(folder) : isFull();
-    const files = await open({ trees: { materialise } });
-    expect(await files.prepare(live({ rootDigest: ROOT }), 'own', null, onFullDisk)).toMatchObject({ kind });
+    const files = await open({ trees: { materialise, lendInputs: isFull } });
+    expect(await files.prepare(live({ rootDigest: ROOT }), 'own', { borrowers: 'team', owner })).toMatchObject({
+      kind,
+    });
   });
 
   it('are its tree and the outputs of other jobs, each at its path', async () => {
