@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 
-from ._forked_calls import ForkedCalls
+from ._forked_calls import ForkedCalls, has_started_plainly
 from ._leftovers import UnknownStateError
 from ._pipes import RESULT_BYTES, Pipes
 from ._task import Result, Sharing, Task
@@ -38,6 +38,8 @@ def run_calls(task: Task, call: bytes, sharing: Sharing) -> None:
 
 def _prepare(task: Task, sharing: Sharing) -> ForkedCalls | InterpreterCalls | None:
     """Returns None if this job cannot run several calls."""
+    if sharing != "interpreter" and not has_started_plainly():
+        return None
     try:
         return InterpreterCalls(task, Pipes()) if sharing == "interpreter" else ForkedCalls(task, Pipes())
     except (OSError, KeyError, UnknownStateError):

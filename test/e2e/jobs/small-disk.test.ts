@@ -13,8 +13,8 @@ const MIB = 1024 * 1024;
 const DISK_MIB = 128;
 /** Less than a tenth of the disk, which is the limit of idle caches. */
 const IDLE_MIB = 10;
-/** This fits beside the space that must stay free, but not beside idle content too. */
-const LARGE_MIB = 117;
+/** This leaves the tenth of the disk below which a runner pauses, but does not fit beside idle content. */
+const LARGE_MIB = 113;
 
 describe('a job that fits on a small disk only without idle content', needs('containers', 'mounts'), () => {
   const cluster = useCluster({ size: 1, flags: [...LONG_LEASE, '--no-runner'] });
