@@ -207,7 +207,7 @@ export class Bucket {
     const entry = await this.#find(name);
     if (entry === null || entry.isDamaged) return null;
     if (!(await this.#isInDoubt())) return entry.size;
-    // A client that is told the size does not upload the blob, so one of the buckets must show that it has it.
+    // A client that receives a size skips the upload, so the blob's object must be found in one of the buckets.
     const objects = this.#objects;
     if (objects.isPrefixLost) await objects.expectOwner();
     if ((await this.#evidence.look([entry])).length === 0) return entry.size;

@@ -134,7 +134,7 @@ export class ObjectEvidence {
     const isSilent = await withTimeout(probing, bucketProbeMs).then(
       (result) => {
         if (result !== TIMED_OUT || answers > 0) return false;
-        // Slow reads continue, and the next eviction has their results. It also knows whether this read has failed.
+        // Slow reads continue, and so does this read of the owner object. The next eviction uses their results.
         objects.expectOwner().catch(() => {});
         return objects.hasOwnerFailed;
       },

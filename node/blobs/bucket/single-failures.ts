@@ -1,4 +1,4 @@
-// Tells the failure of one object from that of the bucket: the bucket works if its owner can be read.
+// Distinguishes the failure of one object from an outage. The bucket works if its owner object can be read.
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import { isRefusal } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';

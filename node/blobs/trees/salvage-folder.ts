@@ -1,5 +1,5 @@
-// Moves what a job has not changed out of its folder. A folder in which anything has changed is made anew, so nothing
-// has to be known of what the job did to it: its new entries, attributes and flags all stay behind.
+// Moves the unchanged files of a job out of its folder. Each folder that has changed is recreated, which drops the
+// entries, attributes and flags that the job has added, without the need to detect them.
 import { chmodSync, chownSync, mkdirSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { FileOwner } from '../api/job-trees.ts';
