@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { BlobFigures } from './api/blob-store.ts';
-import type { JobTreeStore, JobTreesOptions } from './api/job-trees.ts';
 import type { MirroredRegistry, RegistryMirror } from './api/registry-mirror.ts';
 import type { WorkerBlobs } from './api/worker-blobs.ts';
 import { BLOB_LIMITS, type BlobLimits } from './bytes/limits.ts';
@@ -28,7 +27,6 @@ import { ResultBlobs } from './results/result-blobs.ts';
 import { ResultTable } from './results/result-table.ts';
 import { Results } from './results/results.ts';
 import { FolderCache } from './trees/folder-cache.ts';
-import { DiskJobTrees } from './trees/job-trees.ts';
 import { readDirectory, readListed } from './trees/read-directory.ts';
 
 export interface BlobHostOptions {
@@ -36,7 +34,6 @@ export interface BlobHostOptions {
   readonly capacityBytes: number;
   /** The number of nodes that should have each blob. */
   readonly copies: number;
-  readonly trees: Omit<JobTreesOptions, 'outputBytes'>;
   readonly network: BulkSettings;
   /** Other registries whose content may be fetched; default: none. */
   readonly mirrors?: readonly MirroredRegistry[];
@@ -71,8 +68,6 @@ export class BlobHost {
   readonly #check: FolderCheck;
   readonly #scrubber: Scrubber;
   readonly #running: Promise<unknown>;
-  /** Set by `open`. */
-  #trees!: JobTreeStore;
 
   /**
    * Opens the store in `options.folder`, and starts its background work.
@@ -87,7 +82,6 @@ export class BlobHost {
       logger.warn({ err: local.index.damage }, 'the blob index was damaged and is rebuilt');
     const host = new BlobHost({ local, start, logger }, { ...options, limits });
     await host.#replication.resumeLeaving();
-    host.#trees = await DiskJobTrees.open(host.treeBlobs, { ...options.trees, outputBytes: capacityBytes });
     return host;
   }
 
@@ -146,10 +140,6 @@ export class BlobHost {
     const checked = this.#check.run();
     this.#running = Promise.all([checked.then(() => this.#scrubber.run()), repair.run()]);
     this.membership = new BlobMembership({ ...shared, replication, network, needed, resultTable, checked }, limits);
-  }
-
-  get trees(): JobTreeStore {
-    return this.#trees;
   }
 
   async figures(): Promise<BlobFigures> {

@@ -5,6 +5,7 @@ import type { Address } from '../platform/net/address.ts';
 import type { TlsConfig } from '../platform/net/tls-config.ts';
 import { connectToParent } from '../platform/threads/thread-calls.ts';
 import type { BucketLog } from './api/bucket.ts';
+import type { JobTreesOptions, JobTreeStore, TreeBlobs } from './api/job-trees.ts';
 import type { ReadDiscards } from './api/result-store.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
 import type { ReleaseNames } from './local/eviction.ts';
@@ -12,12 +13,14 @@ import type { ContentNeed } from './needed/needs.ts';
 import { type SentChange, StagedNeeds } from './needed/staged-needs.ts';
 
 export interface BlobThreadData extends BlobHostOptions {
+  readonly trees: Omit<JobTreesOptions, 'outputBytes'>;
   readonly logLevel: string;
 }
 
 /** What the blob thread serves to the main thread. */
 export interface BlobThreadCalls {
   readonly host: BlobHost;
+  readonly trees: JobTreeStore;
   /**
    * Resolves once the store is open.
    * @throws as `BlobHost.open`
@@ -77,16 +80,23 @@ export type StartGrpc = (
   options: GrpcEdgeOptions,
 ) => Promise<GrpcServer>;
 
+/** The other parts of a node that run in the blob thread, because they move the bytes of blobs. */
+export interface BlobThreadParts {
+  readonly openTrees: (blobs: TreeBlobs, options: JobTreesOptions) => Promise<JobTreeStore>;
+  readonly startGrpc: StartGrpc;
+}
+
 /**
  * Runs the thread in which the bytes of blobs are read, hashed, written and sent, so that this work never delays
  * consensus.
  */
-export function runBlobThread(startGrpc: StartGrpc): void {
+export function runBlobThread({ openTrees, startGrpc }: BlobThreadParts): void {
   const data = workerData as BlobThreadData;
   const main = connectToParent<MainThreadCalls>();
   const logger = pino({ level: data.logLevel, base: null }, { write: (line: string) => main.notify('log', line) });
   main.serveLazily(async (): Promise<BlobThreadCalls> => {
     const host = await BlobHost.open(data, logger);
+    const trees = await openTrees(host.treeBlobs, { ...data.trees, outputBytes: data.capacityBytes });
     host.space.releaseNamesWith((...request) => main.remote.releaseNames(...request));
     host.bucket.useBucketLog(main.remote.bucketLog);
     host.results.readDiscardsWith((after) => main.remote.readDiscards(after));
@@ -94,6 +104,7 @@ export function runBlobThread(startGrpc: StartGrpc): void {
     let grpc: GrpcServer | null = null;
     return {
       host,
+      trees,
       async ready() {},
       stageNeeds: (from, needs) => staged.add(from, needs),
       needAll(changes) {

@@ -20,7 +20,9 @@ export type {
   VerifyOptions,
 } from './api/bucket.ts';
 export type {
+  FileOwner,
   InputSharing,
+  JobTreesOptions,
   JobTreeStore,
   KeepOptions,
   LoanTerms,
@@ -73,6 +75,7 @@ export type { SentChange } from './needed/staged-needs.ts';
 export { BulkConnections } from './network/bulk-connections.ts';
 export type { BlobMember, BlobMembers } from './peers/holders.ts';
 export type { ProjectResults } from './results/project-results.ts';
+export type { BlobAhead } from './workers/read-ahead.ts';
 export { receiptFor } from './workers/receipts.ts';
 export {
   WORKER_BATCH_LIMITS,

@@ -49,13 +49,13 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
     'index.ts layer.ts member.ts placement/index.ts tables/cluster-level.ts tables/layer-types.ts cluster/policies.ts',
   ),
   'src/scheduling': words('index.ts'),
-  'node/blobs': words(`index.ts bytes/index.ts trees/index.ts job-files.ts blob-thread.ts local/open-local-store.ts
-    trees/job-trees.ts bucket/bucket-import.ts bucket/adopt-bucket.ts bucket/connect-bucket.ts bucket/prefix-owner.ts
+  'node/blobs': words(`index.ts bytes/index.ts trees/index.ts blob-thread.ts local/open-local-store.ts
+    local/pack-files.ts bucket/bucket-import.ts bucket/adopt-bucket.ts bucket/connect-bucket.ts bucket/prefix-owner.ts
     bucket/inspect-prefix.ts`),
   'node/runner': words('index.ts main.ts'),
   'node/worker':
     words(`index.ts layer.ts protocol/index.ts protocol/core.ts remote/index.ts remote/start-worker.ts remote/worker-config.ts
-    images/own-user-namespace.ts files/file-failures.ts`),
+    images/own-user-namespace.ts files/file-failures.ts trees/job-trees.ts`),
   'node/pools': words('index.ts */driver.ts local/machine-folders.ts'),
   'node/server': words(`index.ts layer.ts node.ts maintenance.ts config/index.ts config/config.ts grpc/index.ts
     grpc/start-edge.ts storage/index.ts recovery/index.ts observability/logger.ts`),

@@ -1,5 +1,5 @@
 // Turns folders into trees and reads trees. Clients use this too.
-export { DIRECTORY_BYTES_MAX, readDirectory } from './read-directory.ts';
+export { DIRECTORY_BYTES_MAX, expectSize, openListed, readDirectory } from './read-directory.ts';
 export { readTar, type TarEntry } from './read-tar.ts';
 export {
   describeAt,
@@ -19,4 +19,3 @@ export {
   readSmallFile,
   treeOf,
 } from './tree-of-folder.ts';
-export { WrongCopy } from './write-listed.ts';

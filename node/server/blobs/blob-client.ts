@@ -2,7 +2,6 @@ import type { Level, Logger } from 'pino';
 import type { WantedBlob } from '../../../src/content/cas/digest.ts';
 import type {
   BlobHost,
-  BlobHostOptions,
   BlobMembership,
   BlobSpace,
   BlobStore,
@@ -22,7 +21,7 @@ import { forwardCalls } from '../../platform/threads/thread-calls.ts';
 import { Thread } from '../../platform/threads/thread.ts';
 import { NeedSender } from './need-sender.ts';
 
-/** The parts of `BlobHost`, as far as the main thread can call them. */
+/** The parts of the blob thread, as far as the main thread can call them. */
 interface BlobParts {
   readonly store: BlobStore;
   readonly results: ResultStore;
@@ -58,10 +57,10 @@ export interface BlobClientDependencies {
 
 const JOB_WRITES: ReadonlySet<string> = new Set([
   'trees.keep',
-  'logs.storeLogs',
-  'workers.putForWorker',
-  'workers.checkTree',
-] satisfies PartMethod[]);
+  'host.logs.storeLogs',
+  'host.workers.putForWorker',
+  'host.workers.checkTree',
+] satisfies `${'host.' | ''}${PartMethod}`[]);
 const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
 /**
@@ -70,7 +69,7 @@ const LOG_LEVELS: Readonly<Record<number, Level>> = { 10: 'trace', 20: 'debug', 
  */
 export async function startBlobClient(
   dependencies: BlobClientDependencies,
-  options: BlobHostOptions,
+  options: Omit<BlobThreadData, 'logLevel'>,
 ): Promise<BlobClient> {
   const needs = new NeedSender({
     stageNeeds: (from, part) => thread.notify('stageNeeds', from, part),
@@ -96,15 +95,18 @@ export async function startBlobClient(
     }
   }
 
-  function callHost(method: string, args: readonly unknown[]): Promise<unknown> {
-    const answer = needs.after(() => thread.call(`host.${method}`, args));
+  function call(method: string, args: readonly unknown[]): Promise<unknown> {
+    const answer = needs.after(() => thread.call(method, args));
     if (JOB_WRITES.has(method)) dependencies.onJobWrite?.(answer);
     return answer;
   }
 
   /** @param local methods of the part that are not simply forwarded */
-  function part<Name extends keyof BlobParts>(name: Name, local: Partial<BlobParts[Name]> = {}): BlobParts[Name] {
-    return forwardCalls((method, args) => callHost(`${name}.${method}`, args), local);
+  function part<Name extends keyof BlobParts & keyof BlobHost>(
+    name: Name,
+    local: Partial<BlobParts[Name]> = {},
+  ): BlobParts[Name] {
+    return forwardCalls((method, args) => call(`host.${name}.${method}`, args), local);
   }
 
   async function missing(names: readonly WantedBlob[]): Promise<readonly WantedBlob[]> {
@@ -119,7 +121,7 @@ export async function startBlobClient(
   return {
     store: part('store', { missing }),
     results: thread.remote.host.results,
-    trees: part('trees'),
+    trees: forwardCalls<JobTreeStore>((method, args) => call(`trees.${method}`, args), {}),
     logs: part('logs'),
     workers: part('workers'),
     mirror: part('mirror'),
@@ -142,7 +144,7 @@ export async function startBlobClient(
 
 async function startThread(
   { entry, logger: parent, onFatal, releaseNames, bucketLog, readDiscards }: BlobClientDependencies,
-  options: BlobHostOptions,
+  options: Omit<BlobThreadData, 'logLevel'>,
 ): Promise<Thread<BlobThreadCalls>> {
   const logger = parent.child({ part: 'blobs' });
   let isReady = false;

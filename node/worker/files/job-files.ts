@@ -36,7 +36,7 @@ import {
 import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
-import { mayShareInputs } from '../../blobs/job-files.ts';
+import { mayShareInputs } from '../trees/inputs/file-kinds.ts';
 
 export interface JobFilesDependencies {
   readonly trees: JobTreeStore;

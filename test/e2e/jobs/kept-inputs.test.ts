@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../node/blobs/trees/index.ts';
-import { MIN_LENT_INPUTS } from '../../../node/blobs/trees/input-loans.ts';
+import { MIN_LENT_INPUTS } from '../../../node/worker/trees/inputs/input-loans.ts';
 import { downloadOutputs, uploadFolder } from '../../../node/client/files.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { PROTECTED_LABEL } from '../../../src/jobs/caches.ts';

@@ -125,10 +125,9 @@ class BlobCluster {
   async #open(folder: string, network: BulkSettings): Promise<BlobHost> {
     const { copies = 2, capacityBytes = 1024 * MIB, limits } = this.#plan;
     const mirrors = this.#plan.mirrors?.[this.nodes.length] ?? [];
-    const trees = { filesFolder: join(folder, 'inputs'), filesBytes: MIB };
     const logLevel = process.env['BLOB_TEST_LOG'] ?? 'silent';
     const blobs = await BlobHost.open(
-      { folder, capacityBytes, copies, trees, network, mirrors, limits: { ...FAST, ...limits } },
+      { folder, capacityBytes, copies, network, mirrors, limits: { ...FAST, ...limits } },
       pino({ level: logLevel }),
     );
     blobs.space.needed.change({ kind: 'all', needed: [] });

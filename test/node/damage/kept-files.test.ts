@@ -2,8 +2,8 @@ import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'no
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { InputSharing } from '../../../node/blobs/api/job-trees.ts';
-import { MIN_LENT_INPUTS } from '../../../node/blobs/trees/input-loans.ts';
-import { DiskJobTrees } from '../../../node/blobs/trees/job-trees.ts';
+import { MIN_LENT_INPUTS } from '../../../node/worker/trees/inputs/input-loans.ts';
+import { DiskJobTrees } from '../../../node/worker/trees/job-trees.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { buildTree, type TreeEntry } from '../../../src/content/cas/tree.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';

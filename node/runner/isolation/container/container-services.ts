@@ -1,13 +1,14 @@
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { isDockerDaemon } from '../../../../src/content/images/docker-daemon.ts';
 import { aliasesOf } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
-import { bundleFolder, type WantedContainer } from './container-bundle.ts';
+import type { WantedContainer } from './container-bundle.ts';
 import { commandIn, variablesOf } from './container-config.ts';
 import type { ContainerStartContext } from './container-start.ts';
-import { ENTER_GROUP } from './privileged-container.ts';
+import { PRIVATE_TMPFS } from './mount-namespace.ts';
 import { chooseAddresses, JOB_ADDRESS, type ServicePorts } from './service-addresses.ts';
 
 type ServiceSpec = NonNullable<JobSpec['services']>[number];
@@ -132,8 +133,6 @@ export function hostsFileOf(
   return [...hosts].flatMap(([name, addresses]) => addresses.map((address) => `${address} ${name}\n`)).join('');
 }
 
-/** How long a job waits for a service that does not open its port, in tenths of a second. */
-const TRIES = 300;
 /** The number of lines shown of each service's output: fewer after a job has run, to keep its own error in sight. */
 const LOG_LINES = { beforeJob: 50, afterJob: 15 };
 const LOG_BYTES = 32 * 1024;
@@ -183,72 +182,7 @@ function readLastLines(path: string, count: number): string {
   }
 }
 
-/**
- * The shell function `connect NAME ADDRESS PID`, which joins the network of the process PID to the bridge in the job's
- * network.
- */
-const CONNECT = `connect() {
-  ip link show dev services >/dev/null 2>&1 || {
-    ip link add name services type bridge && ip address add ${JOB_ADDRESS}/24 dev services && ip link set dev services up
-  } || return
-  ip link add name "$1" master services up type veth peer name services netns "$3" &&
-    nsenter --target "$3" --net sh -c 'ip address add "$0/24" dev services && ip link set dev services up' "$2"
-}`;
-
-/**
- * Starts the services, waits until each listens on one of the ports that are given for it, and runs the rest. The
- * services have sessions of their own, so that a signal for the job does not end them before it.
- *
- * Arguments: the folder of their logs, `NAME:PORT|PORT…:ON_EARLY_END:HOST` for each service in one text,
- * `NAME:ADDRESS:DESCRIPTOR` for each service with its own network in another, and the call of the runtime in a third.
- */
-const SCRIPT = `${CONNECT}
-folder=$1 services=$2 networks=$3 call=$4
-shift 4
-for network in $networks; do
-  name=\${network%%:*} address=\${network#*:}
-  read -r holder <"/proc/self/fd/\${network##*:}" && problem=$(connect "$name" "\${address%:*}" "$holder" 2>&1) || {
-    echo "a service cannot get its own address: \${problem:-its network could not be made}" >"$folder/failure"
-    exit 1
-  }
-  echo "$holder" >"$folder/$name.network"
-done
-for service in $services; do
-  name=\${service%%:*} enter=
-  [ ! -e "$folder/$name.network" ] || enter="nsenter --target $(cat "$folder/$name.network") --net --"
-  # In a subshell, because crun waits for all children that it finds when it becomes the job.
-  (
-    {
-      (
-        ${ENTER_GROUP}
-        exec setsid $enter $call run --pid-file "$folder/$name.pid" --bundle "${bundleFolder({ name: '$name' })}" "$name"
-      )
-      echo $? >"$folder/$name.exit"
-    } </dev/null >"$folder/$name.log" 2>&1 &
-  )
-done
-for service in $services; do
-  name=\${service%%:*} ports=\${service#*:} host=\${service##*:} tries=0 holder=self
-  ports=\${ports%%:*}
-  [ ! -e "$folder/$name.network" ] || read -r holder <"$folder/$name.network"
-  while [ -n "$ports" ] && ! grep -Eqs ":($ports) [0-9A-F]*:0000 0A " "/proc/$holder/net/tcp" "/proc/$holder/net/tcp6"; do
-    if [ -e "$folder/$name.exit" ]; then
-      : >"$folder/$name.reported"
-      case $service in *:ignore:*) break ;; esac
-      problem="the service $host ended before it listened on its port"
-      echo "quorate: $problem" >&2
-      case $service in *:warn:*) break ;; esac
-      echo "$problem" >"$folder/failure"
-      exit 1
-    elif [ $tries -ge ${TRIES} ]; then
-      echo "quorate: the service $host does not listen on its port yet" >&2
-      break
-    fi
-    sleep 0.1
-    tries=$((tries + 1))
-  done
-done
-exec "$@"`;
+const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
 
 /**
  * Returns the beginning of a command that starts the services, and then runs the rest.
@@ -269,5 +203,6 @@ export function startServices(
   const networks = services
     .filter(({ address }) => address !== null)
     .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
-  return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, texts.join(' '), networks.join(' '), runtime.join(' ')];
+  const lists = [texts, networks, runtime].map((words) => words.join(' '));
+  return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, PRIVATE_TMPFS, JOB_ADDRESS, ...lists];
 }

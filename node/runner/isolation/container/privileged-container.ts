@@ -50,9 +50,6 @@ export function groupFiles(name: string, { enter, leave }: DelegatedGroup): read
   ];
 }
 
-/** Moves a shell into the group of the container `$name`, if that has one. */
-export const ENTER_GROUP = `for file in ${PRIVATE_TMPFS}/$name.enter.*; do [ ! -e "$file" ] || echo 0 >"$file" || exit; done`;
-
 function unrestricted(mount: MountConfig): MountConfig {
   const dropped = mount.type === 'bind' ? ['nosuid', 'nodev'] : ['ro'];
   return { ...mount, options: mount.options.filter((option) => !dropped.includes(option)) };

@@ -4,7 +4,7 @@ import { lstat, mkdir, realpath, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
-import { findOutputs } from '../../../blobs/job-files.ts';
+import { findOutputs } from '../../trees/outputs/find-outputs.ts';
 import type { CacheOfJob } from './stored-caches.ts';
 
 export function cacheFolderOf({ work, cache }: CacheOfJob): string {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
-import { UserOutputs } from '../../../blobs/job-files.ts';
+import { UserOutputs } from '../../trees/outputs/user-outputs.ts';
 import { clockAt, showsAllChanges, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
 import {

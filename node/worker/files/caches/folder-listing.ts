@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, constants, lstatSync, openSync, readdirSync, type Stats } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expectWithinTreeLimit } from '../../../../src/content/cas/tree.ts';
-import { descriptorPath, type UserOutputs } from '../../../blobs/job-files.ts';
+import { descriptorPath, type UserOutputs } from '../../trees/outputs/user-outputs.ts';
 
 /** The entries below a folder by their relative paths, each folder before its contents. */
 export type CacheListing = ReadonlyMap<string, Stats>;

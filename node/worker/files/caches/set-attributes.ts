@@ -11,7 +11,7 @@ import {
   formatAttributes,
   parseAttributes,
 } from '../../../../src/content/file-attributes.ts';
-import { type FileKind, fileMode, modificationTime } from '../../../blobs/job-files.ts';
+import { type FileKind, fileMode, modificationTime } from '../../trees/inputs/file-kinds.ts';
 import { ENTRIES_PER_TURN, type CacheListing } from './folder-listing.ts';
 
 /** Returns the attributes that a file or folder is to have, or undefined if it stays as it is. */

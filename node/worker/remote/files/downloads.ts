@@ -15,8 +15,8 @@ import {
   type ProofStep,
 } from '../../../blobs/index.ts';
 import { digester, verified } from '../../../blobs/bytes/index.ts';
-import type { BlobAhead } from '../../../blobs/job-files.ts';
-import { WrongCopy } from '../../../blobs/trees/index.ts';
+import type { BlobAhead } from '../../../blobs/index.ts';
+import { WrongCopy } from '../../trees/write-listed.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';
 import { REQUESTS_MAX, STEPS_MAX } from '../../protocol/files.ts';

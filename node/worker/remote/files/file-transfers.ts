@@ -7,7 +7,7 @@ import { type BlobName, formatName } from '../../../../src/content/cas/digest.ts
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { AttemptOutputTree } from '../../../../src/jobs/job.ts';
 import type { InputSharing, JobTreeStore, OutputLocations, TreePart } from '../../../blobs/index.ts';
-import { DiskJobTrees } from '../../../blobs/trees/job-trees.ts';
+import { DiskJobTrees } from '../../trees/job-trees.ts';
 import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
 import {
   type FileCall,

@@ -57,9 +57,8 @@ async function serveCache({
   const logger = pino({ level: 'silent' });
   const keys = { privateKey: new Uint8Array(), clusterKey: new Uint8Array(), clusterId: 'test' };
   const network = { self: 'a' as NodeId, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] };
-  const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 0 };
   const limits = { touchEveryMs: 0, recentMs: 0, arrivingMs: 0 };
-  const blobs = await BlobHost.open({ folder, capacityBytes, copies: 1, trees, network, limits }, logger);
+  const blobs = await BlobHost.open({ folder, capacityBytes, copies: 1, network, limits }, logger);
   onTestFinished(() => blobs.close());
   await blobs.membership.setMembers({ members: [], selfLeaves: false });
   blobs.space.needed.change({ kind: 'all', needed: [] });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ZipFile } from 'yazl';
-import { findOutputs } from '../../../../node/blobs/trees/find-outputs.ts';
+import { findOutputs } from '../../../../node/worker/trees/outputs/find-outputs.ts';
 import { unzip, zipFolder } from '../../../../layers/gitlab/archives/zip.ts';
 import { makeTempFolder, removeFolder } from '../../../support/temp-folder.ts';
 import { HOSTED_FOLDER } from '../../../node/server/hosted/hosting-replica.ts';

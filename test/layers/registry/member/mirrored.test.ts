@@ -37,8 +37,7 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
     listen: { host: '127.0.0.1', port: 0 },
     advertise: [],
   };
-  const trees = { filesFolder: join(folder, 'inputs'), filesBytes: 1e6 };
-  const data = { folder, capacityBytes: 1e9, copies: 1, trees, network, mirrors };
+  const data = { folder, capacityBytes: 1e9, copies: 1, network, mirrors };
   const blobs = await BlobHost.open({ ...data, limits: { mirrorHoldMs } }, logger);
   onTestFinished(() => blobs.close());
   const core = new FakeCore();

@@ -200,7 +200,6 @@ export class BucketCluster {
         folder,
         capacityBytes,
         copies: 2,
-        trees: { filesFolder: join(folder, 'inputs'), filesBytes: 0 },
         network: { self, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
         limits: { ...QUICK, ...limits },
       },

@@ -41,7 +41,6 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
         folder,
         capacityBytes: 2 ** 30,
         copies: 2,
-        trees: { filesFolder: join(folder, 'inputs'), filesBytes: 0 },
         network: { self, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
         limits: { reviewDelayMs: 10, retryMs: 10, missMs: 600_000, followUpMs: 1 },
       },

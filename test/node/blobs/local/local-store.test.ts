@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type OpenFile, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
-import { descriptorPath } from '../../../../node/blobs/trees/user-outputs.ts';
+import { descriptorPath } from '../../../../node/worker/trees/outputs/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
 import { asSurplus, bytesOf, chunksOf, filesIn, nameOf, openStore, put, read, sample } from '../support.ts';

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished, test } from 'vitest';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
+import { DiskJobTrees } from '../../../../node/worker/trees/job-trees.ts';
 import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { type Digest, formatName } from '../../../../src/content/cas/digest.ts';
@@ -22,7 +23,6 @@ async function setUp() {
       folder: join(folder, 'blobs'),
       capacityBytes: 16 * FILE_BYTES,
       copies: 1,
-      trees: { filesFolder: join(folder, 'inputs'), filesBytes: 0 },
       network: { self: 'a' as NodeId, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
     },
     pino({ level: 'silent' }),
@@ -31,6 +31,8 @@ async function setUp() {
   onTestFinished(() => host.close());
   await host.membership.setMembers({ members: [], selfLeaves: false });
   host.space.needed.change({ kind: 'all', needed: [] });
+  const places = { filesFolder: join(folder, 'inputs'), filesBytes: 0, outputBytes: 16 * FILE_BYTES };
+  const trees = await DiskJobTrees.open(host.treeBlobs, places);
   let seed = 0;
   /** Stores the outputs of a job, and returns the digests of their files. */
   const keep = async (project: string, files: number): Promise<readonly Digest[]> => {
@@ -39,7 +41,7 @@ async function setUp() {
     const contents = Array.from({ length: files }, () => sample((seed += 1), FILE_BYTES));
     for (const [at, bytes] of contents.entries()) await writeFile(join(work, `file${at}`), bytes);
     const keepUntil = Date.now() + DAY_MS;
-    await host.trees.keep({ work, outputs: null, patterns: ['*'], project, keepUntil, acknowledge: 'written' });
+    await trees.keep({ work, outputs: null, patterns: ['*'], project, keepUntil, acknowledge: 'written' });
     return contents.map((bytes) => digestOf(bytes));
   };
   return { host, keep };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BlobName } from '../../../../src/content/cas/digest.ts';
 import { FolderCache } from '../../../../node/blobs/trees/folder-cache.ts';
-import { turnsDuring } from './turns-during.ts';
+import { turnsDuring } from '../../worker/trees/turns-during.ts';
 
 function cacheOf(maxBytes: number) {
   const read: string[] = [];

@@ -6,7 +6,7 @@ import type { ScannedEntry } from '../../../../node/blobs/trees/scan-folder.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { treeOf } from '../../../../node/blobs/trees/tree-of-folder.ts';
 import { tempFolder } from '../../server/storage/temp-folder.ts';
-import { turnsDuring } from './turns-during.ts';
+import { turnsDuring } from '../../worker/trees/turns-during.ts';
 
 async function* scanned(source: string, size: number): AsyncGenerator<ScannedEntry, void> {
   yield { kind: 'file', path: 'file', source, size, executable: false, mode: null };

@@ -3,7 +3,7 @@ import { link, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import type { TreeBlobs } from '../../../../node/blobs/api/job-trees.ts';
-import { DiskJobTrees } from '../../../../node/blobs/trees/job-trees.ts';
+import { DiskJobTrees } from '../../../../node/worker/trees/job-trees.ts';
 import { readDirectory, readListed } from '../../../../node/blobs/trees/read-directory.ts';
 import { cacheNamesIn } from '../../../../node/server/replica-control.ts';
 import { CacheFolders } from '../../../../node/worker/files/caches/cache-folders.ts';

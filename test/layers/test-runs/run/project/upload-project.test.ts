@@ -3,7 +3,7 @@ import { copyFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { describeAt } from '../../../../../node/blobs/trees/scan-folder.ts';
-import { modificationTime } from '../../../../../node/blobs/trees/file-kinds.ts';
+import { modificationTime } from '../../../../../node/worker/trees/inputs/file-kinds.ts';
 import { listBytecode } from '../../../../../layers/test-runs/run/project/upload-project.ts';
 import { needs } from '../../../../support/needs/needs.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';

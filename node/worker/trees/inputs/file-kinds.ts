@@ -1,0 +1,89 @@
+import { closeSync, fchmodSync, futimesSync, openSync, writeSync } from 'node:fs';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Digest } from '../../../../src/content/cas/digest.ts';
+import type { FileNode } from '../../../../src/content/cas/directory.ts';
+import type { FileOwner, InputSharing } from '../../../blobs/index.ts';
+
+/**
+ * The mode of each kind of input file, and its suffix in the cache. A file that only its owner could read stays
+ * private, because programs such as ssh refuse a key that other users can read.
+ */
+const KINDS = {
+  plain: { mode: 0o444, suffix: '' },
+  executable: { mode: 0o555, suffix: '.x' },
+  private: { mode: 0o400, suffix: '.p' },
+  privateExecutable: { mode: 0o500, suffix: '.px' },
+} as const;
+export type FileKind = keyof typeof KINDS;
+
+export interface InputFile {
+  readonly digest: Digest;
+  readonly kind: FileKind;
+}
+
+/**
+ * All cached files have this modification time, in seconds. A job that runs as root can change them despite their
+ * read-only mode, and then the time differs. Copies have it, too, because programs such as `make` compare times.
+ */
+const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
+/**
+ * The modification time of the files of a job's caches. It is older than that of the inputs, so that programs such as
+ * `make` do not mistake a cached result for newer than its source.
+ */
+const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
+const OWNER_MAY_WRITE = 0o200;
+const OTHERS_MAY_READ = 0o004;
+
+export function kindOf({ executable, mode }: Pick<FileNode, 'executable' | 'mode'>): FileKind {
+  const isPrivate = mode !== null && (mode & OTHERS_MAY_READ) === 0;
+  if (isPrivate) return executable ? 'privateExecutable' : 'private';
+  return executable ? 'executable' : 'plain';
+}
+
+export function fileMode(kind: FileKind, sharing: InputSharing): number {
+  return KINDS[kind].mode | (sharing === 'writable' || sharing === 'cache' ? OWNER_MAY_WRITE : 0);
+}
+
+/**
+ * Returns how a job gets a file. The user of a job can read a private file only as its owner, so the job needs a copy.
+ * Small files are copied here, which is much cheaper than the process that the runner would start for each.
+ */
+export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
+  const isCopied = (KINDS[kind].mode & OTHERS_MAY_READ) === 0 && digest.size <= LIMITS.batchedBlobBytes;
+  return wanted === 'shared' && isCopied ? 'own' : wanted;
+}
+
+/** Returns the modification time that input files get, in seconds since the epoch. */
+export function modificationTime(sharing: InputSharing): number {
+  return sharing === 'cache' ? CACHE_TIME : INPUT_TIME;
+}
+
+/** Returns the name of a file in the cache. Files with the same name can be hard links to each other. */
+export function cacheFileName({ digest, kind }: InputFile): string {
+  return digest.hash + KINDS[kind].suffix;
+}
+
+/** Returns all names that cached files with this content may have. */
+export function cacheFileNames(digest: Digest): readonly string[] {
+  return (Object.keys(KINDS) as FileKind[]).map((kind) => cacheFileName({ digest, kind }));
+}
+
+/**
+ * Creates an input file. Fails if anything exists at the path, even a link.
+ * @throws a system error
+ */
+export function createFile(path: string, bytes: Uint8Array, kind: FileKind, sharing: InputSharing): void {
+  const file = openSync(path, 'wx', 0o600);
+  try {
+    for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at);
+    fchmodSync(file, fileMode(kind, sharing));
+    futimesSync(file, modificationTime(sharing), modificationTime(sharing));
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Returns whether links can replace copies if space is short. A job of another user cannot change the shared files. */
+export function mayShareInputs(sharing: InputSharing, owner: FileOwner | null): boolean {
+  return sharing === 'own' && owner !== null;
+}

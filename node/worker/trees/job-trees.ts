@@ -1,0 +1,258 @@
+import { lstatSync, mkdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { Rejection } from '../../../src/base/errors.ts';
+import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
+import { invalidTreeError } from '../../../src/content/cas/directory.ts';
+import { TreeFolders } from '../../../src/content/cas/tree.ts';
+import { namesOfPath } from '../../../src/jobs/caches.ts';
+import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
+import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow, roomNow } from '../../platform/fs/disk-room.ts';
+import { withStorageErrors } from '../../platform/fs/storage-error.ts';
+import type {
+  InputSharing,
+  JobTreeStore,
+  JobTreesOptions,
+  LoanTerms,
+  OutputLocations,
+  OverlayFolders,
+  TreeBlobs,
+  TreePart,
+} from '../../blobs/index.ts';
+import { chooseSharing, type InputFile } from './inputs/file-kinds.ts';
+import { findOutputs, jobFolders } from './outputs/find-outputs.ts';
+import { type InputBlobs, InputFiles } from './inputs/input-files.ts';
+import { InputLoans } from './inputs/input-loans.ts';
+import { PLAIN_INSPECTOR } from './outputs/inspector.ts';
+import { relativeTo } from './outputs/job-folder.ts';
+import { KeptFolders } from './inputs/kept-folders.ts';
+import { materialise, type TreeSource } from './inputs/materialise.ts';
+import { OverlayLayers } from './outputs/overlay-layers.ts';
+import { putTree } from './outputs/put-tree.ts';
+import { type FolderTree, treeOf } from '../../blobs/trees/index.ts';
+import { UserOutputs } from './outputs/user-outputs.ts';
+import { writeListed } from './write-listed.ts';
+
+/**
+ * The time limit for measuring removable folders. A partial result is enough to decide whether their files fill the
+ * disk.
+ */
+const MEASURE_MS = 2_000;
+
+/** Kept folders may occupy this fraction of the limit of input files. The cached files give way to them. */
+const KEPT_PART = 0.5;
+
+/** Implements `JobTreeStore` with a cache of input files and kept input folders on this machine's disk. */
+export class DiskJobTrees implements JobTreeStore {
+  readonly #blobs: TreeBlobs;
+  readonly #files: InputFiles;
+  readonly #kept: KeptFolders;
+  readonly #loans: InputLoans;
+  readonly #outputBytes: number;
+  readonly #folder: string;
+
+  /**
+   * Opens the cache of input files, and removes the kept folders of an earlier process.
+   * @throws a system error
+   */
+  static async open(
+    blobs: TreeBlobs,
+    { filesFolder, filesBytes, spaceBytes, outputBytes }: JobTreesOptions,
+  ): Promise<DiskJobTrees> {
+    const source: InputBlobs = {
+      readMany: (digests) => blobs.readMany(digests),
+      areHere: async (digests) => (await blobs.areHere?.(digests)) ?? [],
+      write: (digest, path) => writeListed(blobs, digest, path),
+    };
+    const kept = new KeptFolders(`${filesFolder}-kept`, { maxBytes: filesBytes * KEPT_PART, room: () => files.room() });
+    const files: InputFiles = await InputFiles.open(filesFolder, source, {
+      maxBytes: filesBytes,
+      spaceBytes,
+      keptBytes: () => kept.bytes,
+    });
+    return new DiskJobTrees({ blobs, files, kept }, { filesFolder, outputBytes });
+  }
+
+  private constructor(
+    { blobs, files, kept }: { readonly blobs: TreeBlobs; readonly files: InputFiles; readonly kept: KeptFolders },
+    { filesFolder, outputBytes }: Pick<JobTreesOptions, 'filesFolder' | 'outputBytes'>,
+  ) {
+    this.#blobs = blobs;
+    this.#files = files;
+    this.#kept = kept;
+    this.#loans = new InputLoans({ kept, files });
+    this.#outputBytes = outputBytes;
+    this.#folder = filesFolder;
+  }
+
+  async materialise(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    sharing: InputSharing = 'shared',
+  ): Promise<void> {
+    await withStorageErrors('writing the inputs of a job', async () => {
+      await this.#materialise(await this.#selectSubtrees(parts), folder, signal, sharing);
+    });
+  }
+
+  async lendInputs(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    terms: LoanTerms,
+  ): Promise<boolean> {
+    const { sharing } = terms;
+    const source = this.#sourceFor(sharing);
+    return await withStorageErrors('writing the inputs of a job', async () => {
+      const selected = await this.#selectSubtrees(parts);
+      if (await this.#loans.lend(selected, folder, { source, terms, signal })) return true;
+      await this.#materialise(selected, folder, signal, sharing);
+      return false;
+    });
+  }
+
+  /** Returns whether the cache of input files lists this content, even if its file is not usable. */
+  isCached(digest: Digest): boolean {
+    return this.#files.isCached(digest);
+  }
+
+  async takeBackInputs(loan: string, returned: string | null): Promise<void> {
+    await withStorageErrors('keeping the inputs of a job', () => this.#loans.takeBack(loan, returned));
+  }
+
+  async detachFolders(overlay: OverlayFolders, paths: readonly string[]): Promise<void> {
+    await withStorageErrors('completing the caches of a job', async () => {
+      for (const path of paths) {
+        // The layers are opened again for each path, because detaching the previous path may have changed them.
+        const layers = await OverlayLayers.open(overlay);
+        await layers.detach(path);
+      }
+    });
+  }
+
+  async keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
+    return await withStorageErrors('storing the outputs of a job', () => this.#keep(places));
+  }
+
+  async giveWay(freeBytes: number): Promise<void> {
+    const isEnough = (): boolean => roomNow(this.#folder).free >= freeBytes;
+    await withStorageErrors('removing input files', async () => {
+      await this.#kept.giveWay(isEnough);
+      await this.#files.removeUntil(isEnough);
+    });
+  }
+
+  async checkDisk(removable: readonly string[] = []): Promise<number> {
+    const deadline = performance.now() + MEASURE_MS;
+    const sizes = await Promise.all(removable.map((folder) => diskUsage(folder, deadline)));
+    const bytes = sizes.reduce((sum, size) => sum + size, 0);
+    await this.#kept.giveWay(() => {
+      const { free, total } = this.#files.room();
+      return !isFreeBelow({ free: free + bytes, total }, AMPLE_FREE_SPACE);
+    });
+    await this.#files.giveWay(bytes);
+    await this.#blobs.checkDisk(bytes);
+    return bytes;
+  }
+
+  /**
+   * Replaces each part that names a subtree by one whose root is that folder.
+   * @throws Rejection `invalidTree`
+   */
+  async #selectSubtrees(parts: readonly TreePart[]): Promise<readonly TreePart[]> {
+    const selected: TreePart[] = [];
+    for (const { root, at, subtree } of parts) {
+      const found = subtree === undefined ? root : await this.#openFolders().find(root, namesOfPath(subtree));
+      if (found === null) throw invalidTreeError(`the inputs have no folder ${subtree}`);
+      selected.push({ root: found, at });
+    }
+    return selected;
+  }
+
+  #openFolders(): TreeFolders {
+    return new TreeFolders((name) => this.#blobs.readFolder(name));
+  }
+
+  async #materialise(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    sharing: InputSharing,
+  ): Promise<void> {
+    mkdirSync(folder, 0o755);
+    try {
+      await materialise(parts, folder, this.#sourceFor(sharing), signal, sharing === 'writable' ? 'ordered' : 'any');
+    } catch (error) {
+      await this.#files.settled();
+      // The removal is retried, because a file that was being written may appear in the meantime.
+      await rm(folder, { recursive: true, force: true, maxRetries: 3 });
+      throw error;
+    }
+  }
+
+  /** Returns the source of folders and files for one job. */
+  #sourceFor(sharing: InputSharing): TreeSource {
+    const sharingOf = (file: InputFile): InputSharing => chooseSharing(file, sharing);
+    return {
+      read: (name) => this.#blobs.readFolder(name),
+      prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
+      expectRoom: async (most, files) => {
+        await this.#kept.giveWay(() => this.#files.hasRoom(most, sharing));
+        await this.#files.expectRoom(most, files, sharing);
+      },
+      placeKnown: (file) => this.#files.placeKnown(file, sharingOf(file)),
+      placeSmall: async (files, stopped) => {
+        for (const [how, some] of Map.groupBy(files, sharingOf)) await this.#files.placeSmall(some, how, stopped);
+      },
+      placeLarge: (file, stopped) => this.#files.placeLarge(file, sharingOf(file), stopped),
+    };
+  }
+
+  async #keep(places: OutputLocations): Promise<AttemptOutputTree | null> {
+    const { work, inputs } = places;
+    const owner = otherOwnerOf(places);
+    const ofUser = owner === null ? null : new UserOutputs(places);
+    const written = ofUser ?? PLAIN_INSPECTOR;
+    const inspector = inputs === undefined ? written : await OverlayLayers.open({ work, inputs }, written);
+    // Files of the lower layer need no check, because the job could not replace them. They must not be linked into the
+    // store, because they may be links to cached files.
+    const isInput = (source: string): boolean => inputs !== undefined && relativeTo(inputs, source) !== null;
+    const expectAt = (file: number, source: string): void => {
+      if (!isInput(source)) ofUser?.expectAt(file, source);
+    };
+    const tree = await treeOf(findOutputs(places, inspector), { ...places, owner, expectAt });
+    if (tree.entries.length === 0) return null;
+    this.#expectWithinLimit(tree);
+    const { keepUntil, project, acknowledge, stored } = places;
+    await putTree(this.#blobs, tree, {
+      keepUntil,
+      project,
+      acknowledge,
+      stored,
+      owner: places.owner,
+      mayLink: (source) => owner === null && !isInput(source),
+    });
+    return { rootDigest: formatName(tree.root), entries: tree.entries.length, bytes: tree.bytes };
+  }
+
+  /**
+   * Rejects outputs that exceed the capacity. They would evict each other, or be refused only after many of them were
+   * stored.
+   */
+  #expectWithinLimit({ files }: FolderTree): void {
+    const bytes = files.values().reduce((sum, { digest }) => sum + digest.size, 0);
+    if (bytes <= this.#outputBytes) return;
+    throw new Rejection(
+      'tooLarge',
+      `they have ${bytes} bytes, and the blobs of a node are limited to ${this.#outputBytes} (--blob-space)`,
+      { limit: { name: 'blobSpaceBytes', value: this.#outputBytes } },
+    );
+  }
+}
+
+/** Returns the user of the job, who owns its folders, or null if that is the user of this process. */
+function otherOwnerOf(places: Pick<OutputLocations, 'work' | 'outputs'>): number | null {
+  const stats = jobFolders(places).map((path) => lstatSync(path, { throwIfNoEntry: false }));
+  const uid = stats.find((found) => found !== undefined)?.uid ?? null;
+  return uid === process.getuid?.() ? null : uid;
+}
