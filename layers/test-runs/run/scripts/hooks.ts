@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
@@ -9,6 +10,8 @@ import { PROJECT } from '../project/project-files.ts';
 // Node and Python load their hooks through the observers of a whole command. Other frameworks have a shim in PATH.
 //
 // In all functions, `starts` is the folder of the requests, relative to the work folder.
+
+const FUNCTIONS = shellCode(readFileSync(new URL('./hooks.sh', import.meta.url), 'utf8'));
 
 const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),
@@ -31,36 +34,17 @@ const RUN = 200;
 export type StartAnswer = 'run' | 0 | 1;
 
 /**
- * Returns a script that creates the folder of the requests. Both the step and its watcher run it, because either may
- * come first.
- */
-function preparing(starts: string): string {
-  return `mkdir -p ${starts} && { mkfifo ${starts}/requests 2>/dev/null || [ -p ${starts}/requests ]; } || exit`;
-}
-
-/**
- * Adds the hooks to a step. The shims are hard links, so that they keep their names if a script resolves their paths.
+ * Adds the hooks to a step.
  * @param step the step of a whole command, with its observers
  */
 export function withHooks(step: TestStep, starts: string): TestStep {
-  const script = `export QUORATE_TEST_STARTS="$_work"/${starts}
-(
-  cd "$_work" && ${preparing(starts)}
-  cd ${starts} && mkdir bin programs && cp "$QUORATE_TEST_IN/shim.sh" . && chmod +x shim.sh || exit
-  for name in ${SHIMS}; do
-    if command -v $name >programs/$name; then ln shim.sh bin/$name || exit; fi
-  done
-) || exit
-PATH=$QUORATE_TEST_STARTS/bin:$PATH
-${step.script}`;
+  const script = `${FUNCTIONS}\nquorate_add_shims ${starts} ${SHIMS}\n${step.script}`;
   return { ...step, script, files: { ...step.files, ...FILES } };
 }
 
 /** Returns a script that prints each request, and never ends. */
 export function printingRequests(starts: string): string {
-  return `${preparing(starts)}
-exec 5<>${starts}/requests
-while read -r id <&5; do cat ${starts}/"$id"/request; done`;
+  return `${FUNCTIONS}\nquorate_print_requests ${starts}`;
 }
 
 /** Returns a script that answers a request. The script does not block if the process is gone. */
@@ -73,9 +57,10 @@ export function answering(starts: string, id: string, answer: StartAnswer): stri
  * @param folder the start's folder, relative to the root of the project
  */
 export function enteringStart(starts: string, id: string, folder: string): string {
-  return String.raw`cd "$_work"/${PROJECT}/${quote(folder)} || exit
-for _name in $(env | sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p'); do
-  case $_name in PATH | QUORATE_TEST_*) ;; *) unset "$_name" ;; esac
-done
-. "$_work"/${starts}/${quote(id)}/variables`;
+  return [
+    FUNCTIONS,
+    `cd "$_work"/${PROJECT}/${quote(folder)} || exit`,
+    'quorate_clear_variables',
+    `. "$_work"/${starts}/${quote(id)}/variables`,
+  ].join('\n');
 }

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { commandsForPaths, isInScope } from '../workers/listing.ts';
@@ -12,13 +14,7 @@ const LONG_AGO = { date: '197101010000', beforeSeconds: 100_000_000 };
  */
 export type FileState = 'deleted' | 'empty' | 'filled';
 
-/** Defines the shell functions that write placeholders. Both print the paths of the files that they write. */
-const PLACEHOLDERS = String.raw`_create() {
-  for _path; do [ -e "$_path" ] || [ -L "$_path" ] || { true >"$_path" && printf '%s\0' "$_path"; }; done
-}
-_fill() {
-  for _path; do [ -s "$_path" ] || [ -L "$_path" ] || { echo >"$_path" && printf '%s\0' "$_path"; }; done
-}`;
+const PLACEHOLDERS = shellCode(readFileSync(new URL('./placeholders.sh', import.meta.url), 'utf8'));
 
 /** Sets the arguments with which `stat` prints the time of access and the path of a file. */
 const STAT_ARGUMENTS = `if [ -e bsd-stat ]; then set -- -f '%a %N'; else set -- -c '%X %n'; fi`;
@@ -90,8 +86,7 @@ export class PartialFiles {
       STAT_ARGUMENTS,
       `find ${links} -type f -exec stat "$@" {} +`,
       `rm -rf ${links}`,
-      // A placeholder is removed only if it is still blank, because the script may have replaced it with a real file.
-      '_remove() { for _path; do [ "$(head -c 2 "$_path")" ] || rm -f "$_path"; done; }',
+      PLACEHOLDERS,
       ...commandsForPaths('_remove', PROJECT, placeholders),
     ];
     const listed = (await this.#run(script.join('\n'))).toString();

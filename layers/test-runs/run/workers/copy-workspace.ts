@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { appendFile, mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -5,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { unpackTar } from 'modern-tar/fs';
 import { abortable } from '../../../../src/async/wait.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
@@ -13,6 +15,7 @@ import { ControlShell } from './control-shell.ts';
 import { BASE_FOLDER, SAVED_FOLDER, stepFolder } from './job-layout.ts';
 import {
   copyCommands,
+  DEFINE_LISTING,
   DETECT_STAT,
   differingPaths,
   firstMismatch,
@@ -27,6 +30,7 @@ import {
 import { type ShellInput, type Shell, type Sink, supervise } from './run-step.ts';
 import { type FinishedStep, type StepControl, type StepFiles, WorkerLost, type Workspace } from './workspace.ts';
 
+const FUNCTIONS = shellCode(readFileSync(new URL('./copy-workspace.sh', import.meta.url), 'utf8'));
 /** The name of the listing among the files of a step. */
 const LISTING = '.quorate-listing';
 /** Descriptor 3 carries an archive, and standard output everything else. */
@@ -184,21 +188,26 @@ export class CopyWorkspace implements Workspace {
     const own = stepFolder(number);
     const last = `${this.#own}/listing`;
     this.#step = own;
-    const finish = (compare: string): string => `[ -d ${own}/out ] || mkdir -p ${own}/out
-${LIST} >${own}/${LISTING}
-${compare}
-${TAR} -C ${own} out ${LISTING} >&3 2>/dev/null`;
-    const script = `${CHANNELS}
-${previous === null ? '' : `rm -rf ${previous}`}
-${control.onWaiting ? feedSelection(`${own}/in`) : ''}
-(
-${this.#host.scriptOf(step, number)}
-) 3>&- 4<&- </dev/null
-_code=$?
-exec >/dev/null 2>&1
-[ ! -p ${own}/in/selection ] || kill $!
-${finish(`if cmp -s ${own}/${LISTING} ${last}; then echo ${UNCHANGED} >${own}/${LISTING}; else cp ${own}/${LISTING} ${last}; fi`)}
-exit "$_code"`;
+    const finish = (compare: string): string =>
+      [
+        DEFINE_LISTING,
+        `[ -d ${own}/out ] || mkdir -p ${own}/out`,
+        `${LIST} >${own}/${LISTING}`,
+        compare,
+        `${TAR} -C ${own} out ${LISTING} >&3 2>/dev/null`,
+      ].join('\n');
+    const script = [
+      CHANNELS,
+      FUNCTIONS,
+      previous === null ? '' : `rm -rf ${previous}`,
+      control.onWaiting ? `quorate_feed_selection ${own}/in ${quote(WAITING)}` : '',
+      `(\n${this.#host.scriptOf(step, number)}\n) 3>&- 4<&- </dev/null`,
+      '_code=$?',
+      'exec >/dev/null 2>&1',
+      `[ ! -p ${own}/in/selection ] || kill $!`,
+      finish(`quorate_shorten_listing ${own}/${LISTING} ${last} ${UNCHANGED}`),
+      'exit "$_code"',
+    ].join('\n');
     this.#mirrored = new Map();
     const ended = await this.#unpack(script, folder, resultFiles(), control).finally(() => (this.#mirrored = null));
     // A step that was stopped or killed has not sent its files, so a second script fetches them.
@@ -213,7 +222,8 @@ exit "$_code"`;
     const out = `${this.#step}/out`;
     const mirrored = this.#mirrored;
     if (mirrored === null) return null;
-    const grown = [...(parseListing((await this.#control.run(listFolderCommand(out))).toString()) ?? [])]
+    const listed = await this.#control.run(`${DEFINE_LISTING}\n${listFolderCommand(out)}`);
+    const grown = [...(parseListing(listed.toString()) ?? [])]
       .filter(([path, { kind }]) => kind === 'file' && !/^(?:coverage|final)/.test(path))
       .slice(0, MIRRORED.files)
       .filter(([path, { size }]) => size > (mirrored.get(path) ?? -1) && size <= MIRRORED.fileBytes);
@@ -333,7 +343,8 @@ exit "$_code"`;
 
   /** Runs commands that change the project, and returns the listing after them. */
   async #change(what: string, commands: readonly string[], signal: AbortSignal): Promise<ProjectListing> {
-    const script = ['exec 2>&1', ...commands, "printf '\\0'", `${LIST} | tee ${this.#own}/listing`].join('\n');
+    const list = `${LIST} | tee ${this.#own}/listing`;
+    const script = ['exec 2>&1', DEFINE_LISTING, ...commands, "printf '\\0'", list].join('\n');
     const [output = '', listed = ''] = (await abortable(this.#control.run(script), signal)).toString().split('\0');
     const listing = parseListing(listed);
     if (listing !== null) return (this.#current = listing);
@@ -381,16 +392,6 @@ exit "$_code"`;
     if (error instanceof Error && 'syscall' in error) throw error;
     return ended;
   }
-}
-
-/**
- * Returns shell code that passes the rest of the shell's input to the first process that opens the FIFO. Until then,
- * its background process blocks on opening the FIFO.
- */
-function feedSelection(folder: string): string {
-  return `mkdir -p ${folder} && mkfifo ${folder}/selection || exit
-exec 4<&0
-{ exec 2>/dev/null >${folder}/selection; rm ${folder}/selection; printf '${WAITING}' >&3; exec cat <&4 3>&-; } &`;
 }
 
 /** Returns the options that unpack the folder `out` of a step, and its listing. */

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 
 // This file lists the files of a worker's project with programs that every system has, and compares the listings.
@@ -28,14 +30,13 @@ export type ProjectListing = ReadonlyMap<string, ListedEntry>;
 /** A command that detects the variant of `stat`. It must run once in the work folder, before `listFolderCommand`. */
 export const DETECT_STAT = 'stat -c %s . >/dev/null 2>&1 || : >bsd-stat';
 
+/** Defines the shell function that `listFolderCommand` calls. */
+export const DEFINE_LISTING = shellCode(readFileSync(new URL('./listing.sh', import.meta.url), 'utf8'));
+
 /** Returns a command that prints the listing of a folder. */
 export function listFolderCommand(folder: string): string {
-  return `(
-  if [ -e bsd-stat ]; then set -- -f '%Xp %z %i %Fm/%N//'; else set -- -c '%f %s %i %y/%n//'; fi
-  cd ${folder} && find . ${foldersNamed(UNLISTED_NAMES)} -prune -o \\
-    \\( ${foldersNamed(OPAQUE_NAMES)} -prune -o ! -name '' \\) -exec stat "$@" {} +
-  echo //
-) 2>/dev/null`;
+  const listed = `\\( ${foldersNamed(OPAQUE_NAMES)} -prune -o ! -name '' \\)`;
+  return `quorate_list_folder ${folder} ${foldersNamed(UNLISTED_NAMES)} -prune -o ${listed}`;
 }
 
 /** Returns a condition for `find` that selects the folders with these names. */

@@ -1,7 +1,8 @@
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { findProjectFiles } from '../project/project-files.ts';
@@ -12,6 +13,8 @@ import { snapshotProject } from './local-copies.ts';
 import { stepScript, startShell, supervise, workerVariables } from './run-step.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
+
+const REMOVE_FOLDER = shellCode(readFileSync(new URL('./remove-folder.sh', import.meta.url), 'utf8'));
 
 /**
  * Returns the site of this machine. It prepares in the user's folder itself, as the user would, and then runs tests in
@@ -81,15 +84,9 @@ function localKey(request: SiteRequest, preparation: PrepareScript): Promise<str
   return keyOfPreparation(request, preparation, [request.folder, request.env['PATH'], times]);
 }
 
-/**
- * Removes a folder, in which tests may have left subfolders that are not writable. The modes of files stay, because
- * other runs share some of them.
- */
+/** Removes a folder, in which tests may have left subfolders that are not writable. */
 async function removeFolder(folder: string): Promise<void> {
-  const path = quote(folder);
-  const script = `exec 2>/dev/null
-for _part in ${path}/*; do rm -rf "$_part" & done; wait
-rm -rf ${path} || { find ${path} -type d ! -perm -700 -exec chmod u+rwx {} \\; ; rm -rf ${path}; }`;
+  const script = `${REMOVE_FOLDER}\nremove_folder ${quote(folder)}`;
   await supervise(startShell('/', process.env, script), { signal: new AbortController().signal });
 }
 

@@ -1,10 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { CLEAN_UP_COMMAND, CLEAN_UP_SCRIPT, CLEANED_UP } from '../../../../../node/platform/android-clean-up.ts';
 import { APP_REFUSED, DEVICE_LOST, type FolderPull, type Recording, type TestStep } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
-import { EXPECT_ANDROID } from './device-health.ts';
 import { allowWriting, pullFolders, removePulled, saveBeforeClearing, withCoverage } from './file-sync.ts';
 import { ADDED_FIELDS } from './instrumentation-output.ts';
 import type { InstrumentationSelection } from './selection.ts';
@@ -15,74 +16,20 @@ import { DISCARD_VIDEO, SAVE_VIDEO, startVideo } from './video.ts';
 /** A folder on the device whose files apps may read. */
 const DEVICE_FOLDER = '/data/local/tmp';
 const TEST_FILE = `${DEVICE_FOLDER}/quorate-tests`;
-const LOGCAT_LINES = 5000;
-/**
- * The marker that a command on the device prints last. adb has no reliable exit code, so only this marker shows that
- * the connection did not break during the command.
- */
-const END = 'QUORATE_END';
-/** The prefix of the line with the device's properties on which `@SdkSuppress` and `@RequiresDevice` depend. */
-const DEVICE = 'QUORATE_DEVICE';
-/** The codes of PackageManager for a device that is out of order, or that the app is not made for. */
-const DEVICE_FAULTS = `INSUFFICIENT_STORAGE MEDIA_UNAVAILABLE CONTAINER_ERROR INTERNAL_ERROR UID_CHANGED ABORTED
-  USER_RESTRICTED VERIFICATION_TIMEOUT UPDATE_INCOMPATIBLE VERSION_DOWNGRADE
-  OLDER_SDK NO_MATCHING_ABIS CPU_ABI_INCOMPATIBLE MISSING_FEATURE MISSING_SHARED_LIBRARY`.split(/\s+/);
 
 /** The names of the files in which the state of a device is captured after a failure. */
 export const CAPTURED_FILE_NAMES = { logcat: 'logcat.txt', screenshot: 'screenshot.png' } as const;
 
-/**
- * The shell functions that every step begins with. `adb logcat` would wait forever for a device that is gone, so logcat
- * runs through `adb shell`. `watch` is a separate stage of the pipeline, so that capturing does not delay `record`.
- */
-const FUNCTIONS = `command -v adb >/dev/null || { echo 'adb is not on the PATH of the worker'; exit 127; }
-cr=$(printf '\\r')
-expect_device() { case $(adb shell echo ${END}) in *${END}*) ;; *) exit ${DEVICE_LOST} ;; esac; }
-fail() { expect_device; printf %s "$1" | tr '\\r\\n' '  '; exit "\${2:-1}"; }
-${EXPECT_ANDROID}
-capture() {
-  mkdir -p "$1"
-  [ -n "$no_screenshots" ] || adb exec-out screencap -p >"$1/${CAPTURED_FILE_NAMES.screenshot}"
-  adb shell logcat -d -v threadtime -t ${LOGCAT_LINES} >"$1/${CAPTURED_FILE_NAMES.logcat}"
-} </dev/null
-record() {
-  count=0 result=
-  add() { printf 'INSTRUMENTATION_STATUS: %s=%s\\n' "$@" >&3; }
-  request_capture() { count=$((count + 1)); add ${ADDED_FIELDS.capture} "$1-$count"; echo "$count"; }
-  while IFS= read -r line; do
-    line=\${line%"$cr"}
-    case $line in 'INSTRUMENTATION_STATUS_CODE: '-[12]) request_capture "$1" ;; esac
-    case $line in
-      INSTRUMENTATION_STATUS_CODE:*) [ "$2" = list ] || add ${ADDED_FIELDS.time} "$(date +%s.%N)" ;;
-      INSTRUMENTATION_CODE:*) result=\${line#* } ;;
-      ${DEVICE}*) printf '%s\\n' "$line" >"$1.device"; continue ;;
-      ${END}) [ "$result" = -1 ] || request_capture "$1"; echo ended; continue ;;
-    esac
-    printf '%s\\n' "$line" >&3
-  done
-} 3>"$1.log"
-watch() { while read -r event; do if [ "$event" = ended ]; then : >"$1.ended"; else capture "$1-$event"; fi; done; }
-instrument() {
-  out=$QUORATE_TEST_OUT/$1
-  describe='echo ${DEVICE} $(getprop ro.build.version.sdk) $(getprop ro.hardware)'
-  adb shell "$describe; logcat -c; { $3; } 2>&1; echo; echo ${END}" | record "$out" "$2" | watch "$out"
-  [ -e "$out.ended" ] || { echo 'the connection ended during the instrumentation'; exit ${DEVICE_LOST}; }
-  grep -q '^INSTRUMENTATION_CODE: -1' "$out.log" || expect_android "$out"
-}`;
+/** The suffix of the file which shows that Android was down after an instrumentation. */
+export const ANDROID_DOWN = '.down';
 
-/**
- * Defines `install_apk`, which tries three times, as Marathon does. A failure without a code of PackageManager is
- * blamed on the connection or the system, not on the app.
- */
-const INSTALL = `install_apk() {
-  apk=$1; shift
-  for _ in 1 2 3; do said=$(adb "$@" 2>&1) && printf '%s\\n' "$said" | grep -q ^Success && return; done
-  case $said in
-    ${DEVICE_FAULTS.map((code) => `*INSTALL_FAILED_${code}*`).join('|')}) ;;
-    *INSTALL_*FAILED*|*'Failure ['*|*'Failed to parse'*) fail "$apk: $said" ${APP_REFUSED} ;;
-  esac
-  fail "$apk: $said"
-}`;
+/** The shell code that every step begins with. */
+const FUNCTIONS = [
+  `device_lost=${DEVICE_LOST} app_refused=${APP_REFUSED} down_suffix=${ANDROID_DOWN}`,
+  `logcat_file=${CAPTURED_FILE_NAMES.logcat} screenshot_file=${CAPTURED_FILE_NAMES.screenshot}`,
+  `time_field=${ADDED_FIELDS.time} capture_field=${ADDED_FIELDS.capture}`,
+  shellCode(readFileSync(new URL('./adb.sh', import.meta.url), 'utf8')),
+].join('\n');
 
 /** The instrumentation of a test APK: its package, the class of its runner, and the package that it tests. */
 export interface Instrumentation {
@@ -114,7 +61,6 @@ export function installStep(
   // Before Android 6, the option does not exist and all permissions are granted.
   const grant = `[ "$(adb shell getprop ro.build.version.sdk | tr -d '\\r')" -lt 23 ] || grant=-g`;
   const step = stepOf([
-    INSTALL,
     `said=$(adb shell ${quote(CLEAN_UP_COMMAND)} 2>&1) grant=`,
     `case $said in *${CLEANED_UP}*) ;; *) fail "the apps of an earlier run cannot be removed: $said" ;; esac`,
     push('"$QUORATE_TEST_IN"/clean-up', CLEAN_UP_SCRIPT),

@@ -12,9 +12,8 @@ import { clipOutput } from '../../results/describe-case.ts';
 import type { TestStepResult } from '../common/framework.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
-import { CAPTURED_FILE_NAMES, type Instrumentation } from './adb-scripts.ts';
+import { ANDROID_DOWN, CAPTURED_FILE_NAMES, type Instrumentation } from './adb-scripts.ts';
 import type { AndroidSettings, InstrumentationArgs } from '../../settings/android-settings.ts';
-import { ANDROID_DOWN } from './device-health.ts';
 import type { DexClass } from './dex.ts';
 import {
   type InstrumentationOutput,

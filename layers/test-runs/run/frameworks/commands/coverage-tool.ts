@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { Detect, FinalPart, Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
 import { findProgram, type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH, lastFlagValue } from '../javascript/node-plugin.ts';
@@ -41,12 +42,7 @@ const IN_BATCH = [
   `${NO_CHECKS} --cache=false --reporter=lcovonly`,
   '--report-dir="$QUORATE_TEST_IN/tool-report" --temp-directory="$QUORATE_TEST_IN/tool-data"',
 ].join(' ');
-const RETURN_LCOV = `lcov=$QUORATE_TEST_IN/tool-report/lcov.info
-if [ -s "$lcov" ]; then mv "$lcov" "$QUORATE_TEST_OUT/coverage-tool.lcov"; fi`;
-const SAVE = `code=$?
-${RETURN_LCOV}
-node "$QUORATE_TEST_IN/coverage-tool" save || exit
-exit $code`;
+const FUNCTIONS = shellCode(readFileSync(new URL('./coverage-tool.sh', import.meta.url), 'utf8'));
 
 /**
  * Detects a framework behind c8 or nyc, and returns null if the command uses neither. The tool measures each batch
@@ -69,13 +65,13 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     throw new NotDivided(`${name} may count dependencies or files outside of the project`);
   const tool = (words: readonly string[]): string => `${SET_PATH}\n${shellWords([...found.program, ...words])}`;
   const measured = (step: TestStep, after = ''): TestStep => ({
-    script: `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
+    script: `${FUNCTIONS}\n${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} sh "$QUORATE_TEST_IN/measured"\n${after}`,
     // The plugin's name has no extension here, because the measured step moves all files that end with .cjs.
     files: { ...step.files, measured: step.script, 'coverage-tool': PLUGIN },
   });
   const restore = `node "$QUORATE_TEST_IN/coverage-tool.cjs" ${name}`;
   // The branches of c8 differ from batch to batch, so only its own merge gives the right LCOV.
-  const mergeLcov = `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} ${restore}\n${RETURN_LCOV}`;
+  const mergeLcov = `${tool(withoutFlags(flags, REPLACED))} ${IN_BATCH} ${restore}\nquorate_return_lcov`;
   const asUser = {
     conclude: `${tool(flags)} ${restore}`,
     report: request.isFollowed ? `${tool(withoutFlags(flags, CHECKS))} ${NO_CHECKS} ${restore}` : '',
@@ -83,7 +79,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
   const merged = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep => {
     const saved = parts.flatMap((part) => part[DATA] ?? []);
     const files = { ...Object.fromEntries(saved.map((text, at) => [`part-${at}`, text])), 'coverage-tool.cjs': PLUGIN };
-    const script = `${mergeLcov}\n${asUser[task]}`;
+    const script = `${FUNCTIONS}\n${mergeLcov}\n${asUser[task]}`;
     const own = withReasonFirst({ script, files, writesReports: true }, 'grep ^ERROR "$log"');
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
     return ofFramework ? joinSteps([own, ofFramework].map((step, key) => ({ key, step }))) : own;
@@ -93,7 +89,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     startupMs: framework.startupMs + STARTUP_MS,
     list: measured(framework.list),
     select: undefined,
-    run: (tests) => measured(framework.run(tests), SAVE),
+    run: (tests) => measured(framework.run(tests), 'quorate_save_coverage $?'),
     conclude: (parts) => merged('conclude', parts),
     report: (parts) => merged('report', parts),
   };

@@ -1,8 +1,11 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { TestStep, TestStepResult } from '../common/framework.ts';
 import { readExitCode } from '../common/step-files.ts';
+
+const FUNCTIONS = shellCode(readFileSync(new URL('./sub-steps.sh', import.meta.url), 'utf8'));
 
 /** A step inside of another one. Its folders are the subfolders `part-KEY` of the outer step's folders. */
 export interface SubStep {
@@ -15,7 +18,7 @@ export function joinSteps(steps: readonly SubStep[]): TestStep {
   const files = steps.flatMap(({ key, step }) =>
     Object.entries(step.files ?? {}).map(([name, text]) => [`${key}-${name}`, text] as const),
   );
-  const script = ['quorate_first=0', ...steps.map(scriptOf), 'exit $quorate_first'].join('\n');
+  const script = [FUNCTIONS, ...steps.map(scriptOf), 'exit $quorate_first'].join('\n');
   const writesReports = steps.some(({ step }) => step.writesReports);
   return { script, files: Object.fromEntries(files), ...(writesReports && { writesReports }) };
 }
@@ -32,20 +35,11 @@ function scriptOf({ key, step }: SubStep): string {
   const moves = Object.keys(step.files ?? {}).map(
     (name) => `mv "$QUORATE_TEST_IN"/${quote(`${key}-${name}`)} "$QUORATE_TEST_IN"/${part}/${quote(name)} || exit`,
   );
-  return `mkdir -p "$QUORATE_TEST_IN/${part}" "$QUORATE_TEST_OUT/${part}" "$QUORATE_TEST_BUILD/${part}" || exit
-${moves.join('\n')}
-: >"$QUORATE_TEST_OUT/${part}.exit"
-(
-QUORATE_TEST_IN=$QUORATE_TEST_IN/${part} QUORATE_TEST_OUT=$QUORATE_TEST_OUT/${part} QUORATE_TEST_BUILD=$QUORATE_TEST_BUILD/${part}
-eval ${quote(step.script)}
-)
-quorate_code=$?
-echo $quorate_code >"$QUORATE_TEST_OUT/${part}.exit"
-[ $quorate_first != 0 ] || quorate_first=$quorate_code
-for quorate_file in "$QUORATE_TEST_OUT/${part}"/coverage*; do
-  [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/coverage-${key}-\${quorate_file##*/}"
-done
-for quorate_file in "$QUORATE_TEST_OUT/${part}"/final*; do
-  [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/final-${key}-\${quorate_file##*/}"
-done`;
+  return [
+    `quorate_create_part ${key}`,
+    ...moves,
+    `: >"$QUORATE_TEST_OUT/${part}.exit"`,
+    `(quorate_enter_part ${key}; eval ${quote(step.script)})`,
+    `quorate_end_part ${key} $?`,
+  ].join('\n');
 }

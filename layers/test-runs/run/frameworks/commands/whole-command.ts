@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
@@ -12,8 +14,10 @@ import { readGoText } from '../go/go-output.ts';
 import { observeJavaScript } from '../javascript/node-plugin.ts';
 import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
-import { PRINT_NEW_ENVIRONMENT } from './new-environment.ts';
+import { NEW_ENVIRONMENT_WORDS } from './new-environment.ts';
 import { readSkippedEnvironments } from './skipped-environments.ts';
+
+const FUNCTIONS = shellCode(readFileSync(new URL('./whole-command.sh', import.meta.url), 'utf8'));
 
 /** Matches a command that asks its framework to update snapshots. */
 export const ASKS_FOR_UPDATE =
@@ -139,23 +143,13 @@ export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, ob
   return {
     showsOutput: true,
     files: observer.files,
-    script: `${observer.script}
-mkfifo "$QUORATE_TEST_IN/output" || exit
-tee "$QUORATE_TEST_OUT/command.log" <"$QUORATE_TEST_IN/output" &
-quorate_tee=$!
-: >"$QUORATE_TEST_IN/began"
-date +%s.%N >"$QUORATE_TEST_OUT/command.times"
-(${script}
-) >"$QUORATE_TEST_IN/output" 2>&1
-quorate_code=$?
-date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
-(sleep 2 && kill $quorate_tee) >/dev/null 2>&1 &
-quorate_timer=$!
-wait $quorate_tee 2>/dev/null
-kill $quorate_timer 2>/dev/null
-${PRINT_NEW_ENVIRONMENT}
-echo $quorate_code >"$QUORATE_TEST_OUT/command.exit"
-exit $quorate_code`,
+    script: [
+      observer.script,
+      FUNCTIONS,
+      'quorate_begin_command',
+      `(${script}\n) >"$QUORATE_TEST_IN/output" 2>&1`,
+      `quorate_end_command $? ${NEW_ENVIRONMENT_WORDS}`,
+    ].join('\n'),
   };
 }
 

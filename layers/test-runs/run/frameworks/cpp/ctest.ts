@@ -1,7 +1,8 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { CaseResult } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
@@ -21,19 +22,8 @@ const END_OF_OUTPUT = /^ +Start +\d+: |^\d+% tests passed/;
 const NOT_DIVIDED = 'the tests of a CMake build are divided only for a plain `ctest -j N`';
 const NEXT = 'name a folder that contains it in --root';
 
-/**
- * A wrapper that is the first `ctest` on PATH. It asks CTest which build the arguments lead to, and notes the answer in
- * a log that no flag silences.
- */
-const NOTE_BUILD = `#!/bin/sh
-(for word; do
-  shift
-  case $word in --preset* | --test-dir*) set -- "$@" "$word" ;; esac
-  case $flag in --preset | --test-dir) set -- "$@" "$word" ;; esac
-  flag=$word
-done
-"$QUORATE_CTEST" "$@" -N -O "$0.$$" && [ $# != 0 -o -f CTestTestfile.cmake ] && cat "$0.$$" >>"$0.log") >/dev/null 2>&1
-exec "$QUORATE_CTEST" "$@"`;
+const WRAPPER = shellCode(readFileSync(new URL('./ctest-wrapper.sh', import.meta.url), 'utf8'));
+const OWN_BUILDS = shellCode(readFileSync(new URL('./own-builds.sh', import.meta.url), 'utf8'));
 /**
  * A makefile that every make reads first. It notes the build, because the targets start CTest by an absolute path and
  * so bypass the wrapper.
@@ -42,32 +32,8 @@ const NOTE_TARGET = `MAKEFILE_LIST :=
 $(and $(filter test% check%,$(MAKECMDGOALS)),$(wildcard CTestTestfile.cmake),$(shell echo "Test project $$(pwd -P)" >>"$$QUORATE_TEST_IN/ctest.log"))
 $(and $(wildcard CTestTestfile.cmake),$(shell pwd -P >>"$$QUORATE_TEST_IN/ctest.reached"))
 `;
-const NOTE_BUILDS = `if ! ${IS_LOCAL} && QUORATE_CTEST=$(command -v ctest); then
-  chmod +x "$QUORATE_TEST_IN/ctest" && export QUORATE_CTEST PATH="$QUORATE_TEST_IN:$PATH"
-  export MAKEFILES="$QUORATE_TEST_IN/ctest.mk $MAKEFILES"
-fi`;
-const USED_BUILDS = `cat "$QUORATE_TEST_IN/ctest.log" "$QUORATE_TEST_OUT/command.log" 2>/dev/null | LC_ALL=C sed -n 's/^Test project //p'`;
 /** A path that may lead out of the project, in a form that a shell expands without running anything. */
 const OUTER_PATH = /(?<=^|[\s"'=(]|-[BC]|:-)(?:\/|~\/|\$[A-Za-z_]|\$\{[A-Za-z_]\w*\})[\w./@+-]*/g;
-/**
- * A script that prints the builds outside of the project that were tested. Ninja and an absolute `ctest` leave no
- * record of ours, but CTest writes into the folder `Testing` of the build.
- */
-const REACHED_BUILDS = `sort -u "$QUORATE_TEST_IN/ctest.reached" | while IFS= read -r build; do
-  [ -f "$build/CTestTestfile.cmake" ] && build=$(cd "$build" && pwd -P) || continue
-  case $build in "$_work"/*) continue ;; esac
-  [ -z "$(find "$build/Testing" -newer "$QUORATE_TEST_IN/began")" ] || echo "$build"
-done 2>/dev/null`;
-/**
- * A script that fails if a tested build is not the worker's copy. A preset or a script may lead to a folder of the
- * machine, with a build of other sources. The moved copy is already gone when this runs.
- */
-const EXPECT_OWN_BUILDS = `${IS_LOCAL} || { ${USED_BUILDS}; ${REACHED_BUILDS}; } | while IFS= read -r build; do
-  source=$(sed -n 's/^# Source directory: //p' "$build/CTestTestfile.cmake" 2>/dev/null)
-  [ ! -d "$build" ] || case \${source:-$build}/ in "$_work"/* | "$(cat "$QUORATE_TEST_IN/project.moved" 2>&1)"/*) ;;
-    *) echo "the build folder $build is not this run's copy; ${NEXT}"; exit 1 ;;
-  esac
-done`;
 
 /**
  * Returns a framework that runs the command whole if it starts CTest or may use a build folder of CMake, and otherwise
@@ -107,7 +73,7 @@ export function inOwnBuilds(request: FrameworkRequest, script: string): TestStep
   const checks = namedBuilds(request).map((path) => {
     const message = `workers lack the build folder ${path}; ${NEXT}`;
     const usesOriginal = command.includes(resolve(folder, path)) ? IS_LOCAL : 'false';
-    return `${usesOriginal} || case $(cd ./${quote(path)} && [ -f CMakeCache.txt ] && pwd -P)/ in "$copy"/*) ;; *) echo ${quote(message)}; exit 1 ;; esac`;
+    return `${usesOriginal} || quorate_expect_copied_build ${shellWords([path, message])}`;
   });
   return withMovedBuild(folder, { script: [...checks, script].join('\n') });
 }
@@ -124,13 +90,16 @@ export function expectingOwnBuilds(whole: Framework, request: FrameworkRequest):
   const written = files.map((file) => readTextOrEmpty(file)).filter((one) => !one.startsWith('# CMAKE generated'));
   const text = [...request.command, scriptOf(request), ...written].join('\n');
   const paths = Array.from(new Set(text.match(OUTER_PATH)), (path) => `"${path.replace('~', '$HOME')}"`);
-  const note = `for build in ${paths.join(' ')}; do
-  case $build in /?*) printf '%s\\n' "$build" "$build"/build* ;; esac
-done >>"$QUORATE_TEST_IN/ctest.reached"`;
   const checked = (step: TestStep): TestStep => ({
     ...step,
-    files: { ...step.files, ctest: NOTE_BUILD, 'ctest.mk': NOTE_TARGET },
-    script: `${NOTE_BUILDS}\n(${step.script}\n) || exit\n${note}\n${EXPECT_OWN_BUILDS}`,
+    files: { ...step.files, ctest: `#!/bin/sh\n${WRAPPER}`, 'ctest.mk': NOTE_TARGET },
+    script: [
+      OWN_BUILDS,
+      `${IS_LOCAL} || quorate_note_builds`,
+      `(${step.script}\n) || exit`,
+      `quorate_note_paths ${paths.join(' ')}`,
+      `${IS_LOCAL} || quorate_expect_own_builds ${quote(NEXT)}`,
+    ].join('\n'),
   });
   return { ...whole, run: (tests) => checked(whole.run(tests)) };
 }

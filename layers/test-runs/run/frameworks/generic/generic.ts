@@ -1,9 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
 import { decodeText } from '../../../../../src/base/decode-text.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
@@ -36,6 +37,8 @@ const VALUES: ReadonlyMap<string, string> = new Map([
   ['{junit}', '${QUORATE_TEST_JUNIT}'],
 ]);
 
+const FUNCTIONS = shellCode(readFileSync(new URL('./run-command.sh', import.meta.url), 'utf8'));
+
 type Format = 'junit' | 'tap';
 
 /** One run of the user's command that has ended. */
@@ -48,29 +51,6 @@ interface Execution extends ReportedCases {
 }
 
 /**
- * Returns the definition of the shell function `run N NAME...`, which runs the command, shows its output, and leaves
- * the files that `readExecution` reads. It falls back on Perl, because the `date` of some systems has no fractions of a
- * second.
- */
-function runFunction(command: readonly string[]): string {
-  return `case $(date +%N) in
-  [0-9]*) now() { date +%s.%N; } ;;
-  *) now() { perl -MTime::HiRes=time -e 'print time' 2>/dev/null || date +%s; } ;;
-esac
-run() {
-  quorate_to=$QUORATE_TEST_OUT/$1 quorate_start=$(now)
-  shift
-  export QUORATE_TEST_NAME="$1" QUORATE_TEST_JUNIT="$quorate_to.xml"
-  printf '%s\\n' "$1"
-  { (${fillTemplate(command)}) 2>&1; echo $? >"$QUORATE_TEST_IN/code"; } | tee "$quorate_to.log"
-  read -r quorate_code <"$QUORATE_TEST_IN/code"
-  [ $# != 1 ] || [ ! -f "$1" ] || : >"$quorate_to.isFile"
-  echo "$quorate_code $quorate_start $(now)" >"$quorate_to.end"
-  return "$quorate_code"
-}`;
-}
-
-/**
  * Returns the framework for any suite that has one command to list its tests and one to run them.
  * @throws UsageError if the command's placeholders exclude each other
  */
@@ -79,7 +59,8 @@ export function genericFramework(command: readonly string[], list: string): Fram
   const isTogether = used.has('{tests}') || used.has('{file}');
   if (isTogether && used.has('{test}'))
     throw new UsageError('{test} cannot be used with {tests} or {file}', 'remove one of them');
-  const define = runFunction(isTogether || used.has('{test}') ? command : [...command, '{test}']);
+  const filled = fillTemplate(isTogether || used.has('{test}') ? command : [...command, '{test}']);
+  const define = `${FUNCTIONS}\nquorate_command() { (${filled}) 2>&1; }`;
   const format = used.has('{junit}') ? 'junit' : 'tap';
   return {
     name: 'generic',
@@ -89,8 +70,8 @@ export function genericFramework(command: readonly string[], list: string): Fram
     readList,
     run(tests) {
       const names = tests.map(({ id }) => id);
-      if (!isTogether) return { script: [define, ...names.map((name, at) => `run ${at} ${quote(name)}`)].join('\n') };
-      return { script: `${define}\nrun 0 ${shellWords(names)}`, files: { tests: `${names.join('\n')}\n` } };
+      if (!isTogether) return { script: [define, ...names.map((name, at) => `quorate_run ${at} ${quote(name)}`)].join('\n') };
+      return { script: `${define}\nquorate_run 0 ${shellWords(names)}`, files: { tests: `${names.join('\n')}\n` } };
     },
     readResults: (tests, step) => (isTogether ? readTogether : readSeparate)(tests, step, format),
   };

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { shellWords } from '../common/invocation.ts';
 
@@ -8,27 +10,10 @@ const SWITCH =
 /** The flags that decide which packages and files there are, and that `go list` therefore needs too. */
 const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 
-/** A path to the work folder that is the same on all workers. `STABLE_PATHS` opens that folder as descriptor 7. */
+/** A path to the work folder that is the same on all workers. The prelude opens that folder as descriptor 7. */
 export const GO_WORK_FOLDER_PATH = '/proc/self/fd/7';
 
-/**
- * A script that enters the project through `GO_WORK_FOLDER_PATH`, a path that on Linux is the same in all runs. The
- * keys of Go's cache contain the folder of each package, and `-trimpath` would keep tests from finding their files.
- */
-const STABLE_PATHS = `if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d ${GO_WORK_FOLDER_PATH}/project ]; then
-  cd "${GO_WORK_FOLDER_PATH}\${PWD#"$_work"}" && export PWD || exit
-  case $GOMODCACHE in "$_work"/*) GOMODCACHE=${GO_WORK_FOLDER_PATH}\${GOMODCACHE#"$_work"} ;; esac
-  case $GOWORK in "$_work"/*) GOWORK=${GO_WORK_FOLDER_PATH}\${GOWORK#"$_work"} ;; esac
-fi`;
-
-/**
- * A script that turns Go's index back on, which saves 0.4 s in each process. On a cluster, the index is safe if all
- * sources have times from `timesScript`.
- */
-const USE_INDEX = `case $GODEBUG in *goindex=0)
-  TZ=UTC0 touch -t 199912312359.59 "$QUORATE_TEST_IN/time"
-  [ -n "$(find "$_work/project" "$_work/outside" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] || GODEBUG=\${GODEBUG%goindex=0} ;;
-esac`;
+const FUNCTIONS = shellCode(readFileSync(new URL('./go-steps.sh', import.meta.url), 'utf8'));
 
 /** The arguments of `go test`, divided as Go divides them. */
 export class GoCommand {
@@ -68,7 +53,14 @@ export class GoCommand {
    * path.
    */
   get prelude(): string {
-    return `${this.exports}\n${STABLE_PATHS}\n${USE_INDEX}\nstart=$PWD\ncd -- ${quote(this.flags.get('C') ?? '.')} || exit`;
+    return [
+      FUNCTIONS,
+      this.exports,
+      `quorate_use_stable_paths ${GO_WORK_FOLDER_PATH}`,
+      'quorate_use_index',
+      'start=$PWD',
+      `cd -- ${quote(this.flags.get('C') ?? '.')} || exit`,
+    ].join('\n');
   }
 
   /**

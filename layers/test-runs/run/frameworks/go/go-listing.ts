@@ -5,13 +5,6 @@ import { NotDivided } from '../common/not-divided.ts';
 import type { GoCommand } from './go-command.ts';
 
 const FILES = ['TestGoFiles', 'XTestGoFiles'].map((field) => `{{range .${field}}}\nfile {{$.Dir}}/{{.}}{{end}}`);
-/**
- * An awk program that follows each file name with the file's lines that may declare a test or the output of an example.
- */
-const ADD_DECLARATIONS = `$1 != "file" { print; next }
-{ path = substr($0, 6); print "file " (index(path, start) == 1 ? substr(path, length(start) + 1) : path)
-  while ((getline line < path) > 0) if (line ~ /func[ \\t]+(Test|Fuzz|Example)/ || tolower(line) ~ /output:/) print " " line
-  close(path) }`;
 const DECLARATION = /\bfunc\s+((?:Test|Fuzz|Example)(?!\p{Ll})[\p{L}\p{N}_]*)\s*\((?![\w ]*\*[\w.]*M\))/gu;
 
 /** An alternative in the value of `-run` or `-skip`. A pattern such as `A/x|B` has the alternatives `A/x` and `B`. */
@@ -29,10 +22,8 @@ export type GoPackages = ReadonlyMap<string, ReadonlyMap<string, string>>;
  * `go test`. The script fails for a package outside of modules, which has no portable name.
  */
 export function listPackages(go: GoCommand): string {
-  return `${go.prelude}
-${go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`)} >"$QUORATE_TEST_IN/files" || exit
-! grep -q '^package _/' "$QUORATE_TEST_IN/files" &&
-  LC_ALL=C awk -v start="$start/" '${ADD_DECLARATIONS}' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"`;
+  const list = go.list('-e -find', `package {{.ImportPath}}${FILES.join('')}`);
+  return `${go.prelude}\nquorate_list_tests "$start" ${list}`;
 }
 
 /** Parses the output of `listPackages`. */

@@ -128,21 +128,11 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
  * Wraps a script, and sets `$programs` to a folder in the cache. Go does not link a program again if the one there has
  * its build id, which saves half the time of a short suite. That needs Go 1.21, and is off with cgo, because the id
  * does not cover the libraries that cgo links.
- *
- * The folder is emptied unless it is marked as complete, because a step that was killed may have left a part of a
- * program. The files of a restored cache look decades old, so they are touched before old programs are removed.
  */
 function keepingPrograms(go: GoCommand, script: string): string {
   const unsupportedTemplate =
     '{{if or (lt (len context.ReleaseTags) 21) (and (not .Standard) (or .CgoFiles .SwigFiles .SwigCXXFiles))}}x{{end}}';
-  return `programs=$_work/cache/go-build-programs
-if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && mkdir -p "$programs" &&
-  found=$(${go.list('-deps -test', unsupportedTemplate)}) && [ -z "$found" ]; then
-  rm "$programs/complete" 2>/dev/null || rm -f "$programs"/*
-  find "$programs" -type f -mtime +3650 -exec touch {} + && find "$programs" -type f -mtime +0 -exec rm {} + || exit
-else programs=; fi
-${script}
-[ -z "$programs" ] || : >"$programs/complete"`;
+  return `quorate_open_programs ${go.list('-deps -test', unsupportedTemplate)}\n${script}\nquorate_close_programs`;
 }
 
 function scriptOf(

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { readJunit } from '../../results/read-junit.ts';
 import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
@@ -13,6 +14,7 @@ import { type ClassRun, javaSuite, type JavaTool, type BuildObservation, observe
 import { hasEmptyExecution, maySelect } from './specified-tests.ts';
 
 const EXTENSION = readFileSync(new URL('../plugins/QuorateExtension.java', import.meta.url), 'utf8');
+const FUNCTIONS = shellCode(readFileSync(new URL('./maven.sh', import.meta.url), 'utf8'));
 
 const PROGRAM = /^mvnw?$/;
 const FLAG_WITH_VALUE =
@@ -41,15 +43,6 @@ const CLASS_END = /Tests run: [\w ,:]{1,100} Time elapsed: (?<seconds>[\d.]+)?(?
 const FORK_FAILURE = /forked VM terminated|^\[ERROR\].*(?:in the fork|in starting fork)/;
 const ANY_FAILURE = /for the individual test results/;
 const REPORT = /^(?<scope>selected|all)-\d+-?(?<execution>[^/]*)\/TEST-(?<name>[^/-]*)(?:-[^/]*)?\.xml$/;
-
-/**
- * A script that makes copied build results look old, once for each copy. Maven judges its results by their times, which
- * copies do not keep. The mark that this was done is in the project, so it disappears when the copy is restored.
- */
-const EXPIRE_COPIED_RESULTS = `if [ ! -e target/maven-status/quorate ]; then
-  find . -type f \\( -path '*/target/*' -o -name '*.class' \\) ! -path '*/src/*' -exec touch -t 199001010000 {} +
-  mkdir -p target/maven-status && : >target/maven-status/quorate
-fi`;
 
 const MAVEN: JavaTool = {
   name: 'maven',
@@ -130,24 +123,12 @@ function findReasonInPoms(poms: string): string | undefined {
 
 function stepWithExtension(command: readonly string[]): TestStep {
   const program = quote(findProgram(command, PROGRAM)?.program.at(-1) ?? command[0] ?? '');
-  // Local workers share the build folder, so the extension appears there at once.
-  const script = `extension="\${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-${hash('sha256', EXTENSION).slice(0, 16)}"
-if [ ! -d "$extension/classes" ]; then
-  home=$(readlink -f "$(command -v ${program})" 2>/dev/null)
-  home=\${home%/bin/mvn}
-  if [ ! -f "$home/bin/m2.conf" ]; then
-    version=$(${program} -B --version) || exit
-    home=$(printf '%s\\n' "$version" | sed -n 's/^Maven home: //p')
-  fi
-  compiled="$QUORATE_TEST_IN/extension/classes"
-  mkdir -p "$extension" "$compiled/META-INF/sisu"
-  echo QuorateExtension >"$compiled/META-INF/sisu/javax.inject.Named"
-  "\${JAVA_HOME:+$JAVA_HOME/bin/}javac" -nowarn -Xlint:-options -proc:none -source 8 -target 8 \\
-    -cp "$home/lib/*" -d "$compiled" "$QUORATE_TEST_IN/QuorateExtension.java" || exit
-  mv "$compiled" "$extension" 2>/dev/null
-fi
-${EXPIRE_COPIED_RESULTS}
-${shellWords(command)} -B -Dmaven.ext.class.path="$extension/classes"`;
+  const script = [
+    FUNCTIONS,
+    `quorate_build_extension ${program} ${hash('sha256', EXTENSION).slice(0, 16)}`,
+    'quorate_expire_copied_results',
+    `${shellWords(command)} -B -Dmaven.ext.class.path="$extension/classes"`,
+  ].join('\n');
   return { script, files: { 'QuorateExtension.java': EXTENSION } };
 }
 

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
 import type { FinalPart, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
@@ -42,13 +43,8 @@ const NO_COVERAGE: TestStep = {
   script: "echo 'no batch has returned its coverage, so the thresholds are not met'; exit 1",
 };
 
-/**
- * A script that puts the programs of the package on PATH. As in the scripts of a package, the programs of the
- * workspaces above it are found too.
- */
-export const SET_PATH = `folder=$PWD programs=
-while [ -n "$folder" ]; do programs=$programs$folder/node_modules/.bin: folder=\${folder%/*}; done
-export PATH="$programs$PATH"`;
+/** A script that puts the programs of the package and of its workspaces on PATH. */
+export const SET_PATH = shellCode(readFileSync(new URL('./set-path.sh', import.meta.url), 'utf8'));
 
 /** What a plugin finds in the configuration, and adds to its list of tests. */
 const PluginListing = z.object({

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
 import { FINAL_REPORT_PREFIX, type Framework, type FrameworkRequest, type TestStep } from '../common/framework.ts';
@@ -13,16 +15,9 @@ const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 const BATCH = '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests" --output="test-results/batch-$$"';
 const OMISSION = ' --test-list-invert="$QUORATE_TEST_IN/omitted" --pass-with-no-tests';
 
-const BLOB = '"$QUORATE_TEST_IN/blob.zip"';
-/**
- * A script that returns the blob report if the exit code is 0 or 1. Other exit codes mean that Playwright was
- * interrupted, and may have written only a part of the file.
- */
-const RETURN_BLOB = `code=$?
-if [ $code -le 1 ] && base64 <${BLOB} >"$QUORATE_TEST_IN/blob"; then mv "$QUORATE_TEST_IN/blob" "$QUORATE_TEST_OUT/${FINAL_REPORT_PREFIX}-blob"; fi
-exit $code`;
-const UNPACK_BLOBS = `mkdir "$QUORATE_TEST_IN/blobs" || exit
-for part in "$QUORATE_TEST_IN"/part-*; do base64 -d <"$part" >"$QUORATE_TEST_IN/blobs/\${part##*/}.zip" || exit; done`;
+const BLOBS = shellCode(readFileSync(new URL('./playwright-blobs.sh', import.meta.url), 'utf8'));
+const SET_BLOB_FILE = 'export PLAYWRIGHT_BLOB_OUTPUT_FILE="$QUORATE_TEST_IN/blob.zip"';
+const RETURN_BLOB = `quorate_return_blob $? ${FINAL_REPORT_PREFIX}-blob`;
 
 /**
  * Returns the framework for `playwright test`, or null for any other command. Each batch acts like a shard of
@@ -38,7 +33,8 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   const reporters = lastFlagValue(found.args, /^--reporter$/);
   const merge = ({ playwright }: PluginListing): string => {
     const flags = [`--config=${playwright?.config}`, ...(reporters === undefined ? [] : [`--reporter=${reporters}`])];
-    return `${UNPACK_BLOBS}
+    return `${BLOBS}
+quorate_unpack_blobs
 export PLAYWRIGHT_HTML_OPEN=never
 ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' ')}`;
   };
@@ -68,7 +64,7 @@ function batchOf(command: string, tests: readonly Test[], { playwright }: Plugin
   const script = `${command} ${BATCH}${omitted && OMISSION}`;
   return {
     script: playwright?.mergesReports
-      ? `export PLAYWRIGHT_BLOB_OUTPUT_FILE=${BLOB}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
+      ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
       : script,
     files: { tests: tests.map(({ id }) => id).join('\n'), omitted },
   };

@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { Rejection } from '../../../../../src/base/errors.ts';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
@@ -9,34 +11,10 @@ import { joinResults, withDetails } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
-/**
- * The script that Cargo starts before each test program and instead of rustdoc. It prints a key for the program, and
- * runs the program only if that key is a line of the file `selected`. What the program starts in turn, such as
- * doctests, runs unchanged.
- *
- * The file `omits.LINE` names the cases to skip. `--exact` is added only if the user has no filters, because it would
- * also change their meaning.
- */
-const SELECT = `[ -z "$QUORATE_CARGO_SELECTED" ] || exec "$@"
-name=\${1##*/}
-key="$CARGO_PKG_NAME \${name%-*}"
-echo "$key" >>"$QUORATE_TEST_IN/seen"
-key="$key $(grep -cxF "$key" "$QUORATE_TEST_IN/seen")"
-echo "quorate-program $key"
-line=$(grep -nxF "$key" "$QUORATE_TEST_IN/selected") || exit 0
-omits=$QUORATE_TEST_IN/omits.\${line%%:*}
-if [ -f "$omits" ]; then
-  case $(shift; echo " $*") in *' '[!0-9-]* | *--exact* | *--skip*) ;; *) set -- "$@" --exact ;; esac
-  while IFS= read -r name; do set -- "$@" --skip "$name"; done <"$omits"
-fi
-export QUORATE_CARGO_SELECTED=1 RUSTDOC="$QUORATE_RUSTDOC"
-${withLogFiles('"$@"', '${line%%:*}')}`;
-const RUSTDOC = `#!/bin/sh
-case " $* " in *' --test '*) exec sh "$QUORATE_TEST_IN/select" "$QUORATE_RUSTDOC" "$@" ;; esac
-exec "$QUORATE_RUSTDOC" "$@"`;
-const BEFORE_CARGO = `chmod +x "$QUORATE_TEST_IN/rustdoc"
-export QUORATE_RUSTDOC="\${RUSTDOC:-rustdoc}" RUSTDOC="$QUORATE_TEST_IN/rustdoc" QUORATE_CARGO_SELECTED=
-export CARGO_TERM_QUIET=false CARGO_TERM_VERBOSE=false`;
+const SELECT_PROGRAM = shellCode(readFileSync(new URL('./select-program.sh', import.meta.url), 'utf8'));
+/** The script that Cargo starts before each test program and instead of rustdoc. It runs only selected programs. */
+const SELECT = `${SELECT_PROGRAM}\n${withLogFiles('"$@"', '${line%%:*}')}`;
+const RUSTDOC = shellCode(readFileSync(new URL('./rustdoc.sh', import.meta.url), 'utf8'));
 const ADDED = `--no-fail-fast --config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
 
 /** The flags that a batch replaces with its own values. None of them affects the result of a test. */
@@ -70,10 +48,10 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   const flag = command.find((word) => /^(?:--no-run|-h|--help|--list)$/.test(word));
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
   const select = (tests: readonly Test[]): TestStep => ({
-    script: `${cargoPrelude(folder)}\n${BEFORE_CARGO}\n${withLogFiles(cargoCommand(command), 'cargo')}`,
+    script: `${cargoPrelude(folder)}\nquorate_use_selection\n${withLogFiles(cargoCommand(command), 'cargo')}`,
     files: {
       select: SELECT,
-      rustdoc: RUSTDOC,
+      rustdoc: `#!/bin/sh\n${RUSTDOC}`,
       selected: asLines(tests.map(({ id }) => programs.get(id)?.key ?? '')),
       ...Object.fromEntries(
         tests.flatMap(({ omits }, at) => (omits?.length ? [[`omits.${at + 1}`, asLines(omits)]] : [])),

@@ -1,0 +1,24 @@
+# The functions around a command that runs whole, and writes to the FIFO `$QUORATE_TEST_IN/output`.
+
+# `quorate_begin_command` starts to show and log the output, and notes the time.
+quorate_begin_command() {
+  mkfifo "$QUORATE_TEST_IN/output" || exit
+  tee "$QUORATE_TEST_OUT/command.log" <"$QUORATE_TEST_IN/output" &
+  quorate_tee=$!
+  : >"$QUORATE_TEST_IN/began"
+  date +%s.%N >"$QUORATE_TEST_OUT/command.times"
+}
+
+# `quorate_end_command CODE MARK NOTICE OUTSIDE` ends the step with the exit code. It waits up to 2 s for the rest of
+# the output, which a daemon may keep open. new-environment.ts describes the other arguments.
+quorate_end_command() {
+  date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
+  (sleep 2 && kill "$quorate_tee") >/dev/null 2>&1 &
+  quorate_timer=$!
+  wait "$quorate_tee" 2>/dev/null
+  kill "$quorate_timer" 2>/dev/null
+  [ ! -f "$QUORATE_TEST_OUT/$2" ] || echo "quorate: $3"
+  [ ! -s "$QUORATE_TEST_OUT/$2" ] || echo "quorate: $4 $(cat "$QUORATE_TEST_OUT/$2")"
+  echo "$1" >"$QUORATE_TEST_OUT/command.exit"
+  exit "$1"
+}

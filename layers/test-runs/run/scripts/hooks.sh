@@ -1,0 +1,45 @@
+# The functions of hooks.ts. STARTS is the folder of the requests, relative to the work folder.
+# shellcheck disable=SC2154 # Every step has `_work`.
+
+# `quorate_create_starts STARTS` creates the folder and its FIFO. Both the step and its watcher call it, because either
+# may come first.
+quorate_create_starts() {
+  mkdir -p "$1" || exit
+  mkfifo "$1/requests" 2>/dev/null || [ -p "$1/requests" ] || exit
+}
+
+# `quorate_add_shims STARTS PROGRAM...` puts a shim on PATH for each of the programs that exists. The shims are hard
+# links, so that they keep their names if a script resolves their paths.
+quorate_add_shims() {
+  export QUORATE_TEST_STARTS="$_work/$1"
+  (
+    cd "$_work" || exit
+    quorate_create_starts "$1"
+    cd "$1" || exit
+    mkdir bin programs || exit
+    cp "$QUORATE_TEST_IN/shim.sh" . || exit
+    chmod +x shim.sh || exit
+    shift
+    for name; do
+      if command -v "$name" >"programs/$name"; then ln shim.sh "bin/$name" || exit; fi
+    done
+  ) || exit
+  PATH=$QUORATE_TEST_STARTS/bin:$PATH
+}
+
+# `quorate_print_requests STARTS` prints each request, and never ends.
+quorate_print_requests() {
+  quorate_create_starts "$1"
+  exec 5<>"$1/requests"
+  while read -r id <&5; do cat "$1/$id/request"; done
+}
+
+# `quorate_clear_variables` unsets the environment, except for PATH and the variables of the step.
+quorate_clear_variables() {
+  for _name in $(env | sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p'); do
+    case $_name in
+      PATH | QUORATE_TEST_*) ;;
+      *) unset "$_name" ;;
+    esac
+  done
+}
