@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { suiteOf } from '../suite-of.ts';
@@ -75,6 +75,14 @@ test.each([
 ])('reads the list %j', async (names, ids) => {
   const suite = await suiteOf({ names }, ['true'], { list: 'cat names' });
   expect((await suite.list()).map(({ id }) => id)).toEqual(ids);
+});
+
+test.each(['run', 'now'])('starts a program named `%s`', async (name) => {
+  const { framework, root, list, execute } = await suiteOf({}, [name], { list: 'echo a' });
+  writeFileSync(join(root, name), '#!/bin/sh\necho "started $1"', { mode: 0o755 });
+  const step = framework.run(await list());
+  const { output } = await execute({ ...step, script: `PATH=$PWD:$PATH\n${step.script}` });
+  expect(output).toBe('a\nstarted a\n');
 });
 
 test('rejects the list of a command that fails', async () => {
