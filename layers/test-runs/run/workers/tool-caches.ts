@@ -18,7 +18,10 @@ const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCAC
  * @param role `preparer` for a job before the workers, whose downloads must reach them in the home folder
  */
 export function useCaches({ image }: Pick<JobSpec, 'image'>, role: 'preparer' | 'worker'): string {
-  const links = [...(image === undefined ? [] : ['quorate_link_image']), ...(role === 'worker' ? ['quorate_link_cache'] : [])];
+  const links = [
+    ...(image === undefined ? [] : ['quorate_link_image']),
+    ...(role === 'worker' ? ['quorate_link_cache'] : []),
+  ];
   return [
     FUNCTIONS,
     `_cache=$_work/${CACHE}`,

@@ -21,11 +21,13 @@ quorate_enter_copy() {
   fi
 }
 
-# `quorate_leave_copy` copies back what tests have written, and removes the copy.
+# `quorate_leave_copy` copies back what tests have written, and removes the copy. The paths are arguments, because some
+# builds of BusyBox lack `tar -T`.
 quorate_leave_copy() {
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
   cd "$copy" &&
     find . -name CMakeFiles -prune -o -type f -newer "$copy.moved" ! -perm -100 -exec grep -LF "$link" {} + |
-    tar cf - -T - | tar xf - -C "$_work/project"
+    tr '\n' '\0' | xargs -0 sh -c '[ $# = 0 ] || tar cf - "$@" | tar xf - -C "$0"' "$_work/project"
   rm "$link" && rm -rf "$copy" "$(printf %s "$link" | cut -d / -f 1-3)"
 } 2>/dev/null
 

@@ -70,7 +70,8 @@ export function genericFramework(command: readonly string[], list: string): Fram
     readList,
     run(tests) {
       const names = tests.map(({ id }) => id);
-      if (!isTogether) return { script: [define, ...names.map((name, at) => `quorate_run ${at} ${quote(name)}`)].join('\n') };
+      if (!isTogether)
+        return { script: [define, ...names.map((name, at) => `quorate_run ${at} ${quote(name)}`)].join('\n') };
       return { script: `${define}\nquorate_run 0 ${shellWords(names)}`, files: { tests: `${names.join('\n')}\n` } };
     },
     readResults: (tests, step) => (isTogether ? readTogether : readSeparate)(tests, step, format),
