@@ -39,3 +39,10 @@ _move_reserved() {
       { ! _exists "$_to/$_path" && cp -RPp "$_project/$_path" "$_to/$_path"; } || return
   done
 }
+
+# `_pass_on_only MARK` precedes the selection of a cache that is not to be stored, in the same subshell. It silences that
+# subshell, or ends it if the job was canceled or the file MARK does not show that the job has received the cache.
+_pass_on_only() {
+  [ -f "$1" ] && [ "$CI_JOB_STATUS" != canceled ] || exit 0
+  exec >/dev/null 2>&1
+}

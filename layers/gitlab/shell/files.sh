@@ -167,3 +167,11 @@ _redirect_links() {
     ln -sfn -- "${_to%/}" "$_link"
   done' "$_root/$1" {} + 2>/dev/null || :
 }
+
+# `_publish FOLDER` moves the selection in `$_to` to that folder of the work folder, which stays absent if the selection
+# is empty. Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
+_publish() {
+  _final=$_root/$1
+  cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit
+  rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"
+}

@@ -46,3 +46,9 @@ _stop_timer() {
   : >"$_files/.expired"
   return 1
 }
+
+# `_is_canceled_after SECONDS` succeeds if the job has been canceled, and has run for at least that time.
+_is_canceled_after() {
+  [ "$CI_JOB_STATUS" = canceled ] && [ "$_began" ] && command -v date >/dev/null &&
+    [ $(($(date +%s) - _began)) -ge "$1" ]
+}

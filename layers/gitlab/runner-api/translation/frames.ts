@@ -4,6 +4,8 @@
  * whatever looks like a token. It leaves short lines of base64 as they are, so the output is sent in such lines, which
  * are called frames.
  */
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 
 /** How a runner's log is read. With `plain`, the whole log is taken as the output of the job. */
 export type LogFormat = 'framed' | 'plain';
@@ -26,23 +28,12 @@ const BEGIN = /^quorate:begin:([0-9a-f]{12});$/;
 const DATA = /^quorate:(stdout|stderr):(\d{1,15}):([A-Za-z0-9+/=]+);$/;
 const EXIT = /^quorate:exit:(\d{1,3}):(files|);$/;
 /**
- * The length of the data in a frame. A frame then has less than 512 bytes, which every system writes to a pipe without
- * mixing them with others.
- */
-const FRAME_CHARACTERS = 468;
-const READ_BYTES = 64 * 1024;
-/**
  * How often the end mark is written. The mark has 13 bytes, so two of six copies begin at a multiple of three, where
  * their base64 is known. At most one of those two is divided between frames.
  */
 const MARK_COPIES = 6;
-/**
- * The number of frames from which a stream counts as long. Two streams with fewer frames, and the messages of the
- * runner, fit into half of its default `output_limit`.
- */
-const MANY_FRAMES = 1500;
-/** How often the script looks for processes to kill, because they may start others while they are killed. */
-const KILL_ROUNDS = 10;
+
+const FRAME_FUNCTIONS = shellCode(readFileSync(new URL('./frames.sh', import.meta.url), 'utf8'));
 
 const FRAMED_TOKEN_PREFIX = 'framed_';
 
@@ -69,11 +60,6 @@ function endMarkOf(name: string): Buffer {
 /**
  * Returns a script for a POSIX shell that runs a command, writes its output as frames, and ends with its exit code.
  *
- * Each stream ends with a mark, because a process that the command leaves behind keeps the pipe open. The encoders
- * outlive SIGTERM, so that the command can still write while it stops. The processes of the command share their group
- * with the runner's shell, so those that it leaves behind are found by a variable in their environment. That search
- * avoids `grep -F`, with which BusyBox would see only the first variable.
- *
  * @param command A subshell, to which redirections are appended. A second one around it would not outlive SIGTERM.
  * @param before The lines that run before the command. Their failure ends the script.
  * @param after The lines that run after the command, even if it was stopped. They set `quorate_files=files` if there
@@ -87,53 +73,20 @@ export function framedScript(
 ): string {
   const mark = `\\377${name}`.repeat(MARK_COPIES);
   const encodedMark = endMarkOf(name).subarray(0, -1).toString('base64');
-  return `(
-set +x
-exec 2>&1 3>&1
-quorate_read() { dd bs=${READ_BYTES} count=1 2>/dev/null | base64 | tr -d '\\n' | fold -w ${FRAME_CHARACTERS}; }
-quorate_frames() {
-  trap ${stopping === 'group' ? "''" : ':'} TERM
-  quorate_number=0
-  while :; do
-    quorate_text=$(quorate_read) || [ $? != 143 ] || continue
-    for quorate_part in $quorate_text; do
-      echo "quorate:$1:$quorate_number:$quorate_part;"
-      quorate_number=$((quorate_number + 1))
-    done
-    case $quorate_text in '' | *${encodedMark}*) break ;; esac
-  done >&3
-  [ $quorate_number -lt ${MANY_FRAMES} ] || printf + >&5
-}
-quorate_kill() {
-  quorate_round=0
-  while [ $((quorate_round += 1)) -le ${KILL_ROUNDS} ]; do
-    quorate_left=$(grep -l "QUORATE_PROCESSES=${name}:$$:" /proc/[0-9]*/environ | tr -cd '0-9\\n')
-    [ -n "$quorate_left" ] || break
-    kill -KILL $quorate_left
-  done 2>/dev/null
-}
-[ "$(echo | quorate_read)" = Cg== ] || { echo 'the commands dd, base64, tr and fold are required'; exit 1; }
-${before}
-set +e
-trap : TERM
-printf '\\nquorate:begin:${name};\\n'
-quorate_code=$({ { {
-  trap : TERM
-  export QUORATE_PROCESSES=${name}:$$:
-  ${command} 2>&1 >&4 3>&- 4>&- 5>&-
-  echo $? >&5
-  printf '${mark}' >&4
-  printf '${mark}'
-} | quorate_frames stderr; } 4>&1 | quorate_frames stdout; } 5>&1)
-quorate_kill
-set -e
-case $quorate_code in *+*) quorate_long=yes ;; *) quorate_long= ;; esac
-quorate_code=$(printf %s "$quorate_code" | tr -cd 0-9)
-quorate_files=
-${after}
-echo "quorate:exit:\${quorate_code:=137}:$quorate_files;"
-exit "$quorate_code"
-)`;
+  const onTerm = stopping === 'group' ? "''" : ':';
+  return [
+    '(',
+    'set +x',
+    'exec 2>&1 3>&1',
+    FRAME_FUNCTIONS,
+    `quorate_command() { ${command} 2>&1 >&4 3>&- 4>&- 5>&-; }`,
+    'quorate_require_programs',
+    before,
+    `quorate_run ${name} ${onTerm} '${mark}' ${encodedMark}`,
+    after,
+    'quorate_exit',
+    ')',
+  ].join('\n');
 }
 
 /**

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { framedScript, type Stopping } from './frames.ts';
 
@@ -27,6 +29,7 @@ const RUNNER_VARIABLES = [
   /^(https?|no)_proxy$/i,
 ];
 const SAFE = /^[\w@%+=:,./-]+$/;
+const OUTPUT_FUNCTIONS = shellCode(readFileSync(new URL('./outputs.sh', import.meta.url), 'utf8'));
 const STDIN = 'QUORATE_STDIN';
 /** The name of QUORATE_OUTPUTS in the work folder, which is all that a runner uploads from. */
 export const OUTPUTS_FOLDER = '.quorate-outputs';
@@ -106,21 +109,12 @@ export function framedLines(
   const before = [
     ...(inputs === undefined ? [] : [`rm ${INPUTS_FILE} || { echo 'the input files were not downloaded'; exit 1; }`]),
     'umask 022',
-    'export QUORATE_OUTPUTS="$PWD.outputs"',
-    'rm -rf "$QUORATE_OUTPUTS"',
-    'mkdir "$QUORATE_OUTPUTS"',
+    OUTPUT_FUNCTIONS,
+    'quorate_make_outputs',
   ];
   const after = [
     ...(outputs === undefined || outputs.length === 0 ? [] : ['quorate_files=files']),
-    `rm -rf ${OUTPUTS_FOLDER} ${FOLDERS_FILE}`,
-    'if [ -d "$QUORATE_OUTPUTS" ] && ! rmdir "$QUORATE_OUTPUTS" 2>/dev/null; then',
-    `  mv "$QUORATE_OUTPUTS" ${OUTPUTS_FOLDER}`,
-    '  quorate_files=files',
-    'fi',
-    // Make all folders readable, because the runner silently skips unreadable ones. Their modes are not kept anyway.
-    '[ -z "$quorate_files" ] || find . -type d ! -perm -500 -exec chmod u+rx {} \\; 2>/dev/null || :',
-    // After long output, force an upload: if the log is truncated, only an upload proves that no files are missing.
-    `[ -z "$quorate_files$quorate_long" ] || printf '%s\\n' "$PWD" "$(pwd -P)" "$QUORATE_OUTPUTS" > ${FOLDERS_FILE}`,
+    `quorate_collect_outputs ${OUTPUTS_FOLDER} ${FOLDERS_FILE}`,
   ];
   return [framedScript({ before: before.join('\n'), command, after: after.join('\n') }, options)];
 }

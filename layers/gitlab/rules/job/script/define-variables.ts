@@ -1,34 +1,14 @@
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { quoted } from '../../../../../src/base/units.ts';
+import { PRIVATE_VALUE_FUNCTIONS } from '../../../shell/shell-functions.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import { variablesOfScript } from '../runner-variables.ts';
 import { secretLocationOf, UNMASKED_LINE } from '../stored-values.ts';
 import type { ValuePart, CiVariable, Variables } from '../variables.ts';
 
-/**
- * `_lines_of TEXT` prints each line after a dot, so that empty ones survive the splitting into arguments. `_take COUNT
- * LINE…` joins the first COUNT lines in `_value`. The simpler ways do not work: a here-document might write a file, and
- * cutting lines off a text with patterns takes quadratic time.
- */
-const TAKE = `_newline='
-'
-_lines_of() {
-  LC_ALL=C
-  printf '%s\\n' "$1" | while IFS= read -r _line; do
-    case $_line in ${quote(UNMASKED_LINE)}*) _line=\${_line#?} ;; esac
-    printf '.%s\\n' "$_line"
-  done
-}
-_take() {
-  _count=$1 _value=
-  shift
-  for _line; do
-    _value=$_value\${_line#.} _count=$((_count - 1))
-    [ "$_count" != 0 ] || break
-    _value=$_value$_newline
-  done
-}`;
+/** The function that `_lines_of` calls for each line. */
+const UNMARK = `_unmark() { case $_line in ${quote(UNMASKED_LINE)}*) _line=\${_line#?} ;; esac; }`;
 
 /** The command that exports the lines of KEY=VALUE that steps have appended to `$GITLAB_ENV` for later stages. */
 const READ_GITLAB_ENV = 'while read -r _line; do export "$_line"; done <"$_temp/gitlab_runner_env"';
@@ -48,7 +28,8 @@ export function defineVariables(variables: Variables, identities: readonly strin
   }
   // Public variables are set last, because their values may refer to the paths of files and to private values.
   return [
-    TAKE,
+    UNMARK,
+    PRIVATE_VALUE_FUNCTIONS,
     '_variables() {',
     ...all.filter(({ file }) => file).map(({ key }) => `export ${key}="$_temp/${key}"`),
     ...readPrivate(all.filter((variable) => variable.private)),

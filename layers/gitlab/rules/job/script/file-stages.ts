@@ -100,10 +100,7 @@ function selectCache({ spec, files }: PlannedCache): string {
   const skip = spec.mode === 'read' ? 'true' : SKIPS[files.when];
   return [
     '(',
-    `if ${skip}; then`,
-    `  [ -f ${restoredMark(spec.path)} ] && [ "$CI_JOB_STATUS" != canceled ] || exit 0`,
-    '  exec >/dev/null 2>&1',
-    'fi',
+    `if ${skip}; then _pass_on_only ${restoredMark(spec.path)}; fi`,
     ...selectFiles(spec.path, files, MOVES_PER_CACHE),
     `) || rm -rf "$_files/.kept/${spec.path}"`,
   ].join('\n');
@@ -149,10 +146,7 @@ function keepFiles(folder: string, files: KeptFiles): string {
     `${SKIPS[files.when]} || (`,
     ...selectFiles(folder, files, 0),
     '_drop_special',
-    `_final="$_root"/${quote(folder)}`,
-    // Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
-    'cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit',
-    'rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"',
+    `_publish ${quote(folder)}`,
     ')',
   ].join('\n');
 }

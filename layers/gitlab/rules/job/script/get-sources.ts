@@ -1,4 +1,5 @@
 import { quote } from '../../../../../src/base/text.ts';
+import { GIT_FUNCTIONS, HOOK_FUNCTIONS, SOURCE_FUNCTIONS } from '../../../shell/shell-functions.ts';
 import {
   SERVER_CA_VARIABLE,
   type CiJob,
@@ -10,13 +11,6 @@ import {
 import type { ProjectFolder } from '../project-folder.ts';
 import type { CiJobSettings, SubmoduleSettings } from '../settings.ts';
 import type { Variables } from '../variables.ts';
-import {
-  CHOOSE_HOME_OF_CHECKOUT,
-  CLEAN_UP_AFTER_HOOKS,
-  PREPARE_FOR_HOOKS,
-  USE_HOME_OF_HOOKS,
-} from './hook-surroundings.ts';
-import { KEEP_BORROWED_PROGRAMS, orWithHelperGit, PREFER_IMAGE_PROGRAMS } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, shownCommands } from './shell.ts';
 
@@ -63,38 +57,32 @@ export function getSources(job: CiJob, { settings, names, project }: ScriptConte
   if (project.getsCheckout && settings.checksOut) return [...joining, '_link_earlier_paths'];
   const commands = [
     ...runHook(job.preGetSourcesScript, settings),
-    ...(hasHooks(job) ? [KEEP_BORROWED_PROGRAMS, CHOOSE_HOME_OF_CHECKOUT] : []),
+    ...(hasHooks(job) ? ['_before_checkout'] : []),
     ...(sources.kind === 'repository' ? fetchRepository(sources, settings, names) : placeUploaded(project, settings)),
     ...runHook(job.postGetSourcesScript, settings),
   ];
   // A checkout that is already in place gets one attempt only, because a retry would begin by removing it.
   const count = project.getsCheckout ? 1 : settings.sourcesAttempts;
   const attempts = runAttempts(commands, settings, count);
-  const stage = hasHooks(job) ? [PREPARE_FOR_HOOKS, ...attempts, CLEAN_UP_AFTER_HOOKS] : attempts;
-  return [...joining, '_link_earlier_paths', ...stage, '_link_earlier_paths'];
+  const stage = hasHooks(job) ? [HOOK_FUNCTIONS, '_prepare_for_hooks', attempts, '_clean_up_after_hooks'] : [attempts];
+  const functions = [SOURCE_FUNCTIONS, ...(sources.kind === 'repository' ? [GIT_FUNCTIONS] : [])];
+  return [...functions, ...joining, '_link_earlier_paths', ...stage, '_link_earlier_paths'];
 }
 
 function runHook(commands: readonly string[], settings: CiJobSettings): readonly string[] {
-  return commands.length === 0 ? [] : [USE_HOME_OF_HOOKS, ...shownCommands(commands, settings)];
+  return commands.length === 0 ? [] : ['_before_hook', ...shownCommands(commands, settings)];
 }
 
-/** Returns the loop that runs commands until they succeed, each time with an empty folder for the project. */
-function runAttempts(commands: readonly string[], { traces }: CiJobSettings, count: number): readonly string[] {
+/** Returns the call that runs commands until they succeed, each time with an empty folder for the project. */
+function runAttempts(commands: readonly string[], { traces }: CiJobSettings, count: number): string {
   const lines = [
-    PREFER_IMAGE_PROGRAMS,
+    '_prefer_image_programs',
     ...(traces ? ['set -x'] : []),
     'export GIT_TERMINAL_PROMPT=0 GCM_INTERACTIVE=Never',
     ...commands,
   ];
   const attempts = Array.from({ length: count }, (_, index) => index + 1);
-  return [
-    `for _attempt in ${attempts.join(' ')}; do
-  [ "$_attempt" = 1 ] || { rm -rf "$_project" && mkdir -p "$_project"; } || break
-  _run "$CI_BUILDS_DIR" ${quote(lines.join('\n'))}
-  [ "$_code" != 0 ] && _continues || break
-done`,
-    '_fail "$_code"',
-  ];
+  return `_run_attempts '${attempts.join(' ')}' ${quote(lines.join('\n'))}`;
 }
 
 /**
@@ -125,10 +113,7 @@ function fetchRepository(repository: FetchedRepository, settings: CiJobSettings,
   const { submodules } = settings;
   const format = objectFormat === 'sha1' ? [] : [`--object-format=${objectFormat}`];
   return [
-    'if ! command -v git >/dev/null; then',
-    '  echo "There is no git here: install it on the machine, use an image that has it, or set GIT_STRATEGY to none"',
-    '  exit 1',
-    'fi',
+    '_require_git',
     printLine(`Fetching ${ref}`),
     'export GIT_LFS_SKIP_SMUDGE=1',
     'cd "$_seen"',
@@ -209,6 +194,11 @@ function updateSubmodules(
     `if ! ${update}; then echo 'Retrying'; ${fetchBranches}${orWithHelperGit(update)}; fi`,
     `git submodule -q foreach --recursive git config include.path ${CONFIG}`,
   ];
+}
+
+/** Returns a command that is repeated with the helper's git if it fails. */
+function orWithHelperGit(command: string): string {
+  return `${command} || { _use_helper_git $?; ${command}; }`;
 }
 
 function depthFlags(depth: number): readonly string[] {

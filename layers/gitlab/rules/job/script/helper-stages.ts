@@ -1,36 +1,19 @@
 // This module divides the stages of a job with an image between the job's container and the two containers of its
 // helper. All three run the same script, so the job can do everything itself where no helper runs.
 import { quote } from '../../../../../src/base/text.ts';
+import { HELPER_PROGRAMS } from '../../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { HELPER_FUNCTIONS } from '../../../shell/shell-functions.ts';
 import { type CiJob, hasHooks } from '../ci-job.ts';
 import { secretLocationOf } from '../stored-values.ts';
 import { wordOf } from './define-variables.ts';
 import { variablesInPaths } from './file-stages.ts';
 import { LACKS_LFS } from './get-sources.ts';
-import { BORROW_PROGRAMS, HELPER_HAS_GIT } from './hooks-in-image.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, SHELL, shellFunction } from './shell.ts';
 
-/**
- * `_save` and `_load` pass the state between the containers in a file. The last container must also work if the job's
- * shell was killed. `_left` is the preparation that is left to the job's container: `all`, a `retry` after the helper
- * has failed with `_failure` to fetch the sources, or `none`.
- */
-const STATE = `_left=all _failure=0
-_save() { echo "$_archiver $_left $_failure $CI_JOB_STATUS $_began $CI_JOB_STARTED_AT" >"$_files/.state"; }
-_load() {
-  [ -s "$_files/.state" ] &&
-    read -r _archiver _left _failure CI_JOB_STATUS _began CI_JOB_STARTED_AT <"$_files/.state" &&
-    export CI_JOB_STARTED_AT
-}`;
-
-/** `_print_variables NAME…` prints those of the variables that are set, in the format of `$QUORATE_VARIABLES`. */
-const PRINT_VARIABLES = `_print_variables() {
-  for _name; do
-    eval "_is_set=\\\${$_name+yes} _value=\\\${$_name-}"
-    [ -z "$_is_set" ] || printf '%s=%s\\0' "$_name" "$_value" || return
-  done
-}`;
+/** A command that succeeds if the helper itself has git, whether or not the job's image does. */
+const HELPER_HAS_GIT = '"${_borrowed:+$_borrowed/}git" --version >/dev/null 2>&1';
 
 /** A file with a line for each variable of the image that a path of a cache or an artifact needs. */
 const IMAGE_VARIABLES = '"$_files/.image-variables"';
@@ -46,18 +29,6 @@ const NOT_STARTED = `the script did not run, because the image's entrypoint did 
 /** The error if the retry that the helper has left to the script never ran. The helper's failure then stands. */
 const NOT_FETCHED = `ERROR: the sources were not fetched, because the image's entrypoint did not start the script`;
 
-/**
- * The commands by which the job's container does what the helper has left to it. A retry that leaves pointers of Git LFS
- * does not count, because the helper may have failed to fetch exactly these files.
- */
-const PREPARE_IN_IMAGE = `case $_left in
-  all) _get_sources; _restore ;;
-  retry)
-    if command -v git >/dev/null; then echo 'Retrying with the git of the image'; _get_sources; else _fail "$_failure"; fi
-    [ ! -e ${LACKS_LFS} ] || _fail "$_failure"
-    _restore
-esac`;
-
 /** Bash refuses to change these variables unless it has inherited them. */
 const READ_ONLY_IN_BASH = new Set(['UID', 'EUID']);
 
@@ -71,8 +42,7 @@ export function helperOf({ variables }: CiJob): NonNullable<JobSpec['helper']> {
 /** Returns the part of the script that runs the stages of one container, which the script's argument names. */
 export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
   return [
-    STATE,
-    PRINT_VARIABLES,
+    HELPER_FUNCTIONS,
     shellFunction('_give_variables', giveVariables(job, contents)),
     'case ${1-} in',
     'before)',
@@ -92,7 +62,7 @@ export function stagesWithHelper(job: CiJob, contents: ScriptContents): string {
 function before(job: CiJob, contents: ScriptContents): readonly string[] {
   const isAble = needsGit(job, contents) ? HELPER_HAS_GIT : 'true';
   return [
-    BORROW_PROGRAMS,
+    `_borrow_programs "\${${HELPER_PROGRAMS}-}"`,
     '_start || return',
     `if ${isAble}; then`,
     '_archiver=helper _left=none',
@@ -108,12 +78,7 @@ function before(job: CiJob, contents: ScriptContents): readonly string[] {
 function prepareInHelper(job: CiJob): readonly string[] {
   // A retry would run the hooks twice.
   if (job.sources.kind !== 'repository' || hasHooks(job)) return ['_get_sources', '_restore'];
-  // The image may have what the machine lacks, such as the certificate of the server or the settings for a proxy.
-  return [
-    '_get_sources',
-    'if _continues || [ "$CI_JOB_STATUS" = canceled ]; then _restore',
-    'else _left=retry _failure=$_exit _exit=0; rm -rf "$_project" && mkdir "$_project" || _fail 1; fi',
-  ];
+  return ['_prepare_or_leave_retry'];
 }
 
 function inImage(job: CiJob, { variables, containers }: ScriptContents): readonly string[] {
@@ -125,7 +90,7 @@ function inImage(job: CiJob, { variables, containers }: ScriptContents): readonl
     'fi',
     `echo >${STARTED}`,
     ...ofImage.map((name) => `[ -z "\${${name}+set}" ] || printf '%s\\n' "${name}=$${name}" >>${IMAGE_VARIABLES}`),
-    PREPARE_IN_IMAGE,
+    `_prepare_in_image ${LACKS_LFS}`,
     '_steps',
     '[ "$_archiver" != job ] || _archive',
     '_save',

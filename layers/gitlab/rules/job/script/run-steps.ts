@@ -5,13 +5,15 @@ import type { CiJobSettings } from '../settings.ts';
 import { linkForCommand } from './earlier-paths.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
+const TIMED_OUT = 'ERROR: the script ran longer than RUNNER_SCRIPT_TIMEOUT';
+
 export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
   const withLink = (command: string): readonly string[] => [
     ...linkForCommand(command),
     ...shownCommands([command], settings),
   ];
   const commands = steps.map(
-    (step) => `if _continues; then\n${runStep(step.flatMap(withLink), settings)}\n_fail "$_code"\nfi`,
+    (step) => `if _continues; then ${runStep(step.flatMap(withLink), settings)}; _fail "$_code"; fi`,
   );
   const { scriptTimeoutMs: timeoutMs } = settings;
   const timed =
@@ -21,17 +23,9 @@ export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly st
           `command -v sleep >/dev/null || { echo 'RUNNER_SCRIPT_TIMEOUT needs the program sleep'; _fail 1; }`,
           startTimer(timeoutMs),
           ...commands,
-          `if ! _stop_timer; then
-  echo 'ERROR: the script ran longer than RUNNER_SCRIPT_TIMEOUT'
-  _exit=${SCRIPT_TIMED_OUT} CI_JOB_STATUS=timedout
-fi`,
+          `_stop_timer || { echo '${TIMED_OUT}'; _exit=${SCRIPT_TIMED_OUT} CI_JOB_STATUS=timedout; }`,
         ];
-  return [
-    ...timed,
-    `if [ "$CI_JOB_STATUS" = running ]; then
-  if _continues; then CI_JOB_STATUS=success; else CI_JOB_STATUS=failed; fi
-fi`,
-  ];
+  return [...timed, '_settle_status'];
 }
 
 /**
@@ -45,11 +39,7 @@ export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJo
     ? printWarning('after_script failed, which does not change the result')
     : '_fail "$_code"';
   return [
-    `if [ "$CI_JOB_STATUS" = canceled ] && [ "$_began" ] && command -v date >/dev/null &&
-  [ $(($(date +%s) - _began)) -ge ${lastSecond} ]; then
-  _archiver=none
-  return
-fi`,
+    `if _is_canceled_after ${lastSecond}; then _archiver=none; return; fi`,
     startTimer(settings.afterScriptTimeoutMs),
     runStep(shownCommands(afterScript, settings), settings),
     `_stop_timer || { echo 'after_script ran longer than RUNNER_AFTER_SCRIPT_TIMEOUT'; _code=${SCRIPT_TIMED_OUT}; }`,
