@@ -1,4 +1,6 @@
 // Lists and removes the apps and shared files of an Android device. Each character of a name stands for one byte.
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../../src/base/shell-code.ts';
 import { quote } from '../../../src/base/text.ts';
 import { AdbFailure } from '../../platform/net/adb-connection.ts';
 import { readAtMost } from '../../platform/streams/byte-reader.ts';
@@ -20,16 +22,8 @@ const COMMAND_BYTES = OLD_PACKET_BYTES - 'exec:\0'.length;
  */
 const SECTION = '//QUORATE//';
 
-/**
- * The script that lists apps, folders and files. If the folder Android is missing, the storage is not mounted yet.
- * Android/data is skipped, because the system removes its contents with each app. `-u` adds apps of which only the data
- * is left, and `--user 0` is needed because the shell may not list the apps of a work profile.
- */
-const LIST = `storage=\${EXTERNAL_STORAGE:-/sdcard}/
-list() {
-  find "$storage" "\${ANDROID_DATA:-/data}/local/tmp" -path "$storage"Android/data -prune -o "$@" -print0 && echo ${SECTION}
-}
-[ -d "$storage"Android ] && pm list packages -u --user 0 && echo ${SECTION} && list -type d && list ! -type d`;
+const LIST_FUNCTIONS = shellCode(readFileSync(new URL('./list-contents.sh', import.meta.url), 'utf8'));
+const LIST = `${LIST_FUNCTIONS}\nlist_contents ${SECTION}`;
 
 export function isApp(name: string): boolean {
   return name.startsWith(APP);

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import type { Logger } from 'pino';
+import { shellCode } from '../../../src/base/shell-code.ts';
 import { type AttemptLimits, type AttemptLimitName, limitNames } from '../../../src/jobs/attempt-limits.ts';
 import { withVariables } from '../isolation/users/job-account.ts';
 import type {
@@ -22,16 +24,7 @@ import { exceededLimit } from './measure-processes.ts';
 const SETTLE_DELAY_MS = 100;
 
 const SHELL = '/bin/sh';
-/**
- * The script that moves itself into groups, and then runs a program. Its arguments are the `cgroup.procs` files, `--`,
- * and the program with its arguments. 126 is the exit code of shells for what cannot be started.
- */
-const JOIN_SCRIPT = `until [ "$1" = -- ]; do
-  { echo 0 > "$1"; } 2> /dev/null || { echo 'quorate: the command cannot enter the control group of the job' >&2; exit 126; }
-  shift
-done
-shift
-exec "$@"`;
+const JOIN_SCRIPT = shellCode(readFileSync(new URL('./join-groups.sh', import.meta.url), 'utf8'));
 
 export interface GroupedProcessesDependencies {
   readonly logger: Logger;

@@ -2,29 +2,13 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
+import { shellCode } from '../../../src/base/shell-code.ts';
 import type { Enclose, TrialJob, TryEnclosure } from './enclosure.ts';
 import { DEFAULT_PATH } from './job-environment.ts';
 
 const NAMESPACES = { net: 'network', pid: 'processes', mnt: 'mounts', ipc: 'shared memory' } as const;
-
-/**
- * Prints what a job sees, as lines of `NAME: VALUE`. It connects only to this machine.
- * Arguments: the port of the job API, a TCP and a UDP port of other services, and a file in the data folder.
- */
-const PROBE = `
-fact() { if "\${@:2}"; then echo "$1: yes"; else echo "$1: no"; fi; }
-connects() { true 2>/dev/null <>"/dev/tcp/127.0.0.1/$1"; }
-has_route() { grep -qsvwE 'Iface|lo' /proc/net/route /proc/net/ipv6_route; }
-echo 2>/dev/null >"/dev/udp/127.0.0.1/$3"
-read -r pid _ </proc/self/stat
-fact ownProc test "$pid" = $$
-fact api connects "$1"
-fact loopback connects "$2"
-fact route has_route
-fact data test -e "$4"
-fact writable test -w /usr/bin -o -w /sys/fs/cgroup/cgroup.procs
-grep -E '^(Uid|Cap|NoNewPrivs|Seccomp|SigBlk)' /proc/self/status
-readlink /proc/self/ns/{${Object.keys(NAMESPACES).join(',')}}`;
+const NAMESPACE_LINKS = Object.keys(NAMESPACES).map((kind) => `/proc/self/ns/${kind}`);
+const PROBE = shellCode(readFileSync(new URL('./probe-isolation.sh', import.meta.url), 'utf8'));
 
 export interface Trial {
   readonly isolation: 'sandbox' | 'image';
@@ -58,7 +42,7 @@ export async function tryPromises(tryEnclosure: TryEnclosure, trial: Trial): Pro
       writeFileSync(file, '');
       return {
         isolation,
-        spec: { command: ['bash', '-c', PROBE, 'trial', ...ports, file], network },
+        spec: { command: ['bash', '-c', PROBE, 'trial', ...ports, file, ...NAMESPACE_LINKS], network },
         env: { PATH: DEFAULT_PATH, QUORATE_URL: `http://127.0.0.1:${api}` },
         ...(images && { images: images(folder) }),
       };

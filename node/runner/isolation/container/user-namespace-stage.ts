@@ -1,6 +1,7 @@
-import { existsSync, lstatSync, readdirSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import type { Logger } from 'pino';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import type { AttemptLayout } from '../../../platform/attempts/attempt-layout.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { MakeMemoryFile } from '../../system/memory-file.ts';
@@ -18,47 +19,7 @@ import { makeOverlayFolders, PRIVATE_TMPFS, PRIVATE_TMPFS_OPTIONS } from './moun
 import type { RunHelper } from '../../launch/run-helper.ts';
 
 const SHELL = '/bin/sh';
-/** Where version 2 of control groups is mounted, if version 1 is not used. */
-const UNIFIED_GROUPS = '/sys/fs/cgroup/cgroup.controllers';
-
-/**
- * The script that mounts the images and writes the bundles, and then runs the rest of its arguments. With
- * LIBMOUNT_FORCE_MOUNT2, which older versions of `mount` ignore, the list of layers may have more than 256 characters.
- * The control groups become read-only, because runtimes must not move the job to another one. A container
- * without a folder uses the mount of another one.
- *
- * Arguments: the folder of the containers, the name of the mounts, `NAME=USER=LAYERS` for each container, the
- * descriptor with a line for the bundle of each, the user of the job or nothing, its folders, and folders that must
- * be hidden.
- */
-const SCRIPT = `PATH=${DEFAULT_PATH}
-folder=$1 source=$2 containers=$3 bundles=$4 owner=$5 work=$6 outputs=$7 cwd=$8 hidden=$9
-shift 9
-prepare() {
-  mount -t tmpfs -o ${PRIVATE_TMPFS_OPTIONS} none ${PRIVATE_TMPFS} || return
-  [ ! -e ${UNIFIED_GROUPS} ] || mount -o remount,bind,ro /sys/fs/cgroup || return
-  for path in $hidden; do mount -t tmpfs -o ro none "$path" || return; done
-  line=0
-  for container in $containers; do
-    name=\${container%%=*} user=\${container#*=} line=$((line + 1))
-    mkdir "${PRIVATE_TMPFS}/$name" && sed -n "\${line}p" "/proc/self/fd/$bundles" >"${PRIVATE_TMPFS}/$name/config.json" || return
-    [ -d "$folder/$name" ] || continue
-    [ ! -d "$folder/$name/volumes" ] || chown "\${user%=*}" "$folder/$name/volumes"/* || return
-    cd "$folder/$name/layers" &&
-      LIBMOUNT_FORCE_MOUNT2=always mount -t overlay \\
-        -o "nodev,userxattr,volatile,lowerdir=\${container##*=},upperdir=../upper,workdir=../work" "$source" ../rootfs || return
-  done
-  cd "$folder"
-  [ -n "$owner" ] || return 0
-  while [ "$cwd" != "$work" ]; do
-    chown "$owner" "$cwd" || return
-    cwd=\${cwd%/*}
-  done
-  chown "$owner" "$work" "$outputs"
-}
-prepare 2>"$folder/problem" || { mv "$folder/problem" "$folder/unprepared"; exit 1; }
-[ -z "$owner" ] || chown "$owner" /proc/self/fd/1 /proc/self/fd/2
-eval 'exec "$@" '"$bundles<&-"`;
+const MOUNT_IMAGES = shellCode(readFileSync(new URL('./mount-images.sh', import.meta.url), 'utf8'));
 
 /** The script that gives the three pipes of a client's process to the job's user, and then runs that process. */
 const GIVE_STREAMS = 'chown "$0" /proc/self/fd/0 /proc/self/fd/1 /proc/self/fd/2; exec "$@"';
@@ -129,7 +90,7 @@ export function createUserNamespaceStages(
   };
 }
 
-/** Arguments of `SCRIPT`. */
+/** Arguments of `MOUNT_IMAGES`. */
 interface MountValues {
   readonly owner: string;
   readonly fd: number;
@@ -144,9 +105,18 @@ function mountCommand(
   const containers = bundles.map(({ container: { name, image }, process: { user } }) => {
     return `${name}=${user.uid}:${user.gid}=${[...image.layers.keys()].join(':')}`;
   });
-  const values = [layout.container, mountName, containers.join(' '), String(fd), owner];
+  const values = [
+    PRIVATE_TMPFS,
+    PRIVATE_TMPFS_OPTIONS,
+    layout.container,
+    mountName,
+    containers.join(' '),
+    String(fd),
+    owner,
+  ];
   const unshare = ['/usr/bin/unshare', '--mount', '--propagation', 'slave', '--'];
-  return [...unshare, SHELL, '-c', SCRIPT, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];
+  const script = `PATH=${DEFAULT_PATH}\n${MOUNT_IMAGES}`;
+  return [...unshare, SHELL, '-c', script, SHELL, ...values, layout.work, layout.outputs, cwd, hidden.join(' ')];
 }
 
 function expectKnown({ uid, gid, additionalGids }: ContainerUser, ids: number): void {

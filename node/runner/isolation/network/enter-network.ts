@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { assert, Fault } from '../../../../src/base/errors.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { RunHelper } from '../../launch/run-helper.ts';
 import { findCommand } from '../../system/find-command.ts';
@@ -13,23 +14,7 @@ const CLONE_NEWNET = 0x40000000;
  */
 const LATER_OPTION = '--map-host-loopback';
 
-/**
- * The script that routes loopback addresses locally on pasta's interface, which is the one with the type `tun`. That
- * interface has no IPv6 address where IPv6 is disabled.
- */
-const ADD_ROUTES = `set -e
-PATH=${DEFAULT_PATH}
-link=$(ip -brief link show type tun)
-name=\${link%% *}
-ip route add local 127.0.0.0/8 dev "$name" metric 1
-ip route add local ::1 dev "$name" metric 1 || ! grep -qsw -- "$name" /proc/net/if_inet6`;
-
-/**
- * The command that selects Reno for congestion control. The versions of pasta that lack the filter also lose packets of
- * fast uploads. BBR, which a network inherits from its machine, then stalls until the connection is reset. Every kernel
- * allows Reno, and pasta's own sockets keep the algorithm of the machine. The setting may be read-only in a container.
- */
-const USE_RENO = 'echo reno 2>/dev/null >/proc/sys/net/ipv4/tcp_congestion_control || :';
+const GUARD_LOOPBACK = shellCode(readFileSync(new URL('./guard-loopback.sh', import.meta.url), 'utf8'));
 
 /**
  * Calls `launch`, which must be synchronous, so that the process that it starts is in the network of the process `pid`.
@@ -81,6 +66,6 @@ export async function findLoopbackGuard(runHelper: RunHelper, pasta: string): Pr
   const { problem } = await runHelper(['/bin/sh', '-c', `"$0" --help 2>&1 | grep -q -e ${LATER_OPTION}`, pasta]);
   if (problem === null) return null;
   if (findCommand('ip', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found') return 'install iproute2';
-  // The routes come last, because `set -e` ignores the failure of a negated command.
-  return async (enter) => (await runHelper([...enter, '/bin/sh', '-c', `${USE_RENO}\n${ADD_ROUTES}`])).problem;
+  const script = `PATH=${DEFAULT_PATH}\n${GUARD_LOOPBACK}`;
+  return async (enter) => (await runHelper([...enter, '/bin/sh', '-c', script])).problem;
 }

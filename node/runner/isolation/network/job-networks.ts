@@ -1,7 +1,8 @@
-import { closeSync, readlinkSync, writeSync } from 'node:fs';
+import { closeSync, readFileSync, readlinkSync, writeSync } from 'node:fs';
 import { BoundSocket, type Server } from 'node:net';
 import type { Logger } from 'pino';
 import { errorCode, Fault } from '../../../../src/base/errors.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import { DEFAULT_ADB_PORT } from '../../adb/adb-variables.ts';
 import type { OwnNetwork } from '../../launch/enclosure.ts';
@@ -14,6 +15,7 @@ import { type HolderDependencies, type HolderListener, startHolder } from './nam
 import { forwardingOptions, readResolver } from './resolver.ts';
 
 const SHELL = '/bin/sh';
+const HOLD = shellCode(readFileSync(new URL('./hold-network.sh', import.meta.url), 'utf8'));
 /** The message that the wrapper from `JobNetwork.enter` prints if the network could not be created. */
 export const NO_NETWORK = 'its network could not be made';
 /**
@@ -366,23 +368,6 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     return ['--foreground', '--no-map-gw', ...user, ...ports, ...outgoing];
   }
 }
-
-/**
- * The commands that let every user listen on low ports and send pings, as in Docker's networks. The range of groups must
- * exist in the user namespace. The settings may be read-only in a container.
- */
-const AS_IN_DOCKER = `{
-  echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start
-  for last in 2147483647 65535 0; do echo "0 $last" >/proc/sys/net/ipv4/ping_group_range && break; done
-} 2>/dev/null`;
-
-/**
- * The script that prints its own pid as the runner sees it, and keeps the namespace open until its input is closed. The
- * path is relative to the runner's /proc, because newer versions of pasta mount another one, in which the script has
- * the pid 1.
- */
-const HOLD = `${AS_IN_DOCKER}
-read -r pid rest <self/stat && echo "$pid" && exec cat`;
 
 /**
  * Returns null if the process is in a network other than the machine's, and otherwise the problem. Jobs may join only a

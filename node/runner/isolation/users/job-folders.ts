@@ -1,5 +1,6 @@
-import { chmodSync, chownSync, lstatSync, readdirSync } from 'node:fs';
+import { chmodSync, chownSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { type AttemptLayout, OWN_FOLDER_MODE } from '../../../platform/attempts/attempt-layout.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import type { Assignment } from '../../protocol/ports.ts';
@@ -9,21 +10,7 @@ import type { JobAccount } from './job-account.ts';
 export const PASSAGE_MODE = 0o711;
 const OTHERS = 0o077;
 
-/**
- * The script of `giveInputs`. The user gets the folders, and the files that are the job's own: those that are writable
- * or have no other link. A file that other jobs use too stays as it is, and is replaced by a copy if the user could not
- * read it. `mktemp` names that copy, because the inputs may contain a link with any predictable name, and nothing may
- * be written through it.
- *
- * What the user already owns is not touched, because an unchanged cache would otherwise seem changed.
- */
-const GIVE_INPUTS_SCRIPT = `PATH=${DEFAULT_PATH}
-work=$1 owner=$2 mode=$3
-shift 3
-find "$work" -uid "\${owner%:*}" -gid "\${owner#*:}" -o \\( -type d -o -type f -perm -200 -o -type f -links 1 \\) -exec chown "$owner" {} + -o -type f ! -perm -004 -exec /bin/sh -c '
-  for path do
-    copy=$(mktemp "\${path%/*}/XXXXXXXXXXXX") && cp -p "$path" "$copy" && chown "$0" "$copy" && mv -f "$copy" "$path" || exit
-  done' "$owner" {} + && chmod "$mode" "$work/.." && exec "$@"`;
+const GIVE_INPUTS = shellCode(readFileSync(new URL('./give-inputs.sh', import.meta.url), 'utf8'));
 
 type Owner = Pick<JobAccount, 'uid' | 'gid'>;
 
@@ -110,5 +97,6 @@ export function giveInputs(
   mode = OWN_FOLDER_MODE,
 ): readonly string[] {
   const values = [work, `${uid}:${gid}`, mode.toString(8)];
-  return inputs === undefined || inputsHaveOwner ? [] : ['/bin/sh', '-c', GIVE_INPUTS_SCRIPT, '/bin/sh', ...values];
+  const script = `PATH=${DEFAULT_PATH}\n${GIVE_INPUTS}`;
+  return inputs === undefined || inputsHaveOwner ? [] : ['/bin/sh', '-c', script, '/bin/sh', ...values];
 }

@@ -1,19 +1,13 @@
-import { openSync } from 'node:fs';
+import { openSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { errorMessage } from '../../../../src/base/errors.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import { DEFAULT_PATH } from '../../launch/job-environment.ts';
 import { findCommand } from '../../system/find-command.ts';
 import { NSENTER } from './job-account.ts';
 
-/**
- * The script that makes a namespace and lets the system assign its ids, which only a process outside can request. It
- * ends with its input. Its two arguments hold those of `newuidmap` and of `newgidmap`.
- */
-const SCRIPT = `unshare --user /bin/sh -c 'echo $$; exec cat' | {
-  read -r pid || exit
-  newuidmap "$pid" $1 && newgidmap "$pid" $2 && echo "$pid" || kill "$pid"
-}`;
+const HOLD = shellCode(readFileSync(new URL('./hold-user-namespace.sh', import.meta.url), 'utf8'));
 
 /** The minimum number of subordinate ids. Images use ids up to 65534. */
 const IDS_MIN = 65_536;
@@ -69,7 +63,7 @@ export async function openUserNamespace(hold: StartNamespaceHolder): Promise<Use
     mapping.join(' '),
   );
   try {
-    const { pid, end } = await hold(['/bin/sh', '-c', SCRIPT, 'sh', ...mappings]);
+    const { pid, end } = await hold(['/bin/sh', '-c', HOLD, 'sh', ...mappings]);
     try {
       const namespace = openSync(`/proc/${pid}/ns/user`, 'r');
       const within = [NSENTER, `--user=/proc/${process.pid}/fd/${namespace}`, '--setuid', '0', '--setgid', '0', '--'];
