@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { shellCode } from '../../src/base/shell-code.ts';
 import { quote } from '../../src/base/text.ts';
 import { formatSources, SOURCES_VARIABLE, type VariableSources } from '../../src/pools/job-variables.ts';
 import type { MachineRequest } from './driver.ts';
@@ -15,21 +17,10 @@ export interface WorkerScriptOptions {
   readonly dataFolder?: string | undefined;
 }
 
-/**
- * A shell function that prints a word for each exported variable that differs from `quorate_before`: `,NAME` if
- * `NAME=VALUE` is among its arguments, or else `,?NAME`. It reads each value from the shell, because a line of `env`
- * may be part of a multi-line value.
- */
-const LIST_CHANGED = `quorate_changed() {
-  command -p env | while IFS='=' read -r quorate_name quorate_value; do
-    case $quorate_name in ''|[0-9]*|*[!A-Za-z0-9_]*) continue; esac
-    eval "quorate_value=\\\${$quorate_name+$quorate_name=\\$$quorate_name}"
-    case "\n\n$quorate_before\n" in *"\n$quorate_value\n"*) continue; esac
-    quorate_mark='?'
-    for quorate_written; do [ "$quorate_written" != "$quorate_value" ] || quorate_mark=; done
-    printf ,%s "$quorate_mark$quorate_name"
-  done
-}`;
+const LIST_CHANGED = shellCode(readFileSync(new URL('./changed-variables.sh', import.meta.url), 'utf8'));
+const BECOME_WORKER = shellCode(readFileSync(new URL('./become-worker.sh', import.meta.url), 'utf8'));
+/** The definition of the shell function `quorate_find_scope`. */
+export const SCOPE_FUNCTION = shellCode(readFileSync(new URL('./find-scope.sh', import.meta.url), 'utf8'));
 
 /**
  * Returns everything that looks like `NAME=VALUE` in shell text. Such a text equals the resulting variable only if the
@@ -57,6 +48,7 @@ export function workerScript(request: MachineRequest, options: WorkerScriptOptio
   return [
     '#!/bin/sh',
     'set -e',
+    BECOME_WORKER,
     ...(setup === undefined
       ? [sources]
       : [
@@ -67,24 +59,8 @@ export function workerScript(request: MachineRequest, options: WorkerScriptOptio
           `set -- ${writtenAssignments(setup).map(quote).join(' ')}`,
           `${sources}"$(quorate_changed "$@")"`,
         ]),
-    'private=$(mktemp -d "${TMPDIR:-/tmp}/quorate-start.XXXXXX")',
-    `printf '%s\\n' ${quote(token)} >"$private/token"`,
-    `printf '%s\\n' ${quote(ca ?? '')} >"$private/ca"`,
-    // The braces are read as a whole, so the script itself may arrive on standard input.
-    `{ rm -r "$private"; exec ${command.join(' ')}; } <"$private/token" 3<"$private/ca"`,
+    // The braces keep a truncated copy from running.
+    `{ quorate_become_worker ${quote(token)} ${quote(ca ?? '')} ${command.join(' ')}; }`,
     '',
   ].join('\n');
 }
-
-/**
- * Shell text that sets `quorate_scope` to the command prefix that runs a program in its own systemd scope, or to
- * nothing where that does not work. At a shutdown, systemd sends one TERM to the scope while the network is still up.
- * Without a scope, cloud-init would pass no signal on, and a login session may end at the logout, sending both TERM and
- * HUP.
- *
- * The script enables lingering for users other than root, because their scopes would otherwise end with the logout.
- */
-export const FIND_SCOPE = `quorate_scope='systemd-run --scope --quiet -p Delegate=yes -p TasksMax=infinity -p After=network-online.target'
-{
-  { [ "$(id -u)" = 0 ] || { quorate_scope="$quorate_scope --user" && loginctl enable-linger; }; } && $quorate_scope true
-} </dev/null >/dev/null 2>&1 || quorate_scope=`;

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { FIND_SCOPE } from '../../node/pools/worker-script.ts';
+import { SCOPE_FUNCTION } from '../../node/pools/worker-script.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import { quote } from '../../src/base/text.ts';
 import { LOOPBACK_PROBE } from '../node/runner/isolation/network/loopback-probe.ts';
@@ -69,7 +69,8 @@ async function expectImages(at: Installation, there: object = {}): Promise<void>
 
 /** Starts a worker of the pool `name` in a unit of that name. @returns the part of a spec that selects it */
 async function startWorker(name: string, systemdRun: string): Promise<object> {
-  await node.run(`${FIND_SCOPE}
+  await node.run(`${SCOPE_FUNCTION}
+quorate_find_scope
     quorate token create --worker --pool ${name} >/root/${name}.token
     ${systemdRun} --unit ${name} quorate worker --url http://127.0.0.1:8750 --token @/root/${name}.token \\
       --data /srv/${name} --cpu 4 --isolation process </dev/null >/tmp/${name}.log 2>&1 &`);

@@ -1,4 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import type { Readable } from 'node:stream';
 import type { Logger } from 'pino';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { LineSplitter } from '../../../src/base/line-splitter.ts';
+import { shellCode } from '../../../src/base/shell-code.ts';
 import { killGroup } from '../../platform/run-tool.ts';
 import { EngineError } from '../driver.ts';
 import { hideSecrets } from '../engine-output.ts';
@@ -21,14 +23,7 @@ const HANDSHAKE_VARIABLES = {
   PLUGIN_PROTOCOL_VERSIONS: '0',
 };
 
-/**
- * The script that starts a plugin. A plugin does not notice when its parent dies, so a watcher process in its process
- * group waits for EOF on standard input. EOF comes when the plugin exits or the node dies in any way. The watcher then
- * removes the folder and kills the process group.
- */
-const WATCHED = `exec 3<&0
-(read -r line <&3; rm -rf "$1"; kill -s KILL 0) >/dev/null 2>&1 &
-exec "$0" </dev/null 3<&-`;
+const WATCHED = shellCode(readFileSync(new URL('./watch-plugin.sh', import.meta.url), 'utf8'));
 
 export interface PluginLaunch {
   readonly program: string;

@@ -1,11 +1,13 @@
+import { readFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { shellCode } from '../../../src/base/shell-code.ts';
 import { quote } from '../../../src/base/text.ts';
 import { EngineError, type MachineRequest } from '../driver.ts';
 import { hideSecrets } from '../engine-output.ts';
 import type { FleetingEngine } from '../engines.ts';
 import { runProgram } from '../run-program.ts';
-import { FIND_SCOPE, workerScript } from '../worker-script.ts';
+import { SCOPE_FUNCTION, workerScript } from '../worker-script.ts';
 import type { Access } from './protocol/gen/instance_group_pb.js';
 
 /** The options of `ssh`. Host keys are not checked, because a plugin does not know them and addresses are reused. */
@@ -19,8 +21,7 @@ const SSH_OPTIONS = [
   'LogLevel=ERROR',
 ].flatMap((option) => ['-o', option]);
 
-/** How long systemd may take to create the worker's scope. */
-const BEGIN_SECONDS = 30;
+const START_IN_BACKGROUND = shellCode(readFileSync(new URL('./start-in-background.sh', import.meta.url), 'utf8'));
 
 export interface SshTarget {
   readonly access: Access;
@@ -64,30 +65,9 @@ export async function startOverSsh(target: SshTarget, request: MachineRequest, s
   }
 }
 
-/**
- * Returns the script that starts the worker. Its braces keep a truncated copy from running. `printf` is built into the
- * shell, so the token appears in no list of processes.
- */
+/** Returns the script that starts the worker. Its braces keep a truncated copy from running. */
 function scriptOf(request: MachineRequest, program: readonly string[]): string {
-  const name = quote(request.name);
-  const quorate = quote(program[0] ?? '');
   const worker = workerScript(request, { program, variables: { others: 'image' }, dataFolder: 'data' });
-  return `{
-set -e
-command -v ${quorate} >/dev/null || { echo ${quorate} is not installed >&2; exit 127; }
-folder=\${XDG_STATE_HOME:-$HOME/.local/state}/quorate-machines/${name}
-mkdir -p "$folder"
-chmod 700 "$folder"
-cd "$folder"
-${FIND_SCOPE}
-if [ ! -e log ]; then
-  : >log
-  (printf '{ : >began\\n%s}' ${quote(worker)} | nohup $quorate_scope sh) </dev/null >>log 2>&1 &
-fi
-# The logout may kill whatever has not left the session yet.
-for second in $(seq ${BEGIN_SECONDS}); do [ -e began ] || sleep 1; done
-[ -e began ] || { cat log >&2; exit 1; }
-echo started ${name}
-}
-`;
+  const call = `quorate_start_in_background ${[request.name, program[0] ?? '', worker].map(quote).join(' ')}`;
+  return ['{', 'set -e', SCOPE_FUNCTION, START_IN_BACKGROUND, call, '}', ''].join('\n');
 }
