@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import type { JobSpec } from '../../src/api/fields/job-spec.ts';
 import { isFinalView, type JobView } from '../../src/api/views/views.ts';
 import { sleep } from '../../src/async/sleep.ts';
+import { shellCode } from '../../src/base/shell-code.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
 
 // A held job only reserves resources on a machine for the commands of a client, and ends when that client is gone.
@@ -10,25 +12,14 @@ import type { QuorateClient } from '../../src/client/client.ts';
  * contains the job's id, because jobs may share TMPDIR.
  */
 const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
-/** How long the job waits for its command to start. The client may be gone before it has started one. */
-const CLIENT_SECONDS = 60;
-/** The exit code of a job whose client is gone, which is that of a process ended by SIGHUP. */
-const HUNG_UP = 129;
-
-/** The script of the job itself. It ends after the client's command, with that command's exit code. */
-const JOB = `${PIPE}
-mkfifo "$pipe" || exit
-(sleep ${CLIENT_SECONDS}; [ -p "$pipe" ] && : >"$pipe") >/dev/null 2>&1 &
-{ rm -f "$pipe"; read -r code && read -r end; } <"$pipe"
-exit "\${code:-${HUNG_UP}}"`;
+const HELD_JOB = shellCode(readFileSync(new URL('./held-job.sh', import.meta.url), 'utf8'));
+const KEEP_ALIVE = shellCode(readFileSync(new URL('./keep-alive.sh', import.meta.url), 'utf8'));
 
 /**
  * A shell fragment for the client's command, which keeps the held job alive until that shell exits. It opens the job's
  * pipe as descriptor 9, to which the shell must write the exit code for the job.
  */
-export const KEEP_ALIVE_SCRIPT = `${PIPE}
-until [ -p "$pipe" ]; do sleep 0.1; done
-exec 9>"$pipe"`;
+export const KEEP_ALIVE_SCRIPT = `${PIPE}\n${KEEP_ALIVE}`;
 
 /** The interval of polling a job that has not started grows from the first value to the last. */
 const POLL_MS = { first: 10, last: 500 };
@@ -39,7 +30,8 @@ const POLL_MS = { first: 10, last: 500 };
  */
 export function heldJobSpec({ image, ...spec }: Omit<JobSpec, 'command'>): JobSpec {
   const named = typeof image === 'string' ? { name: image } : image;
-  return { retry: 'never', ...spec, ...(named && { image: { ...named, entrypoint: [] } }), command: ['sh', '-c', JOB] };
+  const command = ['sh', '-c', `${PIPE}\n${HELD_JOB}`];
+  return { retry: 'never', ...spec, ...(named && { image: { ...named, entrypoint: [] } }), command };
 }
 
 /**

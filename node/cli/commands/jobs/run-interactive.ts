@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
@@ -13,21 +15,7 @@ import { reportWaits } from '../../terminal/report-waits.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { execInJob, type ExecStreams } from './exec.ts';
 
-/**
- * The script that runs the user's command in the job. In an image, the runner process provides the words of the image's
- * entrypoint and command as variables. The script traps Ctrl-C, which is meant for the command and must not end the
- * shell first.
- */
-const COMMAND = `[ "$#" -gt 0 ] || eval "set -- $QUORATE_COMMAND"
-eval "set -- $QUORATE_ENTRYPOINT"' "$@"'
-[ "$#" -gt 0 ] || set -- sh -c 'echo "quorate: the image has no command" >&2; exit 127'
-unset QUORATE_COMMAND QUORATE_ENTRYPOINT
-${KEEP_ALIVE_SCRIPT}
-trap : INT QUIT
-"$@" 9>&-
-code=$?
-echo "$code" >&9
-exit "$code"`;
+const RUN_COMMAND = shellCode(readFileSync(new URL('./run-interactive.sh', import.meta.url), 'utf8'));
 
 /** How long the job may take to end after its command. */
 const END_MS = 2_000;
@@ -54,7 +42,7 @@ export async function runInteractive(
       await reportEnd(context, job);
       return exitCodeOfJob(job);
     }
-    const wrapped = ['sh', '-c', COMMAND, 'sh', ...command];
+    const wrapped = ['sh', '-c', `${KEEP_ALIVE_SCRIPT}\n${RUN_COMMAND}`, 'sh', ...command];
     try {
       const jobEnded = async (): Promise<number> => {
         const job = await client.jobs.wait(id, { signal });

@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { ObjectKind } from '../../../../src/base/object-names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
+import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -9,6 +11,10 @@ import { kindOfFlag, kindOfOperand, readIdWords } from './id-words.ts';
 import type { COMPLETION } from './program-commands.ts';
 
 type Shell = 'bash' | 'zsh' | 'fish';
+
+const BASH_FUNCTIONS = shellCode(readFileSync(new URL('./completion.sh', import.meta.url), 'utf8'));
+const ZSH_FUNCTIONS = shellCode(readFileSync(new URL('./completion.zsh', import.meta.url), 'utf8'));
+const FISH_FUNCTIONS = shellCode(readFileSync(new URL('./completion.fish', import.meta.url), 'utf8'));
 
 /** A command, with everything that a shell needs to complete it. */
 interface Node {
@@ -101,29 +107,18 @@ function bashScript(nodes: readonly Node[]): string {
       '      ;;',
     ].join('\n');
   });
-  const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
-  return `# quorate completion for bash
-_quorate() {
-  local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]} path='' words='' kind='' files=0 index word
-  for ((index = 1; index < COMP_CWORD; index++)); do
-    word=\${COMP_WORDS[index]}
-    [[ $word == -- ]] && { COMPREPLY=($(compgen -f -- "$current")); return; }
-    case "\${path:+$path }$word" in
-      ${parents.join(' | ')}) path="\${path:+$path }$word" ;;
-    esac
-  done
-  case $path in
-${cases.join('\n')}
-  esac
-  if ((files)); then COMPREPLY=($(compgen -f -- "$current")); return; fi
-  if [[ $kind && $current != -* && \${COMP_WORDS[*]} != *--url* && \${COMP_WORDS[*]} != *--token* ]]; then
-    words+=" $(quorate completion bash --ids "$kind" 2>/dev/null)"
-  fi
-  COMPREPLY=($(compgen -W "$words" -- "$current"))
-  if [[ \${#COMPREPLY[@]} -eq 0 && $current != -* ]]; then COMPREPLY=($(compgen -f -- "$current")); fi
+  const choose = ['_quorate_choose() {', '  case $1 in', ...cases, '  esac', '}'];
+  return ['# quorate completion for bash', ...defineIsCommand(nodes), ...choose, BASH_FUNCTIONS, ''].join('\n');
 }
-complete -o filenames -F _quorate quorate
-`;
+
+/** Returns the path of each command as a word of the shell. */
+function commandPaths(nodes: readonly Node[]): readonly string[] {
+  return nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
+}
+
+/** Returns the lines of the function `_quorate_is_command`. Its syntax suits both bash and zsh. */
+function defineIsCommand(nodes: readonly Node[]): readonly string[] {
+  return ['_quorate_is_command() {', `  case $1 in ${commandPaths(nodes).join(' | ')}) ;; *) false ;; esac`, '}'];
 }
 
 /** Returns a `case` statement that completes the value of the preceding flag. Its syntax suits both bash and zsh. */
@@ -145,7 +140,7 @@ function valueCases(
     ...valued.flatMap(({ names, kind }) => (kind ? `        ${names.join(' | ')}) ${complete.ofKind(kind)} ;;` : [])),
     ...chosen.map((flag) => `        ${flag.names.join(' | ')}) ${complete.ofChoices(flag.choices)} ;;`),
   ];
-  return lines.length === 0 ? [] : ['      case $previous in', ...lines, '      esac'];
+  return lines.length === 0 ? [] : ['      case $2 in', ...lines, '      esac'];
 }
 
 function zshScript(nodes: readonly Node[]): string {
@@ -165,27 +160,15 @@ function zshScript(nodes: readonly Node[]): string {
       '\n',
     );
   });
-  const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
-  return `#compdef quorate
-_quorate_ids() {
-  [[ \${words[CURRENT]} == -* || "$words" == *--(url|token)* ]] || quorate completion zsh --ids "$1" 2>/dev/null
-}
-_quorate() {
-  local previous=\${words[CURRENT-1]} place='' word
-  local -a entries
-  for word in "\${(@)words[2,CURRENT-1]}"; do
-    [[ $word == -- ]] && { _files; return; }
-    case "\${place:+$place }$word" in
-      ${parents.join(' | ')}) place="\${place:+$place }$word" ;;
-    esac
-  done
-  case $place in
-${cases.join('\n')}
-  esac
-  _describe 'quorate' entries || _files
-}
-if [[ \${funcstack[1]} == _quorate ]]; then _quorate "$@"; else compdef _quorate quorate; fi
-`;
+  const offer = [
+    '_quorate_offer() {',
+    '  case $1 in',
+    ...cases,
+    '  esac',
+    '  _describe quorate entries || _files',
+    '}',
+  ];
+  return ['#compdef quorate', ...defineIsCommand(nodes), ...offer, ZSH_FUNCTIONS, ''].join('\n');
 }
 
 function describeForZsh(word: string, description: string): string {
@@ -208,22 +191,8 @@ function fishScript(nodes: readonly Node[]): string {
       ),
     ];
   });
-  const parents = nodes.filter((node) => node.path.length > 0).map((node) => quote(node.path.join(' ')));
-  return `# quorate completion for fish
-function __quorate_ids
-    string match -qr -- '--(url|token)' (commandline -opc); or quorate completion fish --ids $argv[1] 2>/dev/null
-end
-function __quorate_at
-    set -l place
-    for word in (commandline -opc)[2..]
-        if contains -- "$place$word" ${parents.join(' ')}
-            set place "$place$word "
-        end
-    end
-    test (string trim -- "$place") = "$argv[1]"
-end
-${lines.join('\n')}
-`;
+  const commands = `set -g __quorate_commands ${commandPaths(nodes).join(' ')}`;
+  return ['# quorate completion for fish', commands, FISH_FUNCTIONS, ...lines, ''].join('\n');
 }
 
 function fishFlag(flag: Flag): string {
