@@ -4,8 +4,7 @@
  * whatever looks like a token. It leaves short lines of base64 as they are, so the output is sent in such lines, which
  * are called frames.
  */
-import { readFileSync } from 'node:fs';
-import { shellCode } from '../../../../src/base/shell-code.ts';
+import { FRAME_FUNCTIONS } from '../../shell/shell-functions.ts';
 
 /** How a runner's log is read. With `plain`, the whole log is taken as the output of the job. */
 export type LogFormat = 'framed' | 'plain';
@@ -32,8 +31,6 @@ const EXIT = /^quorate:exit:(\d{1,3}):(files|);$/;
  * their base64 is known. At most one of those two is divided between frames.
  */
 const MARK_COPIES = 6;
-
-const FRAME_FUNCTIONS = shellCode(readFileSync(new URL('./frames.sh', import.meta.url), 'utf8'));
 
 const FRAMED_TOKEN_PREFIX = 'framed_';
 

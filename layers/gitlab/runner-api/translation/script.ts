@@ -1,5 +1,4 @@
-import { readFileSync } from 'node:fs';
-import { shellCode } from '../../../../src/base/shell-code.ts';
+import { OUTPUT_FUNCTIONS } from '../../shell/shell-functions.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { framedScript, type Stopping } from './frames.ts';
 
@@ -29,7 +28,6 @@ const RUNNER_VARIABLES = [
   /^(https?|no)_proxy$/i,
 ];
 const SAFE = /^[\w@%+=:,./-]+$/;
-const OUTPUT_FUNCTIONS = shellCode(readFileSync(new URL('./outputs.sh', import.meta.url), 'utf8'));
 const STDIN = 'QUORATE_STDIN';
 /** The name of QUORATE_OUTPUTS in the work folder, which is all that a runner uploads from. */
 export const OUTPUTS_FOLDER = '.quorate-outputs';

@@ -1,4 +1,5 @@
-# These functions run a command in the shell of a gitlab-runner, and write its output as frames (see frames.ts).
+# These functions run a command in the shell of a gitlab-runner, and write its output as the frames that
+# runner-api/translation/frames.ts reads.
 
 quorate_read_bytes=65536
 # The length of the data in a frame. A frame then has less than 512 bytes, which every system writes to a pipe without

@@ -17,6 +17,5 @@ quorate_collect_outputs() {
   # Make all folders readable, because the runner silently skips unreadable ones. Their modes are not kept anyway.
   [ -z "$quorate_files" ] || find . -type d ! -perm -500 -exec chmod u+rx {} \; 2>/dev/null || :
   # After long output, force an upload: if the log is truncated, only an upload proves that no files are missing.
-  # shellcheck disable=SC2154 # `quorate_run` sets `quorate_long`.
   [ -z "$quorate_files$quorate_long" ] || printf '%s\n' "$PWD" "$(pwd -P)" "$QUORATE_OUTPUTS" >"$2"
 }
