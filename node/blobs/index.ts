@@ -50,7 +50,7 @@ export type {
   BytesOrStream,
   WorkerBlobs,
 } from './api/worker-blobs.ts';
-export type { BlobHost, BlobHostOptions } from './blob-host.ts';
+export type { BlobHost } from './blob-host.ts';
 export type { BlobMembership } from './blob-membership.ts';
 export type { BlobSpace } from './blob-space.ts';
 export type { BucketControl } from './bucket-control.ts';

@@ -12,10 +12,10 @@ import {
   READ_AHEAD_LIMITS,
   readDigestHeader,
   SIZE_BYTES,
+  type BlobAhead,
   type ProofStep,
 } from '../../../blobs/index.ts';
 import { digester, verified } from '../../../blobs/bytes/index.ts';
-import type { BlobAhead } from '../../../blobs/index.ts';
 import { WrongCopy } from '../../trees/write-listed.ts';
 import type { HttpAnswer } from '../../../platform/http/http-answer.ts';
 import { ByteReader } from '../../../platform/streams/byte-reader.ts';

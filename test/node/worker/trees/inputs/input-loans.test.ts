@@ -323,7 +323,7 @@ it('jobs that wait together for returned folders get one each', async () => {
   const machine = await Machine.start();
   const tree = { a: file('a') };
   const both = () => Promise.all([machine.lend(tree), machine.lend(tree)]);
-  const inodesOf = (loans: readonly { path: string }[]) => loans.map(({ path }) => lstatSync(`${path}/a`).ino).sort();
+  const inodesOf = (loans: readonly { path: string }[]) => new Set(loans.map(({ path }) => lstatSync(`${path}/a`).ino));
   const first = await both();
   const inodes = inodesOf(first);
   // The wait for a folder must not run out on a slow machine.
