@@ -3,6 +3,7 @@ import type { BucketRecord } from '../../../src/space/bucket.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { objectsWithoutMember } from './bucket-objects.ts';
+import { hasContent } from './inspect-prefix.ts';
 import { fenceName, holdName, markName, parseMarks } from './journal-marks.ts';
 import { claimPrefix, readOwner } from './prefix-owner.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
@@ -20,11 +21,13 @@ export type AdoptedContent = Pick<BucketRecord, 'origin' | 'round' | 'movedIn' |
  */
 export async function adoptBucket(
   target: StorageTarget,
-  earlier: AdoptedContent,
+  earlier: AdoptedContent & Pick<BucketRecord, 'clusterId'>,
   clusterId: string,
 ): Promise<AdoptedContent> {
   const { origin } = earlier;
-  const found = await readOwner(target);
+  // A prefix that has lost its owner object is recognised by the folder of the origin.
+  const inBackup = { origin, clusterId: earlier.clusterId };
+  const found = (await readOwner(target)) ?? ((await hasContent(target, origin)) ? inBackup : null);
   if (found?.origin !== origin) {
     const next = 'check AWS_ENDPOINT_URL, or name its present address with --storage';
     throw new Rejection('conflict', `${target.name} does not have the content of the cluster in this backup: ${next}`);

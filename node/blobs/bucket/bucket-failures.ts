@@ -8,12 +8,6 @@ export function isRefusal(error: unknown): boolean {
   return isBucketFault(error) && error.cause instanceof Rejection;
 }
 
-/** Turns a refusal into an empty list, and rethrows other errors. Pass it to `catch` where one object must not stop the rest. */
-export function noneIfRefused(error: unknown): readonly never[] {
-  if (isRefusal(error)) return [];
-  throw error;
-}
-
 /** Returns the failure after another error. Its `since` remains the time of the first error after the last success. */
 export function continuedFailure(earlier: BucketFailure | null, error: unknown, now: number): BucketFailure {
   return { since: earlier?.since ?? now, message: errorMessage(withServiceError(error)) };

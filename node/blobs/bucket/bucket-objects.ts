@@ -7,7 +7,7 @@ import type { ObjectRange, StorageTarget } from '../../platform/object-storage/t
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { asBucketFault, continuedFailure } from './bucket-failures.ts';
-import { type PrefixOwner, readOwner } from './prefix-owner.ts';
+import { OWNER_KEY, type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 /**
  * - `content` has packs and large blobs.
@@ -114,6 +114,12 @@ export class BucketObjects {
     return this.#readFailure;
   }
 
+  /** Returns whether the current or the previous bucket throttles: see `StorageTarget.isThrottling`. */
+  async isThrottling(): Promise<boolean> {
+    const ask = async ({ isThrottling }: StorageTarget): Promise<boolean> => isThrottling === true;
+    return (await this.#call(ask)) || (await this.#call(ask, 'previous'));
+  }
+
   /**
    * Writes a new object and returns its id.
    * @throws the Faults `corrupt` and `diskFailed` of the content, unchanged
@@ -144,7 +150,8 @@ export class BucketObjects {
     if (source === 'either') return await this.#getFromEither(folder, id, range);
     if (source === 'previous' && !this.isMoving) return null;
     const request = new AbortController();
-    const stream = await this.#read((target) => target.get(this.#folderOf(folder) + id, range), source, request);
+    const key = this.#folderOf(folder) + id;
+    const stream = await this.#read({ key, source }, (target) => target.get(key, range), request);
     return stream === null ? null : this.#withMinimumPace(stream, request);
   }
 
@@ -227,7 +234,7 @@ export class BucketObjects {
   /** @throws Fault `bucketUnavailable` unless the prefix names this cluster as its owner */
   async expectOwner(): Promise<void> {
     const own = this.#dependencies.owner();
-    const reading = this.#read(async (target) => {
+    const reading = this.#read({ key: OWNER_KEY, source: 'current' }, async (target) => {
       const found = await readOwner(target);
       const wasLost = this.#isPrefixLost;
       this.#isPrefixLost = found?.origin !== own.origin;
@@ -235,7 +242,7 @@ export class BucketObjects {
       if (found?.origin === own.origin) return found;
       // An absent object proves nothing here: the service may have lost its disks, or the endpoint may be wrong.
       throw new Rejection('notFound', `${target.name} does not have the content of this cluster`);
-    }, 'current');
+    });
     const owner = await reading.catch((error: unknown) => {
       this.#hasOwnerFailed = true;
       throw error;
@@ -257,7 +264,7 @@ export class BucketObjects {
       throw new Rejection('notFound', `${target.name} no longer has the content of this cluster`);
     };
     try {
-      await this.#read(checkOwner, 'previous');
+      await this.#read({ key: OWNER_KEY, source: 'previous' }, checkOwner);
       this.#hasPreviousFailed = false;
     } catch (error) {
       const isNews = !this.#hasPreviousFailed;
@@ -322,8 +329,8 @@ export class BucketObjects {
    * `bucketAnswerMs`.
    */
   async #read<Result>(
+    { key, source }: { readonly key: string; readonly source: 'current' | 'previous' },
     read: (target: StorageTarget) => Promise<Result>,
-    source: 'current' | 'previous',
     request = new AbortController(),
   ): Promise<Result> {
     const { bucketAnswerMs } = this.#limits;
@@ -331,8 +338,10 @@ export class BucketObjects {
     try {
       const reading = this.#call((target) => read(target.until(request.signal)), source);
       const result = await withTimeout(reading, bucketAnswerMs);
-      if (result === TIMED_OUT)
-        throw new Fault('bucketUnavailable', `the bucket did not answer in ${bucketAnswerMs} ms`);
+      if (result === TIMED_OUT) {
+        const cause = new Error(`GET ${key}`);
+        throw new Fault('bucketUnavailable', `the bucket did not answer in ${bucketAnswerMs} ms`, { cause });
+      }
       this.#readFailure = null;
       return result;
     } catch (error) {

@@ -15,6 +15,7 @@ import type { Journal } from './journal.ts';
 import type { ObjectEvidence } from './object-evidence.ts';
 import type { Observations } from './observations.ts';
 import { intactBlocks } from './read-objects.ts';
+import { expectSingleFailure } from './single-failures.ts';
 
 export interface BucketReaderDependencies {
   readonly objects: BucketObjects;
@@ -22,6 +23,8 @@ export interface BucketReaderDependencies {
   readonly observations: Observations;
   readonly evidence: Pick<ObjectEvidence, 'suspect'>;
   readonly logger: Logger;
+  /** A monotonic clock in milliseconds. */
+  readonly clock: () => number;
 }
 
 type Bytes = Uint8Array<ArrayBuffer>;
@@ -31,6 +34,8 @@ const WHOLE_PACK_READS = 3;
 /** The number of packs whose recent reads are counted. */
 const COUNTED_PACKS = 256;
 const PACKS_AT_ONCE = 8;
+/** The number of broken objects that are remembered. */
+const BROKEN_OBJECTS = 4096;
 
 /** Reads blobs from the bucket. No byte is passed on before the blob, or its block, has been verified. */
 export class BucketReader {
@@ -39,6 +44,8 @@ export class BucketReader {
   /** A cache of whole packs by their id. Their bytes are not verified. */
   readonly #packs: LRUCache<string, Uint8Array>;
   readonly #reads = new LRUCache<string, number>({ max: COUNTED_PACKS });
+  /** When a read of each broken object has last failed. Such a read takes long, because it is retried. */
+  readonly #brokenAt = new LRUCache<string, number>({ max: BROKEN_OBJECTS });
   readonly #loading = new SharedTasks<Uint8Array | null>();
 
   constructor(dependencies: BucketReaderDependencies, limits: BlobLimits) {
@@ -72,9 +79,10 @@ export class BucketReader {
       Map.groupBy(entries, ({ object }) => object),
       PACKS_AT_ONCE,
       async ([object, wanted]) => {
-        const blobs = await this.#readUnverified(object, wanted).catch((error: unknown) => {
-          for (const entry of wanted) this.#dependencies.evidence.suspect(entry);
-          throw error;
+        if (this.#isKnownBroken(object, wanted)) return;
+        const blobs = await this.#readUnverified(object, wanted).catch(async (error: unknown) => {
+          await this.#expectBroken(object, wanted, error);
+          return [];
         });
         const intact = await areIntact(blobs);
         if (intact.includes(false)) this.#packs.delete(object);
@@ -134,13 +142,32 @@ export class BucketReader {
   }
 
   async *#intactBlocks(entry: CatalogEntry, range: BlobRange): AsyncGenerator<Uint8Array, void> {
-    const { objects, evidence } = this.#dependencies;
+    if (this.#isKnownBroken(entry.object, [entry])) return;
     try {
-      yield* intactBlocks(objects, entry, range);
+      yield* intactBlocks(this.#dependencies.objects, entry, range);
     } catch (error) {
-      evidence.suspect(entry);
+      await this.#expectBroken(entry.object, [entry], error);
+    }
+  }
+
+  /**
+   * Handles a failed read. The object counts as missing if the catalog knows of its damage and the bucket works.
+   * @throws the error of the read, or that of the bucket, in all other cases
+   */
+  async #expectBroken(object: string, wanted: readonly CatalogEntry[], error: unknown): Promise<void> {
+    const { objects, evidence, clock } = this.#dependencies;
+    const undamaged = wanted.find(({ isDamaged }) => !isDamaged);
+    if (undamaged !== undefined) {
+      evidence.suspect(undamaged);
       throw error;
     }
+    await expectSingleFailure(objects, error);
+    this.#brokenAt.set(object, clock());
+  }
+
+  #isKnownBroken(object: string, wanted: readonly CatalogEntry[]): boolean {
+    const ageMs = this.#dependencies.clock() - (this.#brokenAt.get(object) ?? Number.NEGATIVE_INFINITY);
+    return ageMs < this.#limits.bucketBrokenMs && wanted.every(({ isDamaged }) => isDamaged);
   }
 
   async #readUnverified(object: string, wanted: readonly CatalogEntry[]): Promise<(CatalogEntry & { bytes: Bytes })[]> {

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -6,12 +7,19 @@ import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { BucketRetention } from './bucket-retention.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { type BucketInventory, compareJournal, idsOf, lacksIndex, takeInventory } from './inventory.ts';
+import {
+  type BucketInventory,
+  compareJournal,
+  idsOf,
+  isDamagedButListed,
+  lacksIndex,
+  takeInventory,
+} from './inventory.ts';
 import type { JobRetention } from './job-retention.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import { hasObject } from './journal-rescue.ts';
 import type { Journal } from './journal.ts';
-import type { ObjectRepair } from './object-repair.ts';
+import type { ObjectRepair, RepairResult } from './object-repair.ts';
 
 export interface CollectorDependencies {
   readonly log: Pick<BucketLog, 'read' | 'leads' | 'beginRound'>;
@@ -30,6 +38,9 @@ export interface CollectorDependencies {
   readonly now: () => number;
 }
 
+const REPAIR_NOW = { at: Number.NEGATIVE_INFINITY, retries: 0 };
+const NO_REPAIR = { at: Number.POSITIVE_INFINITY, retries: 0 };
+
 /** Decides what the leader does in the bucket next: watch it, move it, repair it or collect its garbage. */
 export class BucketCollector {
   readonly #dependencies: CollectorDependencies;
@@ -38,7 +49,9 @@ export class BucketCollector {
   readonly #began = { watch: -Infinity, round: -Infinity };
   /** Whether this member has begun a round and not finished it. */
   #isCollecting = false;
-  #isRepairDue = false;
+  /** When the next repair outside of a round is due, by the monotonic clock, and how many it follows. */
+  #nextRepair = NO_REPAIR;
+  #isRenewalDue = false;
   /** An object of the journal that another member has found lost. */
   #lostObject: string | null = null;
 
@@ -49,7 +62,12 @@ export class BucketCollector {
 
   /** Makes the leader compare all objects with the catalog without waiting for a round, because some may be lost. */
   suspectLoss(): void {
-    this.#isRepairDue = true;
+    this.#nextRepair = REPAIR_NOW;
+  }
+
+  /** Notes that a damaged blob is intact again. It may be a folder, whose files have missed a retention meanwhile. */
+  noteRecovery(): void {
+    this.#isRenewalDue = true;
   }
 
   /** Makes this member write the journal again, whether or not it leads. */
@@ -59,19 +77,21 @@ export class BucketCollector {
 
   /** Does what is due. Calls must not overlap. */
   async step(): Promise<void> {
-    const { log, objects, journal, move } = this.#dependencies;
+    const { log, objects, catalog, journal, move, clock } = this.#dependencies;
     await this.#replaceLostObject();
     if (!(await log.leads())) {
       this.#isCollecting = false;
-      this.#isRepairDue = false;
+      // A new leader continues to look after the damaged objects.
+      this.#nextRepair = catalog.head.damagedBlobs > 0 ? REPAIR_NOW : NO_REPAIR;
       return;
     }
     const { round } = await journal.catchUp();
     await this.#shortenIfLong();
     await this.#watchIfDue();
     if (objects.isMoving) return await move.run(() => this.#shortenIfLong().then(() => log.leads()));
+    await this.#renewIfDue();
     if (this.#isCollecting || this.#isRoundOver(round)) return await this.#collect();
-    if (this.#isRepairDue) await this.#repair(await takeInventory(this.#dependencies));
+    if (clock() >= this.#nextRepair.at) await this.#repair(await takeInventory(this.#dependencies));
   }
 
   /** Comes before all that may fail or take long, because uploads stop once the journal is full. */
@@ -102,12 +122,26 @@ export class BucketCollector {
     this.#began.watch = began;
   }
 
-  async #repair(inventory: BucketInventory): Promise<void> {
-    const { repair, jobs } = this.#dependencies;
-    // A recovered folder may have files whose retention could not be recorded while it was lost.
-    if ((await repair.repair(inventory)) > 0) await jobs.renew();
-    // The damage that the repair has recorded is no reason for another one.
-    this.#isRepairDue = false;
+  async #renewIfDue(): Promise<void> {
+    if (!this.#isRenewalDue) return;
+    this.#isRenewalDue = false;
+    await this.#dependencies.jobs.renew().catch((error: unknown) => {
+      this.#isRenewalDue = true;
+      throw error;
+    });
+  }
+
+  async #repair(inventory: BucketInventory): Promise<RepairResult> {
+    const { repair, catalog, clock } = this.#dependencies;
+    const { bucketCollectEveryMs: minMs, bucketRoundMs: maxMs } = this.#limits;
+    const result = await repair.repair(inventory);
+    await this.#renewIfDue();
+    // The damage that the repair has recorded is no reason for another one. But an object may have failed only briefly.
+    const mayRecover = catalog.head.damagedBlobs > 0 && inventory.used.values().some(isDamagedButListed);
+    const { retries } = this.#nextRepair;
+    const at = clock() + backoffMs(retries, { minMs, maxMs });
+    this.#nextRepair = mayRecover ? { at, retries: retries + 1 } : NO_REPAIR;
+    return result;
   }
 
   async #collect(): Promise<void> {
@@ -122,13 +156,14 @@ export class BucketCollector {
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
     // The repair comes first, because an unused object may have the last copy of a blob.
-    await this.#repair(inventory);
+    const { unexamined } = await this.#repair(inventory);
     if (!isHeld) await housekeeping.repack(inventory);
     await housekeeping.writeIndexes(
       inventory,
       idsOf(inventory, lacksIndex).slice(0, this.#limits.bucketIndexesPerRound),
     );
-    if (!isHeld) await housekeeping.deleteUnused(inventory);
+    const unused = inventory.unused.filter(({ id }) => !unexamined.has(id));
+    if (!isHeld) await housekeeping.deleteUnused({ ...inventory, unused });
     this.#isCollecting = false;
   }
 

@@ -17,6 +17,11 @@ export async function hasJournalSince(target: StorageTarget, origin: string, rou
   return false;
 }
 
+export async function hasContent(target: StorageTarget, origin: string): Promise<boolean> {
+  for await (const _ of target.list(objectKey(origin, 'content', ''))) return true;
+  return false;
+}
+
 export async function hasHold(target: StorageTarget, origin: string): Promise<boolean> {
   const found = await Promise.all(
     BUCKET_HOLDS.map((hold) => exists(target, objectKey(origin, 'marks', holdName(hold)))),

@@ -85,6 +85,11 @@ export function isLacking({ end, size }: UsedObject): boolean {
   return end !== null && (size === null || size < end);
 }
 
+/** Returns whether the bucket lists an object with damaged blobs, which a later read may find intact. */
+export function isDamagedButListed({ size, hasDamagedBlobs }: UsedObject): boolean {
+  return hasDamagedBlobs && size !== null;
+}
+
 export function lacksIndex({ size, hasIndex }: UsedObject): boolean {
   return size !== null && !hasIndex;
 }

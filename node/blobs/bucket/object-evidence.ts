@@ -4,12 +4,13 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { Evidence } from '../../../src/space/verdict.ts';
+import { nullIfBucketFails } from '../../platform/object-storage/await-bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { isRefusal } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogedBlob, endOf } from './catalog-format.ts';
 import type { Observations } from './observations.ts';
-import { hasEnd, hasRightEnd, intactAmong } from './read-objects.ts';
+import { hasBytes, hasEnd, hasRightEnd, intactAmong } from './read-objects.ts';
 import { type OwnedObjects, unlessBroken } from './single-failures.ts';
 
 export interface EvidenceDependencies {
@@ -131,7 +132,7 @@ export class ObjectEvidence {
       return isRight;
     };
     const probing = this.#probe(blobs, { test, verifies: true, onMissing: (lost) => this.#reportLoss(lost) });
-    const isSilent = await withTimeout(probing, bucketProbeMs).then(
+    const hasFailed = await withTimeout(probing, bucketProbeMs).then(
       (result) => {
         if (result !== TIMED_OUT || answers > 0) return false;
         // Slow reads continue, and so does this read of the owner object. The next eviction uses their results.
@@ -139,11 +140,23 @@ export class ObjectEvidence {
         return objects.hasOwnerFailed;
       },
       (error: unknown) => {
-        if (error instanceof Fault) return true;
+        if (error instanceof Fault) return answers === 0;
         throw error;
       },
     );
-    if (isSilent) this.#silentUntil = this.#dependencies.clock() + retryMs;
+    if (hasFailed && !(await this.#canReadOther(blobs))) this.#silentUntil = this.#dependencies.clock() + retryMs;
+  }
+
+  /**
+   * Returns whether the object that was seen last, apart from those of these blobs, can be read. The owner object alone
+   * does not show an outage, because the service may have lost it together with them.
+   */
+  async #canReadOther(blobs: readonly CatalogedBlob[]): Promise<boolean> {
+    const failing = new Set(blobs.map(({ object }) => object));
+    const other = this.#sightings.keys().find((object) => !failing.has(object));
+    if (other === undefined) return false;
+    const reading = hasBytes(this.#dependencies.objects, other).catch(nullIfBucketFails);
+    return (await withTimeout(reading, this.#limits.bucketProbeMs)) === true;
   }
 
   /** Probes each object at the last of its blobs. An object whose read is refused yields no evidence. */

@@ -3,15 +3,14 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
-import { noneIfRefused } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, type CatalogedBlob, type CatalogEntry, endOf } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { entriesOfObjects, idsOf, type BucketInventory, isLacking } from './inventory.ts';
+import { entriesOfObjects, idsOf, type BucketInventory, isDamagedButListed, isLacking } from './inventory.ts';
 import type { Journal } from './journal.ts';
 import { hasEnd, intactAmong, intactBlocks, readIndex, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
-import { unlessUnreadable } from './single-failures.ts';
+import { expectSingleFailure, unlessUnreadable } from './single-failures.ts';
 
 export interface ObjectRepairDependencies {
   readonly objects: BucketObjects;
@@ -24,6 +23,13 @@ export interface ObjectRepairDependencies {
 /** A blob in an object that nothing refers to, with its entry in the catalog. */
 interface UnusedCopy extends CatalogedBlob {
   readonly entry: CatalogEntry;
+}
+
+export interface RepairResult {
+  /** The number of damaged blobs that were found intact. */
+  readonly healed: number;
+  /** The unused objects that may have the last copy of a damaged blob, because they could not be read or copied. */
+  readonly unexamined: ReadonlySet<string>;
 }
 
 const REQUESTS_AT_ONCE = 8;
@@ -41,18 +47,13 @@ export class ObjectRepair {
     this.#limits = limits;
   }
 
-  /**
-   * Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back.
-   * @returns the number of damaged blobs that were found intact
-   */
-  async repair(inventory: BucketInventory): Promise<number> {
+  /** Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back. */
+  async repair(inventory: BucketInventory): Promise<RepairResult> {
     await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
     if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
-    const healed = await this.read(
-      inventory,
-      idsOf(inventory, ({ size, hasDamagedBlobs }) => hasDamagedBlobs && size !== null),
-    );
-    return healed + (await this.#recoverFromUnused(inventory));
+    const healedInPlace = await this.read(inventory, idsOf(inventory, isDamagedButListed));
+    const { healed, unexamined } = await this.#recoverFromUnused(inventory);
+    return { healed: healedInPlace + healed, unexamined };
   }
 
   /**
@@ -124,18 +125,18 @@ export class ObjectRepair {
    * Looks for damaged blobs in the objects that nothing refers to, which would soon be deleted. A second upload or a
    * pack that has been rewritten may hold the last copy.
    */
-  async #recoverFromUnused(inventory: BucketInventory): Promise<number> {
+  async #recoverFromUnused(inventory: BucketInventory): Promise<RepairResult> {
     const { catalog, journal } = this.#dependencies;
-    if (catalog.head.damagedBlobs === 0) return 0;
+    if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    await this.#forEachUnused(inventory, async (copies) => {
+    const unexamined = await this.#forEachUnused(inventory, async (copies) => {
       const { round } = journal;
       const wanted = copies.filter(({ entry }) => entry.isDamaged);
-      const moves = await this.#copyOut(wanted, round).catch(noneIfRefused);
+      const moves = await this.#copyOut(wanted, round);
       await journal.append(moves, round);
       for (const { name } of moves) recovered.add(name.hash);
     });
-    return recovered.size;
+    return { healed: recovered.size, unexamined };
   }
 
   /** Copies the intact blobs of an unused object into a new one. A leader may be about to delete the unused object. */
@@ -157,17 +158,28 @@ export class ObjectRepair {
     );
   }
 
-  /** Passes the listed blobs of each unused object to `visit`, as far as the object's index names them. */
+  /**
+   * Passes the listed blobs of each unused object to `visit`.
+   * @returns the objects that have no intact index, or for which a request has failed
+   */
   async #forEachUnused(
     { unused }: BucketInventory,
     visit: (copies: readonly UnusedCopy[]) => Promise<void>,
-  ): Promise<void> {
+  ): Promise<ReadonlySet<string>> {
     const { objects, journal } = this.#dependencies;
     const withContent = unused.filter(({ folder }) => folder === 'content');
+    const unexamined = new Set(withContent.map(({ id }) => id));
     await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
-      const blobs = (await unlessUnreadable(objects, () => readIndex(objects, id))) ?? [];
-      const entries = await journal.findLatest(blobs.map(({ name }) => name));
-      await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
+      try {
+        const blobs = await readIndex(objects, id);
+        if (blobs === null) return;
+        const entries = await journal.findLatest(blobs.map(({ name }) => name));
+        await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
+        unexamined.delete(id);
+      } catch (error) {
+        await expectSingleFailure(objects, error);
+      }
     });
+    return unexamined;
   }
 }

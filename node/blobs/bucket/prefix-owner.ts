@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { readObject, type StorageTarget } from '../../platform/object-storage/target.ts';
 
-const OWNER_KEY = 'quorate-storage.json';
+export const OWNER_KEY = 'quorate-storage.json';
 const OWNER_BYTES_MAX = 4096;
 
 const ownerSchema = z.object({ origin: z.string(), clusterId: z.string() });

@@ -18,6 +18,12 @@ export async function hasEnd(objects: Objects, blob: CatalogedBlob, source?: Obj
   return stream !== null && (await concat(stream)).length === Math.min(1, end);
 }
 
+/** Returns whether an object has any byte. */
+export async function hasBytes(objects: Objects, object: string): Promise<boolean> {
+  const stream = await objects.get('content', object, { offset: 0, length: 1 });
+  return stream !== null && (await concat(stream)).length === 1;
+}
+
 /** Returns whether the end of a blob is right: all of a blob in a pack, or the last block of a large one. */
 export async function hasRightEnd(objects: Objects, blob: CatalogedBlob): Promise<boolean> {
   if (blob.checksums === null) return (await readPacked(objects, [blob])).length === 1;

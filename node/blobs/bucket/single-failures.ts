@@ -1,9 +1,10 @@
-// Distinguishes the failure of one object from an outage. The bucket works if its owner object can be read.
+// Distinguishes the failure of one object from an outage. The bucket works if it does not throttle, and if its owner
+// object can be read.
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import { isRefusal } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 
-export type OwnedObjects = Pick<BucketObjects, 'expectOwner' | 'expectPrevious' | 'isMoving'>;
+export type OwnedObjects = Pick<BucketObjects, 'expectOwner' | 'expectPrevious' | 'isMoving' | 'isThrottling'>;
 
 /**
  * Returns the result of a read, or null if it fails twice while the bucket works. Services report an object whose data
@@ -15,8 +16,8 @@ export async function unlessBroken<Result>(objects: OwnedObjects, read: () => Pr
     try {
       return await read();
     } catch (error) {
-      if (!isBucketFault(error) || isRefusal(error)) throw error;
-      await expectBuckets(objects);
+      if (isRefusal(error)) throw error;
+      await expectSingleFailure(objects, error);
     }
   }
   return null;
@@ -34,12 +35,17 @@ export async function unlessUnreadable<Result>(
     return await unlessBroken(objects, read);
   } catch (error) {
     if (!isRefusal(error)) throw error;
-    await expectBuckets(objects);
+    await expectSingleFailure(objects, error);
     return null;
   }
 }
 
-async function expectBuckets(objects: OwnedObjects): Promise<void> {
+/**
+ * Checks that a request has failed or was refused although the bucket works.
+ * @throws the request's error, or that of the check
+ */
+export async function expectSingleFailure(objects: OwnedObjects, error: unknown): Promise<void> {
+  if (!isBucketFault(error) || (!isRefusal(error) && (await objects.isThrottling()))) throw error;
   await objects.expectOwner();
   if (objects.isMoving) await objects.expectPrevious();
 }

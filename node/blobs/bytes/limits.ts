@@ -261,6 +261,8 @@ export const BLOB_LIMITS = {
   bucketRoomMs: 8000,
   /** A read waits this long for the bucket to begin its answer, or for the catalog to be loaded. */
   bucketAnswerMs: 20_000,
+  /** How long clients' reads skip a damaged object after one of them has failed. */
+  bucketBrokenMs: 60_000,
   /** The rest of an answer may take `bucketAnswerMs` for each part of this size, including all retries. */
   bucketPaceBytes: 256 * KIB,
   bucketAddressMs: LIMITS.bucketAddressMs,

@@ -24,27 +24,33 @@ const RETRY_AFTER_MAX_MS = 5000;
 const CLOCK_SKEW_MS = 4 * 60_000;
 /** How often a refused request is signed again: once for the clock, and once for the credentials. */
 const CORRECTIONS_MAX = 2;
-/** The codes of errors that may pass whatever their status is, which can be 200, 400, 403 or 409. */
-const TEMPORARY = new Set([
-  'BadDigest',
+/** The codes with which a service asks for fewer requests. */
+const THROTTLED = new Set([
   'BandwidthLimitExceeded',
-  'ConditionalRequestConflict',
-  'InternalError',
   'KMS.ThrottlingException',
   'LimitExceededException',
-  'OperationAborted',
-  'PriorRequestNotComplete',
   'RequestLimitExceeded',
   'RequestThrottled',
   'RequestThrottledException',
-  'RequestTimeout',
-  'RequestTimeoutException',
-  'ServiceUnavailable',
   'SlowDown',
   'ThrottledException',
   'Throttling',
   'ThrottlingException',
   'TooManyRequestsException',
+]);
+/** How long after such an answer a service counts as throttling. It is longer than the pause between two retries. */
+const THROTTLING_MS = 60_000;
+/** The codes of errors that may pass whatever their status is, which can be 200, 400, 403 or 409. */
+const TEMPORARY = new Set([
+  ...THROTTLED,
+  'BadDigest',
+  'ConditionalRequestConflict',
+  'InternalError',
+  'OperationAborted',
+  'PriorRequestNotComplete',
+  'RequestTimeout',
+  'RequestTimeoutException',
+  'ServiceUnavailable',
 ]);
 /** The codes with which S3 refuses a session token, with the status 400. */
 const BAD_TOKEN = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/;
@@ -115,6 +121,7 @@ export class S3Api {
   readonly #retries: S3Retries;
   #regions: S3Location['regions'];
   #hasAnswered = false;
+  #throttledAt = Number.NEGATIVE_INFINITY;
 
   /** @throws the errors of `bucketUrl` */
   constructor(settings: S3Settings, { retries, ...address }: Bucket & { readonly retries: S3Retries }) {
@@ -125,6 +132,10 @@ export class S3Api {
     this.#regions = settings.regions;
     // An address that has no URL is refused before the first request.
     this.#urlOf({ key: '' }, settings.regions[0]);
+  }
+
+  get isThrottling(): boolean {
+    return performance.now() - this.#throttledAt < THROTTLING_MS;
   }
 
   /**
@@ -268,6 +279,7 @@ export class S3Api {
       .join(': ')
       .replaceAll(scope.credentials.sessionToken ?? scope.credentials.secretAccessKey, '***');
     const message = `${method} s3://${this.#address.bucket}/${key}: ${answer.summary}${detail && ` (${shorten(detail)})`}`;
+    if (answer.status === 429 || THROTTLED.has(reason)) this.#throttledAt = performance.now();
     const mayPass = (answer.isTemporaryFailure && answer.status !== 501) || TEMPORARY.has(reason);
     return mayPass
       ? new S3Failure(message, answer)

@@ -34,6 +34,10 @@ export class S3Target implements StorageTarget {
     this.#options = options;
   }
 
+  get isThrottling(): boolean {
+    return this.#api.isThrottling;
+  }
+
   until(signal: AbortSignal): StorageTarget {
     return new S3Target(this.#api, { ...this.#options, signal: AbortSignal.any([this.#options.signal, signal]) });
   }

@@ -23,6 +23,7 @@ export class MemoryBucket {
   readonly requests = { put: 0, create: 0, get: 0, list: 0, delete: 0, removeUnfinished: 0 };
   /** While this is set, every request fails, and so does every answer that is being read. */
   isDown = false;
+  isThrottling = false;
   enforcesRanges = true;
   /** Larger objects are refused, as by a proxy. */
   maxObjectBytes = Infinity;
@@ -62,6 +63,10 @@ class MemoryTarget implements StorageTarget {
   constructor(bucket: MemoryBucket, signal: AbortSignal) {
     this.#bucket = bucket;
     this.#signal = signal;
+  }
+
+  get isThrottling(): boolean {
+    return this.#bucket.isThrottling;
   }
 
   until(signal: AbortSignal): StorageTarget {

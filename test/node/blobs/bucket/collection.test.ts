@@ -164,6 +164,7 @@ describe('retention in the bucket', () => {
     await cluster.loseDisks();
     const tree: ContentNeed = { project: 'team', use: 'names', content: 'tree', digest: formatName(folder.name) };
     cluster.a.space.needed.change({ kind: 'all', needed: [tree] });
+    cluster.bucket.isThrottling = true;
     cluster.bucket.beforeRequest = ({ method, key }) => {
       cluster.bucket.isDown = method === 'get' && key.includes('/content/');
     };

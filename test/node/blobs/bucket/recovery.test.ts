@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { OwnedContent } from '../../../../node/blobs/api/bucket.ts';
 import { adoptBucket } from '../../../../node/blobs/bucket/adopt-bucket.ts';
-import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
+import { claimPrefix, readOwner } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
-import { MemoryBucket } from '../../../support/bucket/memory-target.ts';
+import { MemoryBucket, type TargetRequest } from '../../../support/bucket/memory-target.ts';
 import {
   blobOf,
   blobsOf,
@@ -113,6 +113,60 @@ describe('an object whose reads fail while the bucket works', () => {
     const { a } = await startWithBrokenObject();
     await expect(a.store.open(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
     await expect.poll(() => a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
+  });
+
+  it('is not taken for lost while the service throttles', async () => {
+    const cluster = await startWithBrokenObject();
+    cluster.bucket.isThrottling = true;
+    await expect(cluster.verify({ readsAll: true })).rejects.toMatchObject({ code: 'bucketUnavailable' });
+    expect(await statusOf(cluster.a)).toMatchObject({ damagedBlobs: 0 });
+  });
+
+  it('is found intact again without a round, if it has failed only for a while', async () => {
+    const cluster = await startWithBrokenObject();
+    await cluster.collect();
+    await cluster.verify({ readsAll: true });
+    // Each comparison of the catalog with the bucket begins with this list.
+    let comparisons = 0;
+    cluster.bucket.beforeAnswer = ({ method, key }) => {
+      if (method === 'list' && key.endsWith('/content/') && (comparisons += 1) === 2)
+        cluster.bucket.beforeRequest = () => {};
+    };
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).damagedBlobs === 0);
+  });
+
+  it('stops no verification if it has a folder', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf(SMALL);
+    await cluster.store([folder]);
+    await cluster.loseDisks();
+    cluster.log.owned = [outputs('job', folder, Date.now() + YEAR_MS)];
+    breakObjects(cluster, '/content/');
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ affected: [{ name: 'job' }] });
+  });
+
+  it.each<[string, (request: TargetRequest, id: string) => boolean]>([
+    ['read', ({ method, key }, id) => method === 'get' && key.endsWith(`/content/${id}`)],
+    ['examined', ({ method, key }, id) => method === 'get' && key.endsWith(`/index/${id}`)],
+    ['copied', ({ method, key }) => method === 'put' && key.includes('/content/')],
+  ])('stays if it may have the last copy of a blob, and cannot be %s', async (_, fails) => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    const { bucket } = cluster;
+    const [first = ''] = cluster.objects;
+    const bytes = bucket.objects.get(first)!;
+    bucket.objects.delete(first);
+    await cluster.verify();
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    lose(cluster, '/content/');
+    bucket.objects.set(first, bytes);
+    bucket.beforeRequest = (request) => {
+      if (fails(request, first.slice(-32))) throw new Rejection('forbidden', 'refused');
+    };
+    await cluster.collect(2 * DAY_MS);
+    bucket.beforeRequest = () => {};
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: 0, recoveredBlobs: 1 });
   });
 
   it('stops no uploads after a restart', async () => {
@@ -344,7 +398,7 @@ describe('a round of collection', () => {
     await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
   });
 
-  it('keeps the files of a folder that was away while the retentions were recorded again', async () => {
+  it.each(['round', 'read'])('keeps the files of a folder that was away, and is found by a %s', async (finder) => {
     const cluster = await BucketCluster.start();
     const deleted = folderOf(SMALL);
     const other = folderOf(SMALL.slice(0, 1));
@@ -361,6 +415,10 @@ describe('a round of collection', () => {
     for (const [key] of saved) cluster.bucket.objects.delete(key);
     await cluster.collect(2 * DAY_MS);
     for (const [key, bytes] of saved) cluster.bucket.objects.set(key, bytes);
+    if (finder === 'read') {
+      await expectReadable(cluster.a, [other]);
+      await cluster.uploaded();
+    }
     for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
     await cluster.loseDisks();
     await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
@@ -477,10 +535,26 @@ describe('a move', () => {
 });
 
 describe('an adoption', () => {
+  it('needs no owner object', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    await cluster.stop('a');
+    lose(cluster, 'quorate-storage.json');
+    const backup = { origin: 'one', clusterId: 'one', round: cluster.log.view.round, position: 0, checkpoint: null };
+    await adoptBucket(cluster.bucket.target(), backup, 'two');
+    expect(await readOwner(cluster.bucket.target())).toEqual({ origin: 'one', clusterId: 'two' });
+  });
+
   it('finds what was stored after the backup, and fences the earlier owner', async () => {
     const cluster = await BucketCluster.start({ limits: { bucketOwnerCheckMs: 0 } });
     await cluster.store(SMALL);
-    const backup = { origin: 'one', round: cluster.log.view.round, position: cluster.log.position, checkpoint: null };
+    const backup = {
+      origin: 'one',
+      clusterId: 'one',
+      round: cluster.log.view.round,
+      position: cluster.log.position,
+      checkpoint: null,
+    };
     await cluster.store([LARGE]);
     await expect(adoptBucket(new MemoryBucket().target(), backup, 'two')).rejects.toMatchObject({ code: 'conflict' });
     const { round, checkpoint } = await adoptBucket(cluster.bucket.target(), backup, 'two');

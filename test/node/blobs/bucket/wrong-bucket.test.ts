@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import { nullIfBucketFails } from '../../../../node/platform/object-storage/await-bucket.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import type { MemoryBucket } from '../../../support/bucket/memory-target.ts';
 import { blobOf, blobsOf, BucketCluster, DAY_MS, expectReadable, KIB, MIB, put, statusOf } from './start-cluster.ts';
@@ -68,6 +69,19 @@ describe('the last copy on a disk', () => {
     };
     await turnOver(cluster);
     await expectReadable(cluster.a, BLOBS);
+  });
+
+  it('stays if the reads of its object and of the owner fail, while others work', async () => {
+    const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { retryMs: DAY_MS, bucketRoomMs: 200 } });
+    const first = blobOf(0, MIB + 1);
+    await cluster.store([first]);
+    const broken = new Set([...cluster.objects, 'quorate-storage.json']);
+    await cluster.store(blobsOf(5, MIB / 2, 1));
+    cluster.bucket.beforeRequest = ({ key }) => {
+      if (broken.has(key)) throw new Fault('peerUnreachable', 'the connection was closed');
+    };
+    await turnOver(cluster).catch(nullIfBucketFails);
+    await expectReadable(cluster.a, [first]);
   });
 
   it('stays while the bucket is only slow to say that it has lost the object', async () => {

@@ -165,6 +165,17 @@ describe('a temporary failure', () => {
     expect(api.delayMs(failure, 0)).toBeCloseTo(expectedMs, -1);
   });
 
+  it.each([
+    [503, 'SlowDown', true],
+    [429, '', true],
+    [503, 'SlowDownRead', false],
+    [500, 'InternalError', false],
+  ])('with status %i and the code "%s" shows throttling: %s', async (status, code, isThrottling) => {
+    const { api, send } = await serve(KEY, () => ({ status, code }));
+    await expect(send()).rejects.toMatchObject({ code: 'peerUnreachable' });
+    expect(api.isThrottling).toBe(isThrottling);
+  });
+
   it.each(['Throttling', 'RequestLimitExceeded', 'KMS.ThrottlingException'])('can be a 400 with %s', async (code) => {
     const answers = [{ status: 400, code }];
     await expect((await serve(KEY, () => answers.pop() ?? OK, 1)).send()).resolves.toBeUndefined();
