@@ -88,7 +88,8 @@ export async function openWorker(
       role: options.disk === undefined ? 'member' : 'worker',
     },
   );
-  const files = await JobFiles.open({ trees, findJob, caches, waits, level, removeFolder, logger }, dataDir);
+  const idleBytes = (): number => folders.bytes;
+  const files = await JobFiles.open({ trees, findJob, caches, idleBytes, waits, level, removeFolder, logger }, dataDir);
   const images = new JobImages(
     {
       openEngine: openImageEngine,

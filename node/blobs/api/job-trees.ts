@@ -34,6 +34,8 @@ export interface LoanTerms {
   readonly sharing: Extract<InputSharing, 'own' | 'writable'>;
   /** The owner of the files and folders. Null means the user of this process. */
   readonly owner: FileOwner | null;
+  /** The size of what the machine can remove to make room, besides input files. */
+  readonly idleBytes?: number;
 }
 
 /** The layers of a work folder that version 0.5 has mounted as an overlay. */

@@ -44,6 +44,8 @@ export interface JobFilesDependencies {
   readonly findJob: (id: JobId) => Promise<JobWithOutputs | null>;
   readonly caches: Pick<JobCaches, 'restore' | 'store'>;
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
+  /** Returns the size of the caches that no job uses. */
+  readonly idleBytes: () => number;
   /** Returns the level of the cluster. */
   readonly level: () => number;
   /** Also removes folders that are read-only or belong to a user of an image, which a resident cache may have. */
@@ -120,11 +122,11 @@ export class JobFiles {
     try {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
-      const { trees } = this.#dependencies;
+      const { trees, idleBytes } = this.#dependencies;
       const createAsAsked = (): Promise<void> =>
         loan === null || !this.#mayKeepInputs || sharing === 'shared'
           ? trees.materialise(parts, folder, signal, sharing)
-          : this.#kept.borrow(key, parts, folder, { ...loan, sharing }, signal);
+          : this.#kept.borrow(key, parts, folder, { ...loan, sharing, idleBytes: idleBytes() }, signal);
       const create = (): Promise<void> =>
         createAsAsked().catch((error: unknown) => {
           const lacksRoom = error instanceof Fault && error.code === 'diskFull';

@@ -134,7 +134,11 @@ export class JobImages {
 
   /** Removes images until this many bytes of the data folder's disk are free. See `IdleContent`. */
   async giveWay(freeBytes: number): Promise<void> {
-    await this.#evict(() => this.#dependencies.room(this.#dataDir).free >= freeBytes);
+    const { room } = this.#dependencies;
+    // File systems are compared by size, because an overlay has its own device number but the size of the one below.
+    const isOnDisk = (folder: string): boolean =>
+      existsSync(folder) && room(folder).total === room(this.#dataDir).total;
+    if (this.#folders.some(isOnDisk)) await this.#evict(() => room(this.#dataDir).free >= freeBytes);
   }
 
   async #evict(isEnough: () => boolean): Promise<void> {

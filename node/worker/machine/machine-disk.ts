@@ -59,7 +59,7 @@ export class MachineDisk {
     this.#reserved.delete(attempt);
   }
 
-  /** Runs a write that says how much space it lacks, and runs it again if that could be freed. */
+  /** Runs a write that says how much space it lacks, and runs it again after making room. */
   async withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
     try {
       return await write();
@@ -68,7 +68,8 @@ export class MachineDisk {
       const room = this.#roomOrNull();
       // Nothing is removed for a write that would not fit on the empty disk.
       if (lacking === null || room === null || room.free + lacking > room.total) throw error;
-      if (!(await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE)))) throw error;
+      // Another caller may have freed the space, so the write is repeated even if this call frees nothing.
+      await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE));
       return await write();
     }
   }

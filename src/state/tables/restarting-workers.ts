@@ -1,13 +1,10 @@
+// A worker that stops leaves the cluster, and returns as a new one. It may be the only one that can run some jobs, so
+// these are still accepted for as long as a restart may take.
 import type { Timestamp } from '../../base/time.ts';
 import { isolationLabel } from '../../jobs/isolation.ts';
 import { clusterHas } from './cluster-level.ts';
 import type { ClusterRecord, RestartingWorker, RunnerRecord } from './records.ts';
 import type { ClusterState } from './state.ts';
-
-/**
- * A worker that stops leaves the cluster, and returns as a new one. It may be the only one that can run some jobs,
- * so these are still accepted for as long as a restart may take.
- */
 
 const RESTART_MS = 5 * 60 * 1000;
 /**
@@ -18,6 +15,7 @@ const REMEMBERED_MAX = 16;
 
 export function expectRestart(state: ClusterState, { total, labels, worker }: RunnerRecord, now: Timestamp): void {
   const { cluster } = state;
+  // Earlier levels remember no worker, and those before `restartingWorkers` only the privileged ones.
   if (cluster === null || !clusterHas(state, 'spec.services.privileged')) return;
   // Workers of managed pools need not be remembered, because the pool declares what its future machines offer.
   if (worker === undefined || state.pools.has(worker.pool)) return;

@@ -59,17 +59,16 @@ export function servicesOf(
     const kind = kindOf(spec);
     const onEarlyEnd = reactionToEarlyEnd(kind, spec);
     const service = { container, hostNames: [...new Set([hostname, ...hostNames])], kind, onEarlyEnd };
-    return [{ service, ports: portsOf(service, spec) }];
+    return [{ service, ports: portsOf(service) }];
   });
   const addresses = chooseAddresses(services.map(({ ports }) => ports));
   return services.map(({ service }, at) => ({ ...service, address: addresses[at] ?? null }));
 }
 
-function portsOf(service: Pick<ServiceContainer, 'container' | 'kind'>, spec: ServiceSpec): ServicePorts {
+function portsOf(service: Pick<ServiceContainer, 'container' | 'kind'>): ServicePorts {
   const { image, env, entrypoint, command } = service.container;
   const { HOSTNAME: _, ...variables } = { ...variablesOf(image.env), ...env };
   return {
-    repository: namesOfImage(spec.image)[0] ?? '',
     ports: awaitedPorts(service),
     env: variables,
     words: commandIn(image, entrypoint, command),

@@ -4,8 +4,6 @@ import { refusesOwnAddress, wantsOwnAddress } from '../../../../src/jobs/isolati
 
 /** What decides whether a service needs its own address. */
 export interface ServicePorts {
-  /** The name of its image, without the tag. */
-  readonly repository: string;
   /** The ports at which it is expected to listen. */
   readonly ports: readonly number[];
   readonly env: Readonly<Record<string, string>>;
@@ -20,8 +18,15 @@ const SUBNET = '198.19.255';
 export const JOB_ADDRESS = `${SUBNET}.1`;
 const FIRST_SERVICE = 2;
 
-/** Matches a variable or an argument that may choose a port. */
-const PORT_SETTING = /port|addr|listen|bind|urls|(?:^|\s)-p|:\d/i;
+/** The ways in which a variable or an argument chooses a port. The group of each contains the port. */
+const PORT_SETTINGS = [
+  // `PGPORT=5433`, `--listen 0.0.0.0:81`
+  /(?:(?<!re|sup|ex|im|trans)port|addr|listen|bind|urls)[\w.-]*[=:\s]+(\S+)/gi,
+  // `-p 5433`
+  /(?:^|[\s=])-p\s?(\d+)\b/g,
+  // `:81`, `localhost:81`
+  /(?:^|[\s=,/*+\]]|0\.0\.0\.0|127\.0\.0\.1|localhost):(\d+)(?![\w.])/g,
+];
 const NUMBER = /(?<![\d.])\d{2,5}(?![\d.])/g;
 const OF_GITLAB = /^(?:CI|GITLAB)_/;
 
@@ -47,12 +52,14 @@ export function chooseAddresses(services: readonly ServicePorts[]): readonly (st
 function collide(one: ServicePorts, other: ServicePorts): boolean {
   const port = one.ports.find((wanted) => other.ports.includes(wanted));
   if (port === undefined) return false;
-  const ofOne = new Set(settingsOf(one));
-  const ofOther = new Set(settingsOf(other));
-  // A setting that two equal servers have in common cannot keep them apart.
-  const settings = one.repository === other.repository ? ofOne.symmetricDifference(ofOther) : ofOne.union(ofOther);
-  const numbers = settings.values().flatMap((setting) => (PORT_SETTING.test(setting) && setting.match(NUMBER)) || []);
-  return numbers.every((number) => Number(number) === port);
+  // A setting that both have, such as a variable of a GitLab job, is not meant to keep them apart.
+  const settings = new Set(settingsOf(one)).symmetricDifference(new Set(settingsOf(other)));
+  return [...settings].flatMap(portsNamedIn).every((named) => named === port);
+}
+
+function portsNamedIn(setting: string): readonly number[] {
+  const values = PORT_SETTINGS.flatMap((pattern) => Array.from(setting.matchAll(pattern), ([, value = '']) => value));
+  return values.flatMap((value) => value.match(NUMBER) ?? []).map(Number);
 }
 
 /** Returns the variables, and each argument with the one before it. */

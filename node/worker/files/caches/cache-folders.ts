@@ -148,6 +148,10 @@ export class CacheFolders {
     return this.#trimming;
   }
 
+  get bytes(): number {
+    return sizeOf([...this.#folders]);
+  }
+
   /** Removes folders until this many bytes of the disk are free. See `IdleContent`. */
   async giveWay(freeBytes: number): Promise<void> {
     await this.#trimming;

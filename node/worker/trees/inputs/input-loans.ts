@@ -19,7 +19,7 @@ import { salvageFolder } from './salvage-folder.ts';
 
 export interface InputLoansDependencies {
   readonly kept: KeptFolders;
-  readonly files: Pick<InputFiles, 'settled' | 'trim' | 'room'>;
+  readonly files: Pick<InputFiles, 'settled' | 'trim' | 'room' | 'bytes'>;
 }
 
 /** A job that is about to take a kept folder of this style. */
@@ -54,7 +54,7 @@ export class InputLoans {
   readonly #lent = createLru<string, Loan>(LOANS_MAX);
   /** The checks of returned folders that are in progress, with the style of each. */
   readonly #checks = new Map<Promise<void>, string>();
-  /** The jobs that have not got their folder yet, in the order of their arrival. */
+  /** The jobs that wait for a folder or assemble it, in the order of their arrival. */
   readonly #claims = new Set<Claim>();
   /** Concurrent checks would all end late, and the jobs that start meanwhile would need further folders. */
   readonly #oneAtATime = new Semaphore(1);
@@ -149,11 +149,14 @@ export class InputLoans {
     }
   }
 
-  /** @throws Fault `diskFull`, with the space that idle content would have to free */
-  #expectRoomForOptionalCopies(bytes: number): void {
-    const lackingBytes = bytes / OPTIONAL_COPIES_PART - this.#dependencies.files.room().free;
-    if (lackingBytes <= 0) return;
-    throw new Fault('diskFull', 'copies of the inputs would take too much of the free space', { lackingBytes });
+  /**
+   * Counts idle content as free space, because it gives way to running jobs.
+   * @throws Fault `diskFull`
+   */
+  #expectRoomForOptionalCopies(bytes: number, { idleBytes = 0 }: LoanTerms): void {
+    const { kept, files } = this.#dependencies;
+    if (bytes <= (files.room().free + files.bytes + kept.bytes + idleBytes) * OPTIONAL_COPIES_PART) return;
+    throw new Fault('diskFull', 'copies of the inputs would take too much of the free space');
   }
 
   async #build(
@@ -168,7 +171,7 @@ export class InputLoans {
 
     const files = update.missing.flatMap((entry) => (entry.kind === 'file' ? { ...entry, kind: kindOf(entry) } : []));
     const bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
-    if (mayShareInputs(terms.sharing, terms.owner)) this.#expectRoomForOptionalCopies(bytes);
+    if (mayShareInputs(terms.sharing, terms.owner)) this.#expectRoomForOptionalCopies(bytes, terms);
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 

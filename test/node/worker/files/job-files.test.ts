@@ -53,7 +53,7 @@ function open(some: Partial<Omit<JobFilesDependencies, 'trees'>> & { readonly tr
     ...some,
     trees: { ...trees, ...some.trees },
   };
-  return JobFiles.open({ ...all, removeFolder }, temp.path);
+  return JobFiles.open({ ...all, removeFolder, idleBytes: () => 0 }, temp.path);
 }
 
 const live = (inputs: JobSpec['inputs']): LiveJob =>

@@ -35,6 +35,11 @@ it('removes nothing for a write that is larger than the disk', async () => {
   expect(idle).toEqual([200, 200, 200]);
 });
 
+it('repeats a write for which another caller has made room', async () => {
+  const { disk, write } = setUp(100);
+  await expect(Promise.all([disk.withRoom(write(700)), disk.withRoom(write(700))])).resolves.toHaveLength(2);
+});
+
 it('makes room for the requests of all running attempts', async () => {
   const { disk, idle } = setUp(300);
   expect(disk.reserve('ended', 200)).toBeNull();

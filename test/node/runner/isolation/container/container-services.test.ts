@@ -47,8 +47,13 @@ it.each<[string, Specs, string[][]]>([
 
 it.each<[string, Specs[number], boolean]>([
   ['the same image', { image: 'db:1' }, true],
-  ['another version, and a setting that both have', { image: 'db:2', env: { REDIS_PORT: '6379' } }, true],
+  ['another image, and a setting that both have', { image: 'other', env: { REDIS_PORT: '6379' } }, true],
   ['a number that is no port', { image: 'db:1', command: ['-c', 'max_connections=200'] }, true],
+  ['a version with a colon', { image: 'other', env: { MARIADB_VERSION: '1:11.4.2+maria~ubu2404' } }, true],
+  ['values that contain "port"', { image: 'db:1', env: { DB: 'reports_2024', REPORT_YEAR: '2024' } }, true],
+  ['the address of another server', { image: 'db:1', env: { ARCHIVE: 'http://minio:9000' } }, true],
+  ['another port among options', { image: 'db:1', env: { JAVA_OPTS: '-Xmx512m -Dserver.port=81' } }, false],
+  ['another address to listen at', { image: 'db:1', command: ['runserver', '0.0.0.0:81'] }, false],
   ['another port in a variable', { image: 'db:1', env: { PGPORT: '5433' } }, false],
   ['another port in its command', { image: 'db:1', command: ['postgres', '-p', '5433'] }, false],
   ['another awaited port', { image: 'db:1', env: { HEALTHCHECK_TCP_PORT: '1' } }, false],

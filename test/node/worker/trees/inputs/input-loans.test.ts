@@ -333,13 +333,15 @@ it('jobs that wait together for returned folders get one each', async () => {
   expect(inodesOf(second)).toEqual(inodes);
 });
 
-it('copies that links could replace ask for sixteen times their size, so that idle content gives way', async () => {
+it('copies that links could replace take at most a sixteenth of the free space and the idle content', async () => {
   const machine = await Machine.start({ spaceBytes: 20_000_000 });
   const parts = [{ root: machine.store({ data: file('x'.repeat(2_000_000)), ballast: BALLAST }), at: '' }];
   const owner = { uid: process.getuid!(), gid: process.getgid!() };
   const terms = { loan: 'job', borrowers: 'team', sharing: 'own', owner } as const;
-  const lent = machine.trees.lendInputs(parts, join(machine.root, 'job'), never, terms);
-  await expect(lent).rejects.toMatchObject({ code: 'diskFull', lackingBytes: expect.closeTo(12_000_000, -6) });
+  const lend = (idleBytes: number) =>
+    machine.trees.lendInputs(parts, join(machine.root, 'job'), never, { ...terms, idleBytes });
+  await expect(lend(11_000_000)).rejects.toMatchObject({ code: 'diskFull', lackingBytes: null });
+  expect(await lend(13_000_000)).toBe(true);
 });
 
 it('a folder does not pass to other borrowers', async () => {
