@@ -212,9 +212,13 @@ export class Bucket {
     const objects = this.#objects;
     if (objects.isPrefixLost) await objects.expectOwner();
     if ((await this.#evidence.look([entry])).length === 0) return entry.size;
-    if (!objects.isMoving) return null;
-    await objects.expectPrevious();
-    return entry.size;
+    if (objects.isMoving) {
+      await objects.expectPrevious();
+      return entry.size;
+    }
+    // The blob may have got another object during the read, as when a move has ended.
+    const [latest = null] = await this.#journal.findLatest([name]);
+    return latest === null || latest.object === entry.object ? null : await this.size(name);
   }
 
   /**

@@ -159,8 +159,8 @@ export class ObjectRepair {
   }
 
   /**
-   * Passes the listed blobs of each unused object to `visit`.
-   * @returns the objects that have no intact index, or for which a request has failed
+   * Passes the listed blobs of each unused object to `visit`, as far as the object's index names them.
+   * @returns the objects for which a request has failed
    */
   async #forEachUnused(
     { unused }: BucketInventory,
@@ -168,16 +168,15 @@ export class ObjectRepair {
   ): Promise<ReadonlySet<string>> {
     const { objects, journal } = this.#dependencies;
     const withContent = unused.filter(({ folder }) => folder === 'content');
-    const unexamined = new Set(withContent.map(({ id }) => id));
+    const unexamined = new Set<string>();
     await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
       try {
-        const blobs = await readIndex(objects, id);
-        if (blobs === null) return;
+        const blobs = (await readIndex(objects, id)) ?? [];
         const entries = await journal.findLatest(blobs.map(({ name }) => name));
         await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
-        unexamined.delete(id);
       } catch (error) {
         await expectSingleFailure(objects, error);
+        unexamined.add(id);
       }
     });
     return unexamined;

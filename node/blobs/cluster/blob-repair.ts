@@ -13,6 +13,7 @@ import type { Bucket } from '../bucket/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { IndexedBlob } from '../local/blob-index.ts';
+import type { JudgeCopy } from '../local/eviction.ts';
 import type { LocalStore } from '../local/local-store.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BlobHolding } from '../peers/bulk-messages.ts';
@@ -426,7 +427,10 @@ export class BlobRepair {
       const areHoldersConfirmed = placed.at.every((id) => holders.stays(id) && answers.get(id)?.get(name) === 'here');
       const known = { need: needOf(placed), areHoldersConfirmed };
       if (judge(placed, known).stays) return;
-      if (await local.remove(name, ({ isPinned }) => judge(placed, { ...known, isPinned }))) this.#removed += 1;
+      // The copy may have been used, or been given a retention, since it was listed.
+      const judgeNow: JudgeCopy = ({ lastUse, isPinned }) =>
+        judge({ ...placed, blob: { ...placed.blob, lastUse } }, { ...known, isPinned });
+      if (await local.remove(name, judgeNow)) this.#removed += 1;
     });
     await Promise.all(removals);
   }

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { CopyCount } from '../../../../node/blobs/cluster/blob-durability.ts';
 import { BlobRepair, type RepairDependencies } from '../../../../node/blobs/cluster/blob-repair.ts';
+import type { JudgeCopy } from '../../../../node/blobs/local/eviction.ts';
 import { Holders } from '../../../../node/blobs/peers/holders.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { rankHolders } from '../../../../src/content/cas/placement.ts';
@@ -17,7 +18,7 @@ function startRepair(use: 'needed' | 'unneeded' = 'needed', blobs = [BLOB]) {
   const holders = new Holders(Date.now, { self: SELF, store: 's', copies: 2, goneAfterMs: 100 });
   const count = new CopyCount();
   const have = vi.fn(async (_at: NodeId, _names: unknown, _keepMs: number) => ({ found: blobs.map(() => 'here') }));
-  const remove = vi.fn(async () => false);
+  const remove = vi.fn(async (_name: unknown, _judge: JudgeCopy) => false);
   const index = { listAfter: async (after: unknown) => (after === null ? blobs : []), rows: async () => [] };
   const areNeeded = vi.fn(async (asked: readonly unknown[]) => asked.map(() => use === 'needed'));
   const fakes = {
@@ -63,6 +64,15 @@ test.each([
   });
   await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
   expect(remove).toHaveBeenCalledTimes(removals);
+});
+
+test('a surplus copy stays if it is used while its holders confirm theirs', async () => {
+  const { remove } = startRepair();
+  await vi.advanceTimersByTimeAsync(BLOB_LIMITS.retryMs);
+  const [, judge] = remove.mock.calls[0]!;
+  const copy = { ...BLOB, isPinned: false, wasUsedDuringEviction: false };
+  expect(judge(copy).stays).toBe(false);
+  expect(judge({ ...copy, lastUse: Date.now() }).stays).toBe(true);
 });
 
 test('a small surplus copy stays as long as an eviction could take it', async () => {
