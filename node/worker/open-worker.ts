@@ -23,7 +23,7 @@ import { AdbWatch } from './machine/adb-watch.ts';
 import { sharedGpus } from './machine/allocated-gpus.ts';
 import { checkSettings } from './machine/check-settings.ts';
 import { KeptDevices } from './machine/kept-devices.ts';
-import { DISK_WATCH_MS, endedAttempts, MachineDisk, makingRoom } from './machine/machine-disk.ts';
+import { DISK_WATCH_MS, endedAttempts, MachineDisk, makingRoom, usableBytes } from './machine/machine-disk.ts';
 import { MachineOffer } from './machine/machine-offer.ts';
 import {
   correctedLabels,
@@ -109,7 +109,7 @@ export async function openWorker(
   );
   shutdown.adopt(every(DISK_WATCH_MS, () => void machineDisk.watch()).unref(), (timer) => timer.stop());
   const { disk } = options;
-  const total = { ...(await machineResources(options, dataDir)), ...(disk && { diskBytes: disk.jobsBytes }) };
+  const total = machineResources(options, disk?.jobsBytes ?? (await usableBytes(dataDir)));
   const runner = { ...disk?.runner, memoryBytes: total.memoryBytes || null };
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir, runner });
   const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);

@@ -1,10 +1,11 @@
 import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { JobTreeStore } from '../../blobs/index.ts';
-import { AMPLE_FREE_SPACE, type DiskRoom, shareInBytes } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, type DiskRoom, diskUsage, roomNow, shareInBytes } from '../../platform/fs/disk-room.ts';
 
 /** Content that a machine keeps only to make later jobs faster. */
 export interface IdleContent {
@@ -25,6 +26,10 @@ export const DISK_WATCH_MS = 1_000;
 /** How long the removal of ended attempts is awaited. One that has failed never ends. */
 const REMOVAL_WAIT_MS = 5_000;
 const REMOVAL_POLL_MS = 100;
+/** The folders of the data folder that have idle content, those with few and large files first. */
+const IDLE_FOLDERS = ['images', 'caches', 'inputs', 'inputs-kept'];
+/** How long a start measures idle content. What it has not found by then counts as used. */
+const MEASURE_MS = 1_000;
 
 /**
  * Makes room on the disk of the data folder. Whatever needs space asks here, so that no job lacks it while idle content
@@ -111,6 +116,19 @@ export class MachineDisk {
       return null;
     }
   }
+}
+
+/**
+ * Returns the space that jobs can get on a machine that is starting: the free space, and that of idle content.
+ * @throws a system error
+ */
+export async function usableBytes(dataDir: string, room: (folder: string) => DiskRoom = roomNow): Promise<number> {
+  const deadline = performance.now() + MEASURE_MS;
+  const { free, total } = room(dataDir);
+  let bytes = free;
+  for (const folder of IDLE_FOLDERS.map((name) => join(dataDir, name)))
+    if (existsSync(folder) && room(folder).total === total) bytes += await diskUsage(folder, deadline);
+  return Math.min(Math.floor(bytes), total);
 }
 
 /**

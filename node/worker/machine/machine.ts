@@ -1,4 +1,3 @@
-import { statfs } from 'node:fs/promises';
 import { arch, cpus, hostname, platform, totalmem } from 'node:os';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import { platformName, RUNNER_LABEL } from '../../../src/resources/constraint.ts';
@@ -69,14 +68,13 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64' };
 const PLATFORM_VALUES = /^(?:linux|darwin|win32|aix|sunos|\w+bsd|amd64|ia32|(?:arm|ppc|s390|riscv|loong|mips)\w*)$/;
 
 /** Returns the resources of this machine or container for jobs, unless the configuration sets others. */
-export async function machineResources(config: RunnerConfig, dataDir: string): Promise<Resources> {
-  const disk = await statfs(dataDir);
+export function machineResources(config: RunnerConfig, diskBytes: number): Resources {
   const limits = readProcessLimits();
   return {
     cpuMilli: Math.round((config.cpu ?? Math.min(cpus().length, limits.cpus)) * 1000),
     memoryBytes: config.memoryBytes ?? Math.min(totalmem(), limits.memoryBytes),
     gpu: config.gpu,
-    diskBytes: disk.bavail * disk.bsize,
+    diskBytes,
     custom: { ...mapAmounts(config.resources, toMilli), ...deviceAmounts(config.devices) },
   };
 }

@@ -8,7 +8,6 @@ import { jobVariables } from '../../../src/pools/job-variables.ts';
 import { MACHINE_TOKEN_PREFIX } from '../../../src/pools/machine.ts';
 import { memoryForJobs } from '../../../src/resources/worker-reserve.ts';
 import { runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
-import { roomNow } from '../../platform/fs/disk-room.ts';
 import { NodeWarnings } from '../../platform/node-warnings.ts';
 import { disownCopiedRunner, readProcessLimits } from '../../runner/index.ts';
 import type { RunnerHost } from '../attempts/runner-host.ts';
@@ -22,6 +21,7 @@ import { type JobApi, routePathsOf, type WorkerLayer } from '../layer.ts';
 import { createLogReader } from '../logs/log-reader.ts';
 import { LogSender } from '../logs/log-sender.ts';
 import { allocatedGpus } from '../machine/allocated-gpus.ts';
+import { usableBytes } from '../machine/machine-disk.ts';
 import { hasRootJobs, type RunnerConfig, workerDisk } from '../machine/machine.ts';
 import { openWorker, whyJobsCannotStay } from '../open-worker.ts';
 import { attemptWait, exec } from '../protocol/streams.ts';
@@ -147,7 +147,7 @@ async function openJobs(
   const { joined, logger, shutdown, onFatal } = parts;
   const { session, assignments, leaseMs, credential } = joined;
   const { dataDir, urls, ca } = config;
-  const disk = workerDisk(config, roomNow(dataDir).free);
+  const disk = workerDisk(config, await usableBytes(dataDir));
   const warnings = new NodeWarnings(logger);
   await removeTemporaryImages(imagesFolder(dataDir)).catch((err: unknown) =>
     logger.warn({ err }, 'temporary files of images could not be removed, and may contain credentials for registries'),

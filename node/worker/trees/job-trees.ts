@@ -1,12 +1,13 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
 import { namesOfPath } from '../../../src/jobs/caches.ts';
 import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
-import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow, roomNow } from '../../platform/fs/disk-room.ts';
+import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow, roomNow, roomWithInodes } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type {
   InputSharing,
@@ -63,7 +64,11 @@ export class DiskJobTrees implements JobTreeStore {
       areHere: async (digests) => (await blobs.areHere?.(digests)) ?? [],
       write: (digest, path) => writeListed(blobs, digest, path),
     };
-    const kept = new KeptFolders(`${filesFolder}-kept`, { maxBytes: filesBytes * KEPT_PART, room: () => files.room() });
+    const kept = new KeptFolders(`${filesFolder}-kept`, {
+      maxBytes: filesBytes * KEPT_PART,
+      inodes: roomWithInodes(dirname(filesFolder)).inodes.total,
+      room: () => files.room(),
+    });
     const files: InputFiles = await InputFiles.open(filesFolder, source, {
       maxBytes: filesBytes,
       spaceBytes,

@@ -10,6 +10,8 @@ import type { Outline } from './outlines.ts';
 export interface KeptFoldersOptions {
   /** The maximum number of bytes that the folders may occupy. */
   readonly maxBytes: number;
+  /** The number of inodes of the file system, or 0 if it has no limit. */
+  readonly inodes: number;
   /** Returns the space that is left for input files. */
   readonly room: () => DiskRoom;
 }
@@ -35,6 +37,8 @@ export interface KeptFolder extends KeptFolderContents {
 export const KEPT_LIMITS = {
   /** The maximum number of entries of all kept folders, whose records stay in memory. */
   entries: 2_000_000,
+  /** The part of the file system's inodes that they may take. */
+  inodesPart: 0.1,
   folders: 50_000,
   unusedMs: 24 * 60 * 60_000,
   /** A smaller folder is not kept, because it is created as fast as it is moved. */
@@ -144,11 +148,10 @@ export class KeptFolders {
   trim(now: number): void {
     if (this.#all.size === 0) return;
     const { free, total } = this.#options.room();
+    const maxEntries = Math.min(KEPT_LIMITS.entries, this.#options.inodes * KEPT_LIMITS.inodesPart || Infinity);
     for (const folder of this.#all) {
       const isWithinLimits =
-        this.#bytes <= this.#options.maxBytes &&
-        this.#entries <= KEPT_LIMITS.entries &&
-        this.#all.size <= KEPT_LIMITS.folders;
+        this.#bytes <= this.#options.maxBytes && this.#entries <= maxEntries && this.#all.size <= KEPT_LIMITS.folders;
       const hasRoom = !isFreeBelow({ free: free + this.#leavingBytes, total }, AMPLE_FREE_SPACE);
       if (isWithinLimits && hasRoom && now - folder.keptAt <= KEPT_LIMITS.unusedMs) return;
       this.evict(folder);

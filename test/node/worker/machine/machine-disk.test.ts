@@ -1,7 +1,7 @@
-import { mkdirSync, rmdirSync } from 'node:fs';
+import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { pino } from 'pino';
-import { expect, it, onTestFinished } from 'vitest';
-import { endedAttempts, MachineDisk } from '../../../../node/worker/machine/machine-disk.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { endedAttempts, MachineDisk, usableBytes } from '../../../../node/worker/machine/machine-disk.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
 
@@ -66,4 +66,17 @@ it('waits until the folders of ended attempts are removed', async () => {
   };
   await endedAttempts(removed.path, room).giveWay(100);
   expect(checks).toBe(3);
+});
+
+it('offers the space of idle content after a restart', async () => {
+  const data = await makeTempFolder('data');
+  onTestFinished(() => data.remove());
+  for (const name of ['images', 'caches', 'blobs']) {
+    mkdirSync(`${data.path}/${name}`);
+    writeFileSync(`${data.path}/${name}/file`, Buffer.alloc(2 ** 20, name));
+  }
+  const room = () => ({ free: 2 ** 20, total: 2 ** 30 });
+  vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect((await usableBytes(data.path, room)) / 2 ** 20).toBeCloseTo(3);
 });

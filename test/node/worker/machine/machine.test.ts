@@ -28,9 +28,9 @@ it('a worker does not offer the space of its cache', () => {
   expect(diskWith(GIB)).toMatchObject({ jobsBytes: 9 * GIB, cacheBytes: GIB });
 });
 
-it('offers the GPUs of its configuration', async () => {
+it('offers the GPUs of its configuration', () => {
   const config = { gpu: 2, cpu: null, memoryBytes: null, resources: {}, devices: [] } as unknown as RunnerConfig;
-  expect((await machineResources(config, import.meta.dirname)).gpu).toBe(2);
+  expect(machineResources(config, 0).gpu).toBe(2);
 });
 
 it('jobs run as root only without another user, a sandbox or `quorate dev`', () => {
