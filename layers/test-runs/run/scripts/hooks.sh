@@ -20,8 +20,8 @@ quorate_add_shims() {
     cp "$QUORATE_TEST_IN/shim.sh" . || exit
     chmod +x shim.sh || exit
     shift
-    for name; do
-      if command -v "$name" >"programs/$name"; then ln shim.sh "bin/$name" || exit; fi
+    for _name; do
+      if command -v "$_name" >"programs/$_name"; then ln shim.sh "bin/$_name" || exit; fi
     done
   ) || exit
   PATH=$QUORATE_TEST_STARTS/bin:$PATH
@@ -31,7 +31,7 @@ quorate_add_shims() {
 quorate_print_requests() {
   quorate_create_starts "$1"
   exec 5<>"$1/requests"
-  while read -r id <&5; do cat "$1/$id/request"; done
+  while read -r _id <&5; do cat "$1/$_id/request"; done
 }
 
 # `quorate_clear_variables` unsets the environment, except for PATH and the variables of the step.

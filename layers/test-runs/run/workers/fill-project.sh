@@ -16,7 +16,7 @@ _list_dependencies() {
 _copy() {
   cp -RpP "$1" "$2" || exit
   chmod -R u+w "$2" || exit
-  find "$2" -type f -links +1 -exec sh -c 'for f; do cp -p "$f" "$0" && mv -f "$0" "$f" || exit; done' unlinked {} + ||
+  find "$2" -type f -links +1 -exec sh -c 'for _f; do cp -p "$_f" "$0" && mv -f "$0" "$_f" || exit; done' unlinked {} + ||
     exit
 }
 

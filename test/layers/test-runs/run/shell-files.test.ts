@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shellCode } from '../../../../src/base/shell-code.ts';
@@ -193,9 +193,9 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       name: 'keeps only the programs of a step that has ended',
       files: { 'cache/go-build-programs/partial': '' },
       script: `QUORATE_TEST_CACHE=$PWD/cache
-        quorate_open_programs true; : >"$programs/whole"; quorate_close_programs
-        quorate_open_programs true; ls "$programs"
-        quorate_open_programs echo cgo; echo "[$programs]"`,
+        quorate_open_programs true; : >"$_programs/whole"; quorate_close_programs
+        quorate_open_programs true; ls "$_programs"
+        quorate_open_programs echo cgo; echo "[$_programs]"`,
       prints: ['whole', '[]'],
     },
   ],
@@ -209,7 +209,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     {
       name: 'compiles the extension once, against the home that Maven names',
       before: 'mvn() { echo "Maven home: /m"; }; javac() { echo "$9"; }',
-      script: 'quorate_build_extension mvn key; quorate_build_extension mvn key; ls "$extension"',
+      script: 'quorate_build_extension mvn key; quorate_build_extension mvn key; ls "$_extension"',
       prints: ['/m/lib/*', 'classes'],
     },
     {
@@ -240,8 +240,8 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   'frameworks/rust/cargo.sh': [
     {
       name: 'leaves a target folder to the worker that has it',
-      script: `QUORATE_TEST_WORKER=1; quorate_choose_target key 9; echo "$target"
-        _work=$PWD/project; quorate_choose_target key 9; echo "$target"`,
+      script: `QUORATE_TEST_WORKER=1; quorate_choose_target key 9; echo "$_target"
+        _work=$PWD/project; quorate_choose_target key 9; echo "$_target"`,
       prints: ['WORK/.cache/quorate/cargo/key/1', 'WORK/.cache/quorate/cargo/key/1+'],
     },
     {
@@ -254,7 +254,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         'cache/cargo-target/debug/build/own-sys-0123456789abcdef/out': '',
       },
       script: `QUORATE_TEST_CACHE=$PWD/cache; cd project; quorate_choose_target key 9
-        (quorate_use_target; ls target/debug/build); ls; [ ! -L "$link" ]`,
+        (quorate_use_target; ls target/debug/build); ls; [ ! -L "$_link" ]`,
       prints: ['own-sys-0123456789abcdef', 'Cargo.toml', 'build.rs'],
     },
   ],
@@ -390,6 +390,15 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     },
   ],
 };
+
+it('the shell code sets no variable that a user may have given to the tests', () => {
+  // The code for Android starts only adb.
+  const files = globSync('**/*.sh', { cwd: SOURCES }).filter((file) => !file.includes('android'));
+  const assignment = /(?:^\s*|; |&& |\|\| |\bif )[a-z]\w*=|\b(?:for|read -r) [a-z]\w*(?=;| in | <)/gm;
+  const found = files.flatMap((file) => shellCode(readFileSync(join(SOURCES, file), 'utf8')).match(assignment) ?? []);
+  expect(files.length).toBeGreaterThan(20);
+  expect(found.filter((text) => !/quorate_|npm_config_/.test(text))).toEqual([]);
+});
 
 describe.each(['dash', 'bash', 'busybox'])('in %s', needs('busybox'), (shell) => {
   let applets: Awaited<ReturnType<typeof makeTempFolder>>;

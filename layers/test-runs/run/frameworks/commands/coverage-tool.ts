@@ -80,7 +80,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     const saved = parts.flatMap((part) => part[DATA] ?? []);
     const files = { ...Object.fromEntries(saved.map((text, at) => [`part-${at}`, text])), 'coverage-tool.cjs': PLUGIN };
     const script = `${FUNCTIONS}\n${mergeLcov}\n${asUser[task]}`;
-    const own = withReasonFirst({ script, files, writesReports: true }, 'grep ^ERROR "$log"');
+    const own = withReasonFirst({ script, files, writesReports: true }, 'grep ^ERROR "$_log"');
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
     return ofFramework ? joinSteps([own, ofFramework].map((step, key) => ({ key, step }))) : own;
   };

@@ -62,12 +62,12 @@ export async function* linesIn(path: string, maxLength = LINE_MAX_LENGTH): Async
 /**
  * Wraps a final check, so that it prints nothing if it passes, and begins with the reason if it fails. Reports show the
  * first line of a check as its reason.
- * @param reason a command that prints the first lines. It finds the output in the file `$log`, and the exit code in
- *   `$code`.
+ * @param reason a command that prints the first lines. It finds the output in the file `$_log`, and the exit code in
+ *   `$_code`.
  */
 export function withReasonFirst(step: TestStep, reason: string, shownLines = SHOWN_LINES): TestStep {
-  const script = `log=$QUORATE_TEST_OUT/check.log
-(eval ${quote(step.script)}) >"$log" 2>&1 && exit
-code=$?; ${reason}; tail -n ${shownLines} "$log"; exit $code`;
+  const script = `_log=$QUORATE_TEST_OUT/check.log
+(eval ${quote(step.script)}) >"$_log" 2>&1 && exit
+_code=$?; ${reason}; tail -n ${shownLines} "$_log"; exit $_code`;
   return { ...step, script };
 }

@@ -11,8 +11,8 @@ quorate_note_builds() {
 
 # `quorate_note_paths PATH...` notes the absolute paths, and their folders `build*`, as possible builds.
 quorate_note_paths() {
-  for build; do
-    case $build in /?*) printf '%s\n' "$build" "$build"/build* ;; esac
+  for _build; do
+    case $_build in /?*) printf '%s\n' "$_build" "$_build"/build* ;; esac
   done >>"$QUORATE_TEST_IN/ctest.reached"
 }
 
@@ -24,11 +24,11 @@ quorate_used_builds() {
 # `quorate_reached_builds` prints the builds outside of the project that were tested. Ninja and an absolute `ctest`
 # leave no record of ours, but CTest writes into the folder `Testing` of the build.
 quorate_reached_builds() {
-  sort -u "$QUORATE_TEST_IN/ctest.reached" | while IFS= read -r build; do
-    [ -f "$build/CTestTestfile.cmake" ] || continue
-    build=$(cd "$build" && pwd -P) || continue
-    case $build in "$_work"/*) continue ;; esac
-    [ -z "$(find "$build/Testing" -newer "$QUORATE_TEST_IN/began")" ] || echo "$build"
+  sort -u "$QUORATE_TEST_IN/ctest.reached" | while IFS= read -r _build; do
+    [ -f "$_build/CTestTestfile.cmake" ] || continue
+    _build=$(cd "$_build" && pwd -P) || continue
+    case $_build in "$_work"/*) continue ;; esac
+    [ -z "$(find "$_build/Testing" -newer "$QUORATE_TEST_IN/began")" ] || echo "$_build"
   done 2>/dev/null
 }
 
@@ -38,13 +38,13 @@ quorate_expect_own_builds() {
   {
     quorate_used_builds
     quorate_reached_builds
-  } | while IFS= read -r build; do
-    source=$(sed -n 's/^# Source directory: //p' "$build/CTestTestfile.cmake" 2>/dev/null)
-    [ -d "$build" ] || continue
-    case ${source:-$build}/ in
+  } | while IFS= read -r _build; do
+    _source=$(sed -n 's/^# Source directory: //p' "$_build/CTestTestfile.cmake" 2>/dev/null)
+    [ -d "$_build" ] || continue
+    case ${_source:-$_build}/ in
       "$_work"/* | "$(cat "$QUORATE_TEST_IN/project.moved" 2>&1)"/*) ;;
       *)
-        echo "the build folder $build is not this run's copy; $1"
+        echo "the build folder $_build is not this run's copy; $1"
         exit 1
         ;;
     esac

@@ -44,21 +44,21 @@ quorate_list_tests() {
     }' "$QUORATE_TEST_IN/files" >"$QUORATE_TEST_OUT/list"
 }
 
-# `quorate_open_programs COMMAND...` sets `$programs` to a folder in the cache if the command succeeds without output.
+# `quorate_open_programs COMMAND...` sets `$_programs` to a folder in the cache if the command succeeds without output.
 # The folder is emptied unless it is marked as complete, because a step that was killed may have left a part of a
 # program. The files of a restored cache look decades old, so they are touched before old programs are removed.
 quorate_open_programs() {
-  programs=$_work/cache/go-build-programs
-  if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && mkdir -p "$programs" && found=$("$@") && [ -z "$found" ]; then
-    rm "$programs/complete" 2>/dev/null || rm -f "$programs"/*
-    find "$programs" -type f -mtime +3650 -exec touch {} + || exit
-    find "$programs" -type f -mtime +0 -exec rm {} + || exit
+  _programs=$_work/cache/go-build-programs
+  if [ "$QUORATE_TEST_CACHE" = "$_work/cache" ] && mkdir -p "$_programs" && _found=$("$@") && [ -z "$_found" ]; then
+    rm "$_programs/complete" 2>/dev/null || rm -f "$_programs"/*
+    find "$_programs" -type f -mtime +3650 -exec touch {} + || exit
+    find "$_programs" -type f -mtime +0 -exec rm {} + || exit
   else
-    programs=
+    _programs=
   fi
 }
 
 # `quorate_close_programs` marks the folder of the programs as complete.
 quorate_close_programs() {
-  [ -z "$programs" ] || : >"$programs/complete"
+  [ -z "$_programs" ] || : >"$_programs/complete"
 }

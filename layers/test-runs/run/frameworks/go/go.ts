@@ -125,7 +125,7 @@ function splitIntoProcesses(batch: readonly Test[], packages: GoPackages): reado
 }
 
 /**
- * Wraps a script, and sets `$programs` to a folder in the cache. Go does not link a program again if the one there has
+ * Wraps a script, and sets `$_programs` to a folder in the cache. Go does not link a program again if the one there has
  * its build id, which saves half the time of a short suite. That needs Go 1.21, and is off with cgo, because the id
  * does not cover the libraries that cgo links.
  */
@@ -153,8 +153,8 @@ function scriptOf(
   const packages = [...new Set(tests.map(({ suite }) => suite))];
   // The programs are cached only if their names differ, because Go rejects equal names in one output folder.
   const names = new Set(packages.map((path) => basename(path.replace(/\/v(?![01]$)\d+$/, ''))));
-  if (names.size === packages.length) flags.push('${programs:+"-o=$programs/"}');
+  if (names.size === packages.length) flags.push('${_programs:+"-o=$_programs/"}');
   // With `-o`, Go no longer strips debug information by itself, so we ask for that.
-  if (!go.flags.has('ldflags')) flags.push('${programs:+"-ldflags=-s -w"}');
+  if (!go.flags.has('ldflags')) flags.push('${_programs:+"-ldflags=-s -w"}');
   return `${withLogFiles(go.test(packages, flags), `${index}`)} || failed=$?`;
 }

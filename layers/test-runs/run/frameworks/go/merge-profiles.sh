@@ -27,8 +27,8 @@ quorate_save_profile() {
 
 # `quorate_write_profile FILE` merges the saved profiles of all batches into the file.
 quorate_write_profile() {
-  for part in "$QUORATE_TEST_IN"/part-*; do
-    base64 -d <"$part" | gzip -d || exit
+  for _part in "$QUORATE_TEST_IN"/part-*; do
+    base64 -d <"$_part" | gzip -d || exit
   done >"$QUORATE_TEST_IN/profiles"
   quorate_merge_profiles <"$QUORATE_TEST_IN/profiles" >"$1"
 }

@@ -1,20 +1,20 @@
 # `quorate_build_extension MAVEN KEY` compiles the extension unless the cache has it under this key, and sets
-# `$extension` to its folder. Local workers share the build folder, so the classes appear there at once.
+# `$_extension` to its folder. Local workers share the build folder, so the classes appear there at once.
 quorate_build_extension() {
-  extension=${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-$2
-  [ ! -d "$extension/classes" ] || return 0
-  home=$(readlink -f "$(command -v "$1")" 2>/dev/null)
-  home=${home%/bin/mvn}
-  if [ ! -f "$home/bin/m2.conf" ]; then
-    version=$("$1" -B --version) || exit
-    home=$(printf '%s\n' "$version" | sed -n 's/^Maven home: //p')
+  _extension=${QUORATE_TEST_CACHE:-$QUORATE_TEST_BUILD}/maven-$2
+  [ ! -d "$_extension/classes" ] || return 0
+  _home=$(readlink -f "$(command -v "$1")" 2>/dev/null)
+  _home=${_home%/bin/mvn}
+  if [ ! -f "$_home/bin/m2.conf" ]; then
+    _version=$("$1" -B --version) || exit
+    _home=$(printf '%s\n' "$_version" | sed -n 's/^Maven home: //p')
   fi
-  compiled=$QUORATE_TEST_IN/extension/classes
-  mkdir -p "$extension" "$compiled/META-INF/sisu"
-  echo QuorateExtension >"$compiled/META-INF/sisu/javax.inject.Named"
+  _compiled=$QUORATE_TEST_IN/extension/classes
+  mkdir -p "$_extension" "$_compiled/META-INF/sisu"
+  echo QuorateExtension >"$_compiled/META-INF/sisu/javax.inject.Named"
   "${JAVA_HOME:+$JAVA_HOME/bin/}javac" -nowarn -Xlint:-options -proc:none -source 8 -target 8 \
-    -cp "$home/lib/*" -d "$compiled" "$QUORATE_TEST_IN/QuorateExtension.java" || exit
-  mv "$compiled" "$extension" 2>/dev/null
+    -cp "$_home/lib/*" -d "$_compiled" "$QUORATE_TEST_IN/QuorateExtension.java" || exit
+  mv "$_compiled" "$_extension" 2>/dev/null
 }
 
 # `quorate_expire_copied_results` makes copied build results look old, once for each copy. Maven judges its results by

@@ -35,7 +35,7 @@ const UNDIVIDED_SETTING =
 const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests(?=[>=]true|\s|$)/g;
 
 const SPECIFIES_TESTS = '-Dtest=';
-const PRINT_FIRST_ERROR = `grep -m 1 -F '[ERROR]' "$log"`;
+const PRINT_FIRST_ERROR = `grep -m 1 -F '[ERROR]' "$_log"`;
 
 const CLASS_START = /^(?:\[INFO\] )?Running (?<name>[^\s(]+)$/;
 /** The log line at the end of a class. Surefire before 2.19 does not name the class in it. */
@@ -127,7 +127,7 @@ function stepWithExtension(command: readonly string[]): TestStep {
     FUNCTIONS,
     `quorate_build_extension ${program} ${hash('sha256', EXTENSION).slice(0, 16)}`,
     'quorate_expire_copied_results',
-    `${shellWords(command)} -B -Dmaven.ext.class.path="$extension/classes"`,
+    `${shellWords(command)} -B -Dmaven.ext.class.path="$_extension/classes"`,
   ].join('\n');
   return { script, files: { 'QuorateExtension.java': EXTENSION } };
 }

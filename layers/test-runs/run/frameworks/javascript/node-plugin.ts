@@ -38,7 +38,7 @@ const INSTALL = `mkdir "$QUORATE_TEST_IN/node_modules" && mv "$QUORATE_TEST_IN"/
 const PRELOAD = String.raw`" --require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""`;
 const SET_OPTIONS = `export NODE_OPTIONS="$NODE_OPTIONS"${PRELOAD}`;
 
-const PRINT_REASON = `grep -i threshold "$log" || echo 'merging the reports of the batches failed'`;
+const PRINT_REASON = `grep -i threshold "$_log" || echo 'merging the reports of the batches failed'`;
 const NO_COVERAGE: TestStep = {
   script: "echo 'no batch has returned its coverage, so the thresholds are not met'; exit 1",
 };

@@ -10,7 +10,7 @@ quorate_return_blob() {
 # `quorate_unpack_blobs` decodes the reports of all batches into the folder `blobs`.
 quorate_unpack_blobs() {
   mkdir "$QUORATE_TEST_IN/blobs" || exit
-  for part in "$QUORATE_TEST_IN"/part-*; do
-    base64 -d <"$part" >"$QUORATE_TEST_IN/blobs/${part##*/}.zip" || exit
+  for _part in "$QUORATE_TEST_IN"/part-*; do
+    base64 -d <"$_part" >"$QUORATE_TEST_IN/blobs/${_part##*/}.zip" || exit
   done
 }

@@ -1,9 +1,9 @@
 # Puts the programs of the package on PATH. As in the scripts of a package, the programs of the workspaces above it are
 # found too.
-folder=$PWD
-programs=
-while [ -n "$folder" ]; do
-  programs=$programs$folder/node_modules/.bin:
-  folder=${folder%/*}
+_folder=$PWD
+_programs=
+while [ -n "$_folder" ]; do
+  _programs=$_programs$_folder/node_modules/.bin:
+  _folder=${_folder%/*}
 done
-export PATH="$programs$PATH"
+export PATH="$_programs$PATH"

@@ -3,39 +3,39 @@
 # Usage: sh ask.sh NAME PROGRAM [ARGUMENT...]
 # The exit code is that of the divided tests, or 200 if the caller should start the framework itself.
 
-starts=$QUORATE_TEST_STARTS
-inputs=$QUORATE_TEST_IN
+_starts=$QUORATE_TEST_STARTS
+_inputs=$QUORATE_TEST_IN
 # A command substitution has its own descriptors 1 and 2, so the checks below look at these copies.
 exec 6>&2 7>&1
 
 inode_of() { ls -idL "$1" 2>/dev/null | sed 's/^ *//; s/ .*//'; }
-is_shown() { inode=$(inode_of "/dev/fd/$1") && [ -n "$inode" ] && [ "$inode" = "$(inode_of "$inputs/output")" ]; }
+is_shown() { _inode=$(inode_of "/dev/fd/$1") && [ -n "$_inode" ] && [ "$_inode" = "$(inode_of "$_inputs/output")" ]; }
 package_script_of() { tr '\0' '\n' <"/proc/$1/environ" | grep -E '^npm_(lifecycle_event|package_name)=' | sort; }
 is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
 
 # Divided tests print nothing here, so no part of the script may read their output. A package manager that labels the
 # lines of its scripts only passes them on. Such a manager is the parent of a process that belongs to another script.
 is_only_labelled() {
-  process=$$
-  until is_same_stream "$process" 1 "$inputs/output"; do
-    parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$process/status") && [ "$parent" -gt 1 ] || return
-    if ! is_same_stream "$parent" 1 "/proc/$process/fd/1"; then
-      [ -S "/proc/$process/fd/1" ] || [ -p "/proc/$process/fd/1" ] || return
-      [ "$(package_script_of "$parent")" != "$(package_script_of "$process")" ] || return
+  _process=$$
+  until is_same_stream "$_process" 1 "$_inputs/output"; do
+    _parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") && [ "$_parent" -gt 1 ] || return
+    if ! is_same_stream "$_parent" 1 "/proc/$_process/fd/1"; then
+      [ -S "/proc/$_process/fd/1" ] || [ -p "/proc/$_process/fd/1" ] || return
+      [ "$(package_script_of "$_parent")" != "$(package_script_of "$_process")" ] || return
     fi
-    process=$parent
+    _process=$_parent
   done 2>/dev/null
 }
 
 if [ -f /dev/fd/2 ]; then
-  output=redirected
+  _output=redirected
 elif is_shown 7; then
   # Some frameworks print their results to standard error. The script cannot read those from /dev/null.
-  if is_shown 6 || [ -c /dev/fd/6 ]; then output=shown; else output=redirected; fi
+  if is_shown 6 || [ -c /dev/fd/6 ]; then _output=shown; else _output=redirected; fi
 elif is_only_labelled; then
-  output=labelled
+  _output=labelled
 else
-  output=redirected
+  _output=redirected
 fi
 
 # Prints the first argument without all occurrences of the second.
@@ -45,19 +45,19 @@ without() {
 }
 
 # The steps of the divided tests get the variables of this start, without the hooks.
-PATH=$(without "$PATH" "$starts/bin:")
-NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$inputs/node_modules/preload.cjs\"")
-PYTHONPATH=$(without "$(without "$PYTHONPATH" "$inputs:")" "$inputs")
+PATH=$(without "$PATH" "$_starts/bin:")
+NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$_inputs/node_modules/preload.cjs\"")
+PYTHONPATH=$(without "$(without "$PYTHONPATH" "$_inputs:")" "$_inputs")
 case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
 [ -n "$PYTHONPATH" ] || unset PYTHONPATH
 unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QUORATE_TEST_PYTHON
 
-id=$$
-while [ -e "$starts/$id" ]; do id=$id-; done
-own=$starts/$id
-mkdir -m 700 "$own" && mkfifo "$own/answer" || exit 200
-exec 8<>"$own/answer"
-{ echo "umask $(umask)" && export -p; } >"$own/variables" || exit 200
-printf '%s\0' "$#" "$id" "$(pwd -P)" "$output" "$(cat "$starts/engine" 2>/dev/null)" "$(env)" "$@" >"$own/request" || exit 200
-echo "$id" >"$starts/requests" && read -r code <&8 || exit 200
-exit "$code"
+_id=$$
+while [ -e "$_starts/$_id" ]; do _id=$_id-; done
+_own=$_starts/$_id
+mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
+exec 8<>"$_own/answer"
+{ echo "umask $(umask)" && export -p; } >"$_own/variables" || exit 200
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$(cat "$_starts/engine" 2>/dev/null)" "$(env)" "$@" >"$_own/request" || exit 200
+echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
+exit "$_code"

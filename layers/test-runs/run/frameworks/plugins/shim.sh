@@ -1,18 +1,18 @@
 #!/bin/sh
 # Stands in front of a program in the PATH of a script, under the name of that program. See ../../scripts/hooks.ts.
 
-name=${0##*/}
-shims=${0%/*}
-while [ "${PATH#*"$shims:"}" != "$PATH" ]; do PATH=${PATH%%"$shims:"*}${PATH#*"$shims:"}; done
+_name=${0##*/}
+_shims=${0%/*}
+while [ "${PATH#*"$_shims:"}" != "$PATH" ]; do PATH=${PATH%%"$_shims:"*}${PATH#*"$_shims:"}; done
 # A script may have kept the path of this file, and start it with another PATH.
-program=$(command -v "$name") && [ "$program" != "$0" ] || read -r program <"$shims/../programs/$name"
+_program=$(command -v "$_name") && [ "$_program" != "$0" ] || read -r _program <"$_shims/../programs/$_name"
 
 # The script may have replaced the variables that load the hooks of Node and Python.
 restore_hooks() {
-  preload=$QUORATE_TEST_IN/node_modules/preload.cjs
+  _preload=$QUORATE_TEST_IN/node_modules/preload.cjs
   case $NODE_OPTIONS in
-    *"$preload"*) ;;
-    *) [ ! -f "$preload" ] || export NODE_OPTIONS="$NODE_OPTIONS --require \"$preload\"" ;;
+    *"$_preload"*) ;;
+    *) [ ! -f "$_preload" ] || export NODE_OPTIONS="$NODE_OPTIONS --require \"$_preload\"" ;;
   esac
   case :$PYTHONPATH: in
     *:"$QUORATE_TEST_IN":*) ;;
@@ -21,15 +21,15 @@ restore_hooks() {
 }
 
 if [ -n "$QUORATE_TEST_STARTS" ]; then
-  case "$name $* " in
-    docker* | podman* | systemctl*) echo "$name" >"$QUORATE_TEST_STARTS/engine" ;;
+  case "$_name $* " in
+    docker* | podman* | systemctl*) echo "$_name" >"$QUORATE_TEST_STARTS/engine" ;;
     'go test '* | 'cargo '*test' '* | 'mvn '* | 'gradle '* | 'rspec '* | 'bundle exec rspec '*)
-      /bin/sh "$QUORATE_TEST_IN/ask.sh" "$name" "$name" "$@"
-      code=$?
-      [ $code = 200 ] || exit $code
+      /bin/sh "$QUORATE_TEST_IN/ask.sh" "$_name" "$_name" "$@"
+      _code=$?
+      [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
       ;;
     *) restore_hooks ;;
   esac
 fi
-exec "$program" "$@"
+exec "$_program" "$@"

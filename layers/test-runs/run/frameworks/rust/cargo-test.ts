@@ -13,7 +13,7 @@ import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
 const SELECT_PROGRAM = shellCode(readFileSync(new URL('./select-program.sh', import.meta.url), 'utf8'));
 /** The script that Cargo starts before each test program and instead of rustdoc. It runs only selected programs. */
-const SELECT = `${SELECT_PROGRAM}\n${withLogFiles('"$@"', '${line%%:*}')}`;
+const SELECT = `${SELECT_PROGRAM}\n${withLogFiles('"$@"', '${_line%%:*}')}`;
 const RUSTDOC = shellCode(readFileSync(new URL('./rustdoc.sh', import.meta.url), 'utf8'));
 const ADDED = `--no-fail-fast --config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
 
