@@ -14,7 +14,6 @@ import mmap
 import os
 import signal
 import sys
-import threading
 from importlib.machinery import ExtensionFileLoader
 from typing import NoReturn
 
@@ -26,15 +25,6 @@ from ._task import Result, Task, flush_streams
 JOB_SIGNALS = frozenset(signal.Signals) - {signal.SIGCHLD}
 
 
-def has_started_plainly() -> bool:
-    """Returns whether a fork is like a new interpreter.
-
-    A `sitecustomize` module or a `.pth` file may start threads, which a fork lacks. It may also seed the generator of
-    NumPy, whose state all forks would share.
-    """
-    return threading.active_count() == 1 and "numpy.random" not in sys.modules
-
-
 class ForkedCalls:
     def __init__(self, task: Task, pipes: Pipes) -> None:
         self.pipes = pipes
@@ -43,8 +33,6 @@ class ForkedCalls:
         self._identity = IdentityWatch()
         self._is_clean = mmap.mmap(-1, 1)
         """A byte that is shared with each copy, which sets it if it has used neither children nor the job's identity."""
-        # `logging` has the only usual exit handler. Others, such as that of coverage.py, must run after each call.
-        self._has_exit_handlers: bool = getattr(atexit, "_ncallbacks", lambda: sys.maxsize)() > 1
         # The garbage collector of a copy then sees only the objects of its call.
         gc.freeze()
 
@@ -85,8 +73,7 @@ class ForkedCalls:
         def report() -> None:
             if has_succeeded and os.getpid() == pid and not self._identity.was_read and not has_started_processes():
                 self._is_clean[0] = True
-                if not self._has_exit_handlers:
-                    _exit_unless_finalization_matters()
+                _exit_unless_finalization_matters()
 
         result = self._task.run(call, number)
         self._task.store(result)

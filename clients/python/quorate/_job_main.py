@@ -43,6 +43,24 @@ def without_work_folder() -> Iterator[None]:
                 del sys.modules[hidden]
 
 
+def has_started_plainly() -> bool:
+    """Returns whether a fork is like a new interpreter. It must be called before this program loads other modules.
+
+    Code that runs at the start may leave threads, which a fork lacks, or handlers and random generators, which all
+    forks would share. A module that customizes the site counts as such code, except for that of Debian and Ubuntu.
+    """
+    customizations = [sys.modules[name] for name in ("sitecustomize", "usercustomize") if name in sys.modules]
+    names = {name for module in customizations for name in vars(module) if not name.startswith("__")}
+    return (
+        names <= {"apport_python_hook"}
+        and len(sys._current_frames()) == 1
+        and getattr(atexit, "_ncallbacks", lambda: None)() == 0
+        and "random" not in sys.modules
+        and sys.gettrace() is None
+        and sys.getprofile() is None
+    )
+
+
 def read_pieces(folder: str) -> Iterator[bytes]:
     for number in range(len(os.listdir(folder))):
         with open(os.path.join(folder, str(number)), "rb") as piece:
@@ -50,6 +68,7 @@ def read_pieces(folder: str) -> Iterator[bytes]:
 
 
 def main() -> None:
+    may_fork = has_started_plainly()
     inline = base64.b85decode(sys.stdin.readline().strip())
     options = json.loads(sys.stdin.readline())
     with without_work_folder(), without_package_init():
@@ -69,7 +88,7 @@ def main() -> None:
     sys.path.append(os.path.join(task.runtime, MODULE_FOLDER))
     if options["sharing"] == "nothing":
         task.finish(task.run(call, 0))
-    run_calls(task, call, options["sharing"])
+    run_calls(task, call, options["sharing"], may_fork=may_fork)
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ class PrivateState:
             return False
 
     def _read(self) -> dict[str, object]:
-        state = _ipc_objects() if self._is_isolated else {}
+        state = {**_ipc_objects(), "closed connections": _closed_connections()} if self._is_isolated else {}
         # All processes of the job share this mode of the standard streams.
         state["blocking"] = [os.get_blocking(descriptor) for descriptor in (0, 1, 2)]
         unseen = list(self._roots)
@@ -99,6 +99,11 @@ def _mounts() -> dict[str, bool]:
 
 def _ipc_objects() -> dict[str, object]:
     return {path: _content(path) for path in IPC_LISTS if os.path.exists(path)}
+
+
+def _closed_connections() -> list[bytes]:
+    """Returns the number of TCP connections in the state TIME_WAIT, which keep servers from using their ports."""
+    return re.findall(rb" tw (\d+)", _content("/proc/self/net/sockstat"))
 
 
 def _content(path: str) -> bytes:

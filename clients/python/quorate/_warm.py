@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 
-from ._forked_calls import ForkedCalls, has_started_plainly
+from ._forked_calls import ForkedCalls
 from ._leftovers import UnknownStateError
 from ._pipes import RESULT_BYTES, Pipes
 from ._task import Result, Sharing, Task
@@ -14,12 +14,12 @@ from ._task import Result, Sharing, Task
 WARM_SECONDS = 10.0
 
 
-def run_calls(task: Task, call: bytes, sharing: Sharing) -> None:
+def run_calls(task: Task, call: bytes, sharing: Sharing, *, may_fork: bool) -> None:
     """Returns if the client has confirmed all results, and otherwise stores the last result and exits."""
     # The client may have the result of this call already. It submits again whichever call the lost attempt was running.
     if os.environ["QUORATE_ATTEMPT"] != "1":
         task.finish(Result(None))
-    calls = _prepare(task, sharing)
+    calls = _prepare(task, sharing) if may_fork or sharing == "interpreter" else None
     if calls is None:
         task.finish(task.run(call, 0)._replace(is_abandoned=True))
     ends = time.monotonic() + WARM_SECONDS
@@ -38,8 +38,6 @@ def run_calls(task: Task, call: bytes, sharing: Sharing) -> None:
 
 def _prepare(task: Task, sharing: Sharing) -> ForkedCalls | InterpreterCalls | None:
     """Returns None if this job cannot run several calls."""
-    if sharing != "interpreter" and not has_started_plainly():
-        return None
     try:
         return InterpreterCalls(task, Pipes()) if sharing == "interpreter" else ForkedCalls(task, Pipes())
     except (OSError, KeyError, UnknownStateError):

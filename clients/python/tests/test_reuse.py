@@ -130,7 +130,7 @@ def test_submits_a_call_that_its_job_has_not_finished(cluster: WarmCluster, numb
 def test_a_further_attempt_does_not_repeat_the_first_call(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("QUORATE_ATTEMPT", "2")
     with pytest.raises(SystemExit) as ended:
-        run_calls(cast(Any, SimpleNamespace(finish=sys.exit)), b"call", "job")
+        run_calls(cast(Any, SimpleNamespace(finish=sys.exit)), b"call", "job", may_fork=True)
     assert ended.value.args == tuple(Result(None))
 
 
