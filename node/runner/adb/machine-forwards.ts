@@ -33,8 +33,8 @@ export interface MachineForwardsOptions {
  * - `own`: this job has made it.
  * - `left`: a job that has ended has made it, and no other running job has seen it in a list. Its port counts as free,
  *   also with `--no-rebind`.
- * - `busy`: it leads to the device of another running job, and is not `left`. This job cannot change it.
- * - `unknown`: any other forward, such as an operator's.
+ * - `busy`: it leads to the device of another running job, and no ended job has left it. This job cannot change it.
+ * - `unknown`: any other forward, such as an operator's. As in adb, it can be replaced, except with `--no-rebind`.
  */
 type Origin = 'own' | 'left' | 'busy' | 'unknown';
 
@@ -137,7 +137,7 @@ export class MachineForwards {
     const forwarded = this.#held.forwardedBy(target);
     if (forwarded?.has(forward.from) === true) return isOwnDevice ? 'own' : 'busy';
     if (left.includes(lineOfMapping('forward', forward)))
-      return !isOwnDevice && this.#held.wasListed(target) ? 'busy' : 'left';
+      return !isOwnDevice && this.#held.wasListed(target) ? 'unknown' : 'left';
     return forwarded === null || isOwnDevice ? 'unknown' : 'busy';
   }
 }

@@ -61,6 +61,8 @@ export class JobImages {
   readonly #acceptedCredentials = new Map<string, Set<string | null>>();
   #engine: Promise<ImageEngine> | null = null;
   /** The known folders on whose disks the images are stored. */
+  /** The ids of the images that were pulled for preparations in progress, which may not have reserved them yet. */
+  readonly #justPulled = new Set<string>();
   #folders: readonly string[];
   #isFreeing = false;
   /** Cached results of `inspect`, valid for one version of the engine's storage. */
@@ -76,7 +78,7 @@ export class JobImages {
     this.#eviction = new ImageEviction(
       {
         records: this.#records,
-        reserved: () => [...this.#reserved.values()].flat(),
+        reserved: () => [...this.#reserved.values(), ...this.#justPulled].flat(),
         rooms: () => this.#folders.filter((folder) => existsSync(folder)).map((folder) => dependencies.room(folder)),
         logger: dependencies.logger,
       },
@@ -105,6 +107,7 @@ export class JobImages {
       return { kind: 'failed', end: this.#endWithoutImage(error) };
     } finally {
       this.#preparing.delete(attemptName(key));
+      if (this.#preparing.size === 0) this.#justPulled.clear();
       this.#dependencies.waits.clear(key);
     }
   }
@@ -174,6 +177,7 @@ export class JobImages {
     }
     const before = this.#reserved.get(attemptName(key)) ?? [];
     this.#reserved.set(attemptName(key), [...before, image.id]);
+    this.#justPulled.delete(image.id);
     const isCopy = image.layers.some((path) => path.startsWith(`${this.#folder}/`));
     if (!(await this.#records.recordUse(image.id)) && isCopy) {
       await this.#records.add(image.id, { access: 'everyone', names: [] });
@@ -242,6 +246,7 @@ export class JobImages {
       throw error;
     }
     const image = await engine.inspect(name);
+    if (image !== null) this.#justPulled.add(image.id);
     if (image !== null && image.id !== before) await this.#records.add(image.id, { access, names: [name] });
     await this.#pending.remove(pending);
     if (image === null) return;

@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import { errorCode, Fault } from '../../../../src/base/errors.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
+import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import { DEFAULT_ADB_PORT } from '../../adb/adb-variables.ts';
 import type { OwnNetwork } from '../../launch/enclosure.ts';
 import type { Assignment } from '../../protocol/ports.ts';
@@ -250,6 +251,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
   #release(namespace: Namespace): void {
     setTimeout(() => {
       if (namespace.isOver) return;
+      if (namespace.pid !== null && hasClosedConnections(namespace.pid)) return namespace.end();
       const unused = { namespace, timer: setTimeout(() => this.#end(unused), UNUSED_MS).unref() };
       this.#unused = [...this.#unused, unused];
       const [oldest] = this.#unused;
@@ -380,6 +382,14 @@ function whyNotSeparate(pid: number): string | null {
   } catch (error) {
     return `the network of process ${pid}, which pasta reported, cannot be examined: ${String(error)}`;
   }
+}
+
+/**
+ * Returns whether the network of a process has connections in the state TIME_WAIT. The next job would see them, and
+ * could not listen on their ports.
+ */
+function hasClosedConnections(pid: number): boolean {
+  return !/ tw 0 /.test(readTextOrEmpty(`/proc/${pid}/net/sockstat`));
 }
 
 interface ApiTarget {

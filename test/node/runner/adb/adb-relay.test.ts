@@ -214,10 +214,16 @@ describe('what a plain process leaves', () => {
     },
   );
 
-  it('belongs to a running job that has found it in the list', async () => {
+  it('is replaced without --no-rebind, although a running job has found it in the list', async () => {
+    const { next } = await afterPlainProcess();
+    await next('mine').ask('host:list-forward');
+    expect(await next('other').ask('host:forward:tcp:6100;tcp:7100')).toMatch(/^OKAYOKAY/);
+  });
+
+  it('stays with a running job that has found it in the list', async () => {
     const { next } = await afterPlainProcess();
     expect(await next('mine').ask('host:list-forward')).toBe(okay(FORWARD));
-    expect(await next('other').ask('host:forward:norebind:tcp:6100;tcp:7100')).toContain('Address already in use');
+    expect(await next('other').ask('host:forward:norebind:tcp:6100;tcp:7100')).toContain('cannot rebind');
   });
 
   it('belongs to a running job that has made the same forward again', async () => {

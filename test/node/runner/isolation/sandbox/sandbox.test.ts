@@ -230,6 +230,16 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     expect(stderr).toContain('Connection refused');
   });
 
+  test('can listen on a port at which an earlier job has closed a connection', async () => {
+    // The pause lets the network of the previous job become free for the next one.
+    const serveOnce = `use IO::Socket::INET;
+      my $server = IO::Socket::INET->new(LocalAddr => '127.0.0.1:8000', Listen => 1) or die $@;
+      my $client = IO::Socket::INET->new('127.0.0.1:8000');
+      $server->accept->close; $client->close; select undef, undef, undef, 0.2`;
+    for (let job = 0; job < 4; job += 1)
+      expect(await run({ command: ['perl', '-e', serveOnce] })).toMatchObject({ stderr: '', end: { exitCode: 0 } });
+  });
+
   test('cannot use the system calls that are refused', async () => {
     const { stderr } = await run(script('unshare --user true'));
     expect(stderr).toBe('unshare: unshare failed: Operation not permitted\n');
