@@ -12,8 +12,10 @@ from ._errors import ProtocolError
 from ._pipes import LENGTH, PIPE_FOLDER
 from ._transport import Request, Transport, json_bytes, parse_object, segment
 
+# The pipes appear when the first call has ended, which may take long.
 RELAY = f"""pipes=$TMPDIR/{PIPE_FOLDER}-$QUORATE_JOB_ID-$QUORATE_ATTEMPT
-until [ -p "$pipes/results" ]; do sleep 0.05 || exit; done
+pause=0.02 polls=0
+until [ -p "$pipes/results" ]; do sleep $pause || exit; [ $((polls += 1)) -lt 100 ] || pause=0.5; done
 cat "$pipes/results" &
 exec cat >"$pipes/calls"
 """

@@ -182,3 +182,12 @@ def test_a_call_keeps_its_grace_period(tmp_path: Path) -> None:
             time.sleep(0.01)
         executor.terminate()
     assert client.jobs.wait(cast(Any, future).job)["exitCode"] == 7
+
+
+def list_temporary_files() -> list[str]:
+    return os.listdir(os.environ["TMPDIR"])
+
+
+def test_a_call_finds_nothing_among_its_temporary_files() -> None:
+    with Executor(1, spec=SMALL) as executor:
+        assert in_one_job(executor, list_temporary_files, list_temporary_files) == ([], [])
