@@ -3,6 +3,7 @@ import { Fault, Rejection } from '../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../src/content/cas/digest.ts';
 import type { SpaceUsage } from '../../src/space/kinds.ts';
 import type { KeptContent } from '../../src/state/index.ts';
+import { UnreadableObject } from './bucket/bucket-failures.ts';
 import type { BlobLimits } from './bytes/limits.ts';
 import { boundedRelease } from './local/bounded-release.ts';
 import type { ReleaseNames } from './local/eviction.ts';
@@ -103,6 +104,8 @@ export class BlobSpace {
     try {
       return await folders.read(name);
     } catch (error) {
+      // It counts as missing, so that it holds up only its own project, and is read again later.
+      if (error instanceof UnreadableObject) throw new Rejection('notFound', `${formatName(name)} is unreadable`);
       if (this.#areHoldersReachable()) {
         // The folder can only be on members that have been away too long to count as holders. It counts as missing,
         // because otherwise nothing could be evicted until they return.

@@ -1,4 +1,5 @@
 import { Fault } from '../../../src/base/errors.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { Segment } from '../../../src/space/bucket.ts';
 import type { UsedBlob, UsePage, UseQuery } from '../local/blob-index.ts';
@@ -26,6 +27,8 @@ export interface CatalogHead {
   /** The total size of the blobs that are not condemned. */
   readonly bytes: number;
   readonly damagedBlobs: number;
+  /** The time of the latest segment in which a damaged blob became intact, unless a checkpoint has replaced it. */
+  readonly recoveredAt?: Timestamp;
   /**
    * The sum of the checksums of all entries. It detects outdated rows, which remain when LevelDB skips damaged parts of
    * its log.
@@ -197,7 +200,8 @@ export class BucketCatalog {
       entry.after = applyChange(entry.after, change, segment);
     }
     const effective = [...changed.values()].filter(({ before, after }) => before !== after);
-    const head = { ...effective.reduce(headAfterChange, this.#head), ...progress };
+    const recovery = effective.some(isRecovery) && { recoveredAt: segment.at };
+    const head = { ...effective.reduce(headAfterChange, this.#head), ...progress, ...recovery };
     const writes = [...effective.flatMap(writesOf), put(HEAD_KEY, encodeRow(HEAD_KEY, [head]))];
     await this.#watchForDamage(() => this.#table.write(writes));
     this.#head = head;
@@ -229,6 +233,10 @@ function headAfterChange(head: CatalogHead, { before, after }: EntryChange): Cat
     damagedBlobs: head.damagedBlobs + difference(({ isDamaged }) => (isDamaged ? 1 : 0)),
     checksum: (head.checksum + difference(checksumOfEntry) + CHECKSUM_RANGE) % CHECKSUM_RANGE,
   };
+}
+
+function isRecovery({ before, after }: EntryChange): boolean {
+  return before?.isDamaged === true && after?.isDamaged === false;
 }
 
 function checksumOfEntry(entry: CatalogEntry): number {

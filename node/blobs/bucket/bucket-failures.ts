@@ -3,6 +3,24 @@ import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { isBucketFault, withServiceError } from '../../platform/object-storage/await-bucket.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 
+/** A failed read whose last answer has asked for fewer requests. It says nothing about the object. */
+export class ThrottledRead extends Fault {
+  constructor({ code, message, cause }: Fault) {
+    super(code, message, { cause });
+  }
+}
+
+/**
+ * A failed read of an object that counts as damaged, in a bucket that works. The object may recover, so clients wait for
+ * it as in an outage. The upkeep of the bucket goes on without it.
+ */
+export class UnreadableObject extends Fault {
+  constructor(object: string) {
+    const cause = new Error(`the object content/${object} is unreadable`);
+    super('bucketUnavailable', 'the bucket has failed', { cause });
+  }
+}
+
 /** Returns whether the service has answered and refused a request, as opposed to being unreachable or overloaded. */
 export function isRefusal(error: unknown): boolean {
   return isBucketFault(error) && error.cause instanceof Rejection;

@@ -3,10 +3,11 @@ import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobVerdict } from '../../../src/space/verdict.ts';
+import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { ObjectRange, StorageTarget } from '../../platform/object-storage/target.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { asBucketFault, continuedFailure } from './bucket-failures.ts';
+import { asBucketFault, continuedFailure, ThrottledRead } from './bucket-failures.ts';
 import { OWNER_KEY, type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 /**
@@ -114,12 +115,6 @@ export class BucketObjects {
     return this.#readFailure;
   }
 
-  /** Returns whether the current or the previous bucket throttles: see `StorageTarget.isThrottling`. */
-  async isThrottling(): Promise<boolean> {
-    const ask = async ({ isThrottling }: StorageTarget): Promise<boolean> => isThrottling === true;
-    return (await this.#call(ask)) || (await this.#call(ask, 'previous'));
-  }
-
   /**
    * Writes a new object and returns its id.
    * @throws the Faults `corrupt` and `diskFailed` of the content, unchanged
@@ -151,7 +146,12 @@ export class BucketObjects {
     if (source === 'previous' && !this.isMoving) return null;
     const request = new AbortController();
     const key = this.#folderOf(folder) + id;
-    const stream = await this.#read({ key, source }, (target) => target.get(key, range), request);
+    const stream = await this.#read({ key, source }, (target) => target.get(key, range), request).catch(
+      async (error: unknown) => {
+        const wasThrottled = await this.#call(async (target) => target.wasThrottled?.(key), source);
+        throw wasThrottled === true && isBucketFault(error) ? new ThrottledRead(error) : error;
+      },
+    );
     return stream === null ? null : this.#withMinimumPace(stream, request);
   }
 

@@ -9,6 +9,7 @@ import type { HeldBlob } from '../api/blob-store.ts';
 import { type BlobRange, concat } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import { UnreadableObject } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { BLOCK_BYTES, type CatalogEntry } from './catalog-format.ts';
 import type { Journal } from './journal.ts';
@@ -79,11 +80,10 @@ export class BucketReader {
       Map.groupBy(entries, ({ object }) => object),
       PACKS_AT_ONCE,
       async ([object, wanted]) => {
-        if (this.#isKnownBroken(object, wanted)) return;
-        const blobs = await this.#readUnverified(object, wanted).catch(async (error: unknown) => {
-          await this.#expectBroken(object, wanted, error);
-          return [];
-        });
+        this.#expectNotBroken(object, wanted);
+        const blobs = await this.#readUnverified(object, wanted).catch((error: unknown) =>
+          this.#fail(object, wanted, error),
+        );
         const intact = await areIntact(blobs);
         if (intact.includes(false)) this.#packs.delete(object);
         for (const blob of blobs.filter((_, at) => intact[at])) {
@@ -142,19 +142,20 @@ export class BucketReader {
   }
 
   async *#intactBlocks(entry: CatalogEntry, range: BlobRange): AsyncGenerator<Uint8Array, void> {
-    if (this.#isKnownBroken(entry.object, [entry])) return;
+    this.#expectNotBroken(entry.object, [entry]);
     try {
       yield* intactBlocks(this.#dependencies.objects, entry, range);
     } catch (error) {
-      await this.#expectBroken(entry.object, [entry], error);
+      await this.#fail(entry.object, [entry], error);
     }
   }
 
   /**
-   * Handles a failed read. The object counts as missing if the catalog knows of its damage and the bucket works.
-   * @throws the error of the read, or that of the bucket, in all other cases
+   * Handles a failed read.
+   * @throws UnreadableObject if the catalog knows of the damage and the bucket works, and otherwise the error of the
+   *   read or of the bucket
    */
-  async #expectBroken(object: string, wanted: readonly CatalogEntry[], error: unknown): Promise<void> {
+  async #fail(object: string, wanted: readonly CatalogEntry[], error: unknown): Promise<never> {
     const { objects, evidence, clock } = this.#dependencies;
     const undamaged = wanted.find(({ isDamaged }) => !isDamaged);
     if (undamaged !== undefined) {
@@ -163,11 +164,14 @@ export class BucketReader {
     }
     await expectSingleFailure(objects, error);
     this.#brokenAt.set(object, clock());
+    throw new UnreadableObject(object);
   }
 
-  #isKnownBroken(object: string, wanted: readonly CatalogEntry[]): boolean {
+  /** @throws UnreadableObject */
+  #expectNotBroken(object: string, wanted: readonly CatalogEntry[]): void {
     const ageMs = this.#dependencies.clock() - (this.#brokenAt.get(object) ?? Number.NEGATIVE_INFINITY);
-    return ageMs < this.#limits.bucketBrokenMs && wanted.every(({ isDamaged }) => isDamaged);
+    if (ageMs < this.#limits.bucketBrokenMs && wanted.every(({ isDamaged }) => isDamaged))
+      throw new UnreadableObject(object);
   }
 
   async #readUnverified(object: string, wanted: readonly CatalogEntry[]): Promise<(CatalogEntry & { bytes: Bytes })[]> {

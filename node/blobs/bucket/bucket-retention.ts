@@ -41,6 +41,8 @@ export class BucketRetention {
   readonly #surveyor: Surveyor;
   /** The decisions that are not in the journal yet, by blob. */
   readonly #decided = new Map<string, CatalogChange>();
+  /** The projects whose blobs do not give way in the current eviction: see `#projectsWithUnknownNeeds`. */
+  #spared: ReadonlySet<string> = new Set();
 
   constructor(dependencies: RetentionDependencies, limits: BlobLimits) {
     const { catalog, spaceBytes } = dependencies;
@@ -142,16 +144,13 @@ export class BucketRetention {
     const needOf = (blob: UsedBlob): Need => {
       if (needed.has(blob.name, blob.size)) return 'needed';
       if (needed.isReferenced(blob.name, blob.size)) return 'overShare';
-      // A blob without an account may belong to any project.
-      const isUnknown =
-        blob.account === null ? projects.size > 0 : projects.has(topLevelOf(keepingOf(blob, time).project));
-      return isUnknown ? 'unknown' : 'none';
+      return mayBelongTo(projects, blob, time) ? 'unknown' : 'none';
     };
     return blobs.map((blob) => ({ blob, need: needOf(blob) }));
   }
 
   /**
-   * Returns the top-level projects whose blobs must not expire, because they need a folder that is unread or damaged
+   * Returns the top-level projects whose blobs must stay, because they need a folder that is unread or damaged
    * and might refer to any of them. An operator can still restore a damaged folder. A folder that the catalog does not
    * list is lost for good, and does not count.
    */
@@ -172,6 +171,7 @@ export class BucketRetention {
     await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
+    this.#spared = await this.#projectsWithUnknownNeeds();
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();
   }
@@ -185,6 +185,7 @@ export class BucketRetention {
   async #condemn(name: BlobName, judge: JudgeCopy): Promise<boolean> {
     const [entry = null] = await this.#dependencies.catalog.find([name]);
     if (entry === null || entry.condemnedAt !== null || this.#decided.has(formatName(name))) return false;
+    if (mayBelongTo(this.#spared, entry, this.#dependencies.now())) return false;
     // A use from now on saves the blob, so it need not be tracked here.
     if (judge({ ...entry, isPinned: false, wasUsedDuringEviction: false }).stays) return false;
     this.#decide({ kind: 'condemn', name, lastUse: entry.lastUse });
@@ -201,6 +202,15 @@ export class BucketRetention {
     this.#decided.clear();
     await journal.append(changes, journal.round);
   }
+}
+
+/** Returns whether a blob belongs to one of these top-level projects. One without an account may belong to any. */
+function mayBelongTo(
+  projects: ReadonlySet<string>,
+  blob: Pick<UsedBlob, 'account' | 'lastUse'>,
+  time: Timestamp,
+): boolean {
+  return blob.account === null ? projects.size > 0 : projects.has(topLevelOf(keepingOf(blob, time).project));
 }
 
 /**

@@ -87,7 +87,6 @@ export class Bucket {
         askMembers: (id) => holders.reachable().map((member) => peers.readSegment(member, id)),
         onApplied: async (changes) => {
           if (changes.some(isNewDamage)) this.#distrust();
-          if (changes.some(isRecovery)) this.#upkeep.collector.noteRecovery();
           await this.cache.removeDropped(changes);
         },
       },
@@ -408,8 +407,4 @@ export class Bucket {
 
 function isNewDamage({ before, after }: EntryChange): boolean {
   return after?.isDamaged === true && before?.isDamaged !== true;
-}
-
-function isRecovery({ before, after }: EntryChange): boolean {
-  return before?.isDamaged === true && after?.isDamaged === false;
 }

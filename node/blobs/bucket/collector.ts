@@ -51,7 +51,8 @@ export class BucketCollector {
   #isCollecting = false;
   /** When the next repair outside of a round is due, by the monotonic clock, and how many it follows. */
   #nextRepair = NO_REPAIR;
-  #isRenewalDue = false;
+  /** The `recoveredAt` of the catalog for which this process has renewed the retentions. */
+  #renewedAfter: Timestamp | null = null;
   /** An object of the journal that another member has found lost. */
   #lostObject: string | null = null;
 
@@ -63,11 +64,6 @@ export class BucketCollector {
   /** Makes the leader compare all objects with the catalog without waiting for a round, because some may be lost. */
   suspectLoss(): void {
     this.#nextRepair = REPAIR_NOW;
-  }
-
-  /** Notes that a damaged blob is intact again. It may be a folder, whose files have missed a retention meanwhile. */
-  noteRecovery(): void {
-    this.#isRenewalDue = true;
   }
 
   /** Makes this member write the journal again, whether or not it leads. */
@@ -89,7 +85,7 @@ export class BucketCollector {
     await this.#shortenIfLong();
     await this.#watchIfDue();
     if (objects.isMoving) return await move.run(() => this.#shortenIfLong().then(() => log.leads()));
-    await this.#renewIfDue();
+    await this.#renewAfterRecovery();
     if (this.#isCollecting || this.#isRoundOver(round)) return await this.#collect();
     if (clock() >= this.#nextRepair.at) await this.#repair(await takeInventory(this.#dependencies));
   }
@@ -122,20 +118,22 @@ export class BucketCollector {
     this.#began.watch = began;
   }
 
-  async #renewIfDue(): Promise<void> {
-    if (!this.#isRenewalDue) return;
-    this.#isRenewalDue = false;
-    await this.#dependencies.jobs.renew().catch((error: unknown) => {
-      this.#isRenewalDue = true;
-      throw error;
-    });
+  /** A blob that is intact again may be a folder, whose files have missed a retention meanwhile. */
+  async #renewAfterRecovery(): Promise<void> {
+    const { catalog, jobs, now } = this.#dependencies;
+    const { bucketIdleMs, bucketGraceMs } = this.#limits;
+    const { recoveredAt } = catalog.head;
+    if (recoveredAt === undefined || recoveredAt === this.#renewedAfter) return;
+    // After this time, such files have been renewed by an earlier process, or are gone.
+    if (now() < recoveredAt + bucketIdleMs + bucketGraceMs) await jobs.renew();
+    this.#renewedAfter = recoveredAt;
   }
 
   async #repair(inventory: BucketInventory): Promise<RepairResult> {
     const { repair, catalog, clock } = this.#dependencies;
     const { bucketCollectEveryMs: minMs, bucketRoundMs: maxMs } = this.#limits;
     const result = await repair.repair(inventory);
-    await this.#renewIfDue();
+    await this.#renewAfterRecovery();
     // The damage that the repair has recorded is no reason for another one. But an object may have failed only briefly.
     const mayRecover = catalog.head.damagedBlobs > 0 && inventory.used.values().some(isDamagedButListed);
     const { retries } = this.#nextRepair;

@@ -103,7 +103,7 @@ export class Housekeeping {
     const { objects, journal, reader } = this.#dependencies;
     const limits = { batchBytes: this.#limits.bucketPackBytes, batchBlobs: this.#limits.bucketSegmentChanges };
     // A large blob fills its object, which can only seem sparse if another program has replaced it.
-    const small = entries.filter(({ checksums }) => checksums === null);
+    const small = entries.filter(({ checksums, isDamaged }) => checksums === null && !isDamaged);
     for (const batch of inBatches(small, ({ size }) => size, limits)) {
       const read = (await reader.readFromPacks(batch)).map((blob) => ({ blob, bytes: blob.bytes }));
       await journal.append(await relocatePacked(objects, round, read), round);

@@ -6,7 +6,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import type { Evidence } from '../../../src/space/verdict.ts';
 import { nullIfBucketFails } from '../../platform/object-storage/await-bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
-import { isRefusal } from './bucket-failures.ts';
+import { isRefusal, ThrottledRead } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogedBlob, endOf } from './catalog-format.ts';
 import type { Observations } from './observations.ts';
@@ -97,7 +97,7 @@ export class ObjectEvidence {
     const broken = new Set<string>();
     const test = async (blob: CatalogedBlob): Promise<boolean> => {
       if (broken.has(blob.object)) return false;
-      const isThere = await unlessBroken(objects, () => hasEnd(objects, blob, 'current'));
+      const isThere = await unlessBroken(objects, () => hasEnd(objects, blob, 'current')).catch(nullIfThrottled);
       if (isThere === null) broken.add(blob.object);
       return isThere ?? false;
     };
@@ -197,4 +197,9 @@ export class ObjectEvidence {
   #noSightings(): LRUCache<string, Sighting> {
     return new LRUCache({ maxSize: this.#limits.bucketEvidenceObjects, sizeCalculation: () => 1 });
   }
+}
+
+function nullIfThrottled(error: unknown): null {
+  if (error instanceof ThrottledRead) return null;
+  throw error;
 }

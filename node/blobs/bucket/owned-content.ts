@@ -3,10 +3,12 @@ import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
 import { type ContentRoot, walkContent } from '../../../src/content/cas/walk-content.ts';
 import type { BucketLog, OwnedContent } from '../api/bucket.ts';
+import { UnreadableObject } from './bucket-failures.ts';
 
 /**
  * Reads a folder from a disk or from the bucket.
- * @throws Rejection if it does not exist; Fault `corrupt` if its object has just been found damaged; other Faults
+ * @throws Rejection if it does not exist; Fault `corrupt` if its object has just been found damaged;
+ *   UnreadableObject; other Faults
  */
 export type ReadFolder = (name: BlobName) => Promise<Uint8Array>;
 
@@ -48,6 +50,7 @@ export async function* blobsBelow(
 }
 
 function nullIfLost(error: unknown): null {
-  if (error instanceof Rejection || (error instanceof Fault && error.code === 'corrupt')) return null;
+  if (error instanceof Rejection || error instanceof UnreadableObject) return null;
+  if (error instanceof Fault && error.code === 'corrupt') return null;
   throw error;
 }

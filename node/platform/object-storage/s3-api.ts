@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import { retry } from '../../../src/async/retry.ts';
 import type { S3Address } from '../../../src/backups/s3-address.ts';
 import { backoffMs, type BackoffLimits, withJitter } from '../../../src/base/backoff.ts';
@@ -38,8 +39,8 @@ const THROTTLED = new Set([
   'ThrottlingException',
   'TooManyRequestsException',
 ]);
-/** How long after such an answer a service counts as throttling. It is longer than the pause between two retries. */
-const THROTTLING_MS = 60_000;
+/** The number of keys for which such an answer is remembered. */
+const THROTTLED_KEYS = 4096;
 /** The codes of errors that may pass whatever their status is, which can be 200, 400, 403 or 409. */
 const TEMPORARY = new Set([
   ...THROTTLED,
@@ -119,9 +120,9 @@ export class S3Api {
   readonly #signer = new S3Signer();
   readonly #address: Bucket;
   readonly #retries: S3Retries;
+  readonly #throttled = new LRUCache<string, true>({ max: THROTTLED_KEYS });
   #regions: S3Location['regions'];
   #hasAnswered = false;
-  #throttledAt = Number.NEGATIVE_INFINITY;
 
   /** @throws the errors of `bucketUrl` */
   constructor(settings: S3Settings, { retries, ...address }: Bucket & { readonly retries: S3Retries }) {
@@ -134,8 +135,9 @@ export class S3Api {
     this.#urlOf({ key: '' }, settings.regions[0]);
   }
 
-  get isThrottling(): boolean {
-    return performance.now() - this.#throttledAt < THROTTLING_MS;
+  /** Returns whether the latest answer for a key has asked for fewer requests. */
+  wasThrottled(key: string): boolean {
+    return this.#throttled.has(key);
   }
 
   /**
@@ -256,6 +258,7 @@ export class S3Api {
     const signed = { method, headers: await this.#signer.signHeaders(method, url, unsigned, scope), signal };
     const answer = await this.#http.send(url, body === undefined ? signed : { ...signed, body });
     this.#hasAnswered = true;
+    this.#throttled.delete(request.key);
     this.#signer.adjustClock(answer);
     return answer;
   }
@@ -279,7 +282,7 @@ export class S3Api {
       .join(': ')
       .replaceAll(scope.credentials.sessionToken ?? scope.credentials.secretAccessKey, '***');
     const message = `${method} s3://${this.#address.bucket}/${key}: ${answer.summary}${detail && ` (${shorten(detail)})`}`;
-    if (answer.status === 429 || THROTTLED.has(reason)) this.#throttledAt = performance.now();
+    if (answer.status === 429 || THROTTLED.has(reason)) this.#throttled.set(key, true);
     const mayPass = (answer.isTemporaryFailure && answer.status !== 501) || TEMPORARY.has(reason);
     return mayPass
       ? new S3Failure(message, answer)

@@ -34,8 +34,8 @@ export class S3Target implements StorageTarget {
     this.#options = options;
   }
 
-  get isThrottling(): boolean {
-    return this.#api.isThrottling;
+  wasThrottled(key: string): boolean {
+    return this.#api.wasThrottled(this.#object(key).key);
   }
 
   until(signal: AbortSignal): StorageTarget {

@@ -46,8 +46,8 @@ export interface StorageTarget {
   tryParts?(key: string, content: Uint8Array): Promise<void>;
   /** Begins the upload of a large object and aborts it, to test that the service allows it. */
   tryAbort?(key: string): Promise<void>;
-  /** Whether the service has recently asked for fewer requests. A failure then says nothing about an object. */
-  readonly isThrottling?: boolean;
+  /** Returns whether the latest answer for an object has asked for fewer requests. */
+  wasThrottled?(key: string): boolean;
   /** Returns the same target, whose calls fail with the reason of the signal once it has aborted. */
   until(signal: AbortSignal): StorageTarget;
 }

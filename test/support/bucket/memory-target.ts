@@ -65,7 +65,7 @@ class MemoryTarget implements StorageTarget {
     this.#signal = signal;
   }
 
-  get isThrottling(): boolean {
+  wasThrottled(): boolean {
     return this.#bucket.isThrottling;
   }
 

@@ -135,6 +135,34 @@ describe('an object whose reads fail while the bucket works', () => {
     await cluster.leadUntil(async () => (await statusOf(cluster.a)).damagedBlobs === 0);
   });
 
+  it('is unavailable to readers, not missing, also once it counts as damaged', async () => {
+    const cluster = await startWithBrokenObject();
+    await cluster.verify({ readsAll: true });
+    for (const _ of ['asks the bucket', 'remembers'])
+      await expect(cluster.a.store.open(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  });
+
+  it('keeps the files of a needed folder in a full bucket, while other projects give way', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf([LARGE]);
+    await cluster.a.store.putMany([folder], { keepUntil: null, project: 'team' });
+    await cluster.uploaded();
+    const [ofFolder] = cluster.objects;
+    await cluster.a.store.putMany([LARGE], { keepUntil: null, project: 'team' });
+    cluster.pass(60_000);
+    await cluster.a.store.putMany([blobOf(9, 2 * MIB)], { keepUntil: null, project: 'other' });
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    breakObjects(cluster, ofFolder!);
+    await cluster.verify({ readsAll: true });
+    const need = { project: 'team', use: 'names', content: 'tree', digest: formatName(folder.name) } as const;
+    cluster.a.space.needed.change({ kind: 'all', needed: [need] });
+    await cluster.setBucket({ spaceBytes: 3 * MIB });
+    for (const ms of [DAY_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: 2 });
+    await expectReadable(cluster.a, [LARGE]);
+  });
+
   it('stops no verification if it has a folder', async () => {
     const cluster = await BucketCluster.start();
     const folder = folderOf(SMALL);
@@ -398,31 +426,36 @@ describe('a round of collection', () => {
     await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
   });
 
-  it.each(['round', 'read'])('keeps the files of a folder that was away, and is found by a %s', async (finder) => {
-    const cluster = await BucketCluster.start();
-    const deleted = folderOf(SMALL);
-    const other = folderOf(SMALL.slice(0, 1));
-    const keeping = { keepUntil: Date.now() + YEAR_MS, project: 'team' };
-    await cluster.a.store.putMany([other], keeping);
-    await cluster.uploaded();
-    const saved = [...cluster.bucket.objects].filter(([key]) => key.includes('/content/'));
-    await cluster.a.store.putMany([...SMALL, deleted], keeping);
-    await cluster.uploaded();
-    cluster.log.owned = [outputs('other', other, keeping.keepUntil)];
-    cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
-    await cluster.loseDisks();
-    await cluster.collect();
-    for (const [key] of saved) cluster.bucket.objects.delete(key);
-    await cluster.collect(2 * DAY_MS);
-    for (const [key, bytes] of saved) cluster.bucket.objects.set(key, bytes);
-    if (finder === 'read') {
-      await expectReadable(cluster.a, [other]);
+  it.each(['round', 'read before a restart'])(
+    'keeps the files of a folder that was away, and is found by a %s',
+    async (finder) => {
+      const cluster = await BucketCluster.start();
+      const deleted = folderOf(SMALL);
+      const other = folderOf(SMALL.slice(0, 1));
+      const keeping = { keepUntil: Date.now() + YEAR_MS, project: 'team' };
+      await cluster.a.store.putMany([other], keeping);
       await cluster.uploaded();
-    }
-    for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
-    await cluster.loseDisks();
-    await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
-  });
+      const saved = [...cluster.bucket.objects].filter(([key]) => key.includes('/content/'));
+      await cluster.a.store.putMany([...SMALL, deleted], keeping);
+      await cluster.uploaded();
+      cluster.log.owned = [outputs('other', other, keeping.keepUntil)];
+      cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
+      await cluster.loseDisks();
+      await cluster.collect();
+      for (const [key] of saved) cluster.bucket.objects.delete(key);
+      await cluster.collect(2 * DAY_MS);
+      for (const [key, bytes] of saved) cluster.bucket.objects.set(key, bytes);
+      if (finder !== 'round') {
+        await expectReadable(cluster.a, [other]);
+        await cluster.uploaded();
+        await cluster.stop('a');
+        await cluster.start('a');
+      }
+      for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+      await cluster.loseDisks();
+      await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
+    },
+  );
 });
 
 describe('a move', () => {
