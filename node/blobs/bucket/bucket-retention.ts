@@ -104,9 +104,11 @@ export class BucketRetention {
     if (catalog.head.entries === catalog.head.blobs) return;
     for await (const { entries } of catalog.scan()) {
       await this.#markNeeded();
+      const projects = await this.#projectsWithUnknownNeeds();
       for (const { name, size, lastUse, account, condemnedAt } of entries) {
         if (condemnedAt === null) continue;
-        const need = needed.has(name, size) ? 'needed' : 'none';
+        const otherNeed = mayBelongTo(projects, { account, lastUse }, time) ? 'unknown' : 'none';
+        const need = needed.has(name, size) ? 'needed' : otherNeed;
         const facts = { remover: 'condemned', condemnedAt, need, isRetentionKnown } as const;
         const { stays, reason } = verdictOn(facts, time, this.#limits);
         if (!stays) this.#decide({ kind: 'drop', name, condemnedAt });
