@@ -120,12 +120,11 @@ export class BucketCollector {
 
   /** A blob that is intact again may be a folder, whose files have missed a retention meanwhile. */
   async #renewAfterRecovery(): Promise<void> {
-    const { catalog, jobs, now } = this.#dependencies;
-    const { bucketIdleMs, bucketGraceMs } = this.#limits;
+    const { catalog, journal, jobs } = this.#dependencies;
     const { recoveredAt } = catalog.head;
     if (recoveredAt === undefined || recoveredAt === this.#renewedAfter) return;
-    // After this time, such files have been renewed by an earlier process, or are gone.
-    if (now() < recoveredAt + bucketIdleMs + bucketGraceMs) await jobs.renew();
+    // A leader that has begun a later round has renewed them before it.
+    if (journal.round < recoveredAt + this.#limits.bucketRoundMs) await jobs.renew();
     this.#renewedAfter = recoveredAt;
   }
 

@@ -449,6 +449,7 @@ describe('a round of collection', () => {
         await expectReadable(cluster.a, [other]);
         await cluster.uploaded();
         await cluster.stop('a');
+        cluster.pass(30 * DAY_MS);
         await cluster.start('a');
       }
       for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
