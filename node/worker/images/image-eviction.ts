@@ -26,6 +26,8 @@ export class ImageEviction {
   readonly #dependencies: ImageEvictionDependencies;
   /** The parent of the attempts' folders. */
   readonly #attempts: string;
+  /** The removals in progress, by the id of the image. */
+  readonly #removals = new Map<string, Promise<void>>();
 
   constructor(dependencies: ImageEvictionDependencies, { attempts }: { readonly attempts: string }) {
     this.#dependencies = dependencies;
@@ -49,16 +51,33 @@ export class ImageEviction {
       // Further jobs may have been given an image meanwhile.
       if (running.has(id) || new Set(reserved()).has(id)) continue;
       try {
-        await engine.remove(id, (await records.get(id))?.names ?? []);
+        await this.#remove(engine, id);
         logger.info({ image: id }, 'removed an image that no job uses, because disk space is low');
         removed += 1;
       } catch (err) {
         // Another program has removed the image or uses it.
         logger.info({ err, image: id }, 'an image could not be removed');
       }
-      await records.remove(id);
     }
     return removed;
+  }
+
+  /** Waits for a removal of the image that has begun, and returns whether there was one. */
+  async awaitRemoval(id: string): Promise<boolean> {
+    const removal = this.#removals.get(id);
+    await Promise.allSettled([removal]);
+    return removal !== undefined;
+  }
+
+  #remove(engine: Pick<ImageEngine, 'remove'>, id: string): Promise<void> {
+    const { records } = this.#dependencies;
+    const start = (): Promise<void> =>
+      records
+        .get(id)
+        .then((record) => engine.remove(id, record?.names ?? []))
+        .finally(() => records.remove(id))
+        .finally(() => this.#removals.delete(id));
+    return this.#removals.getOrInsertComputed(id, start);
   }
 }
 

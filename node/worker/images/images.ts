@@ -45,6 +45,9 @@ export type PreparedImages =
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
 
+/** How often a job looks for an image that is removed before it can use it. */
+const RESERVATION_TRIES = 3;
+
 /** The images of the jobs on this machine. Those that are missing are pulled, once for all jobs that wait for them. */
 export class JobImages {
   readonly #dependencies: JobImagesDependencies;
@@ -162,6 +165,30 @@ export class JobImages {
     const { name } = wanted;
     const engine = await this.#openEngine();
     const sources = await imageSourcesOf(wanted, this.#dependencies.registry);
+    let image: StoredImage | null = null;
+    // On a disk that is nearly full, the removal of the image may have begun just before this job wanted it.
+    for (let tries = 0; image === null && tries < RESERVATION_TRIES; tries += 1)
+      image = await this.#reserve(engine, { name, sources }, key, signal);
+    if (image === null) throw new Fault('blobUnavailable', `${name} was removed after it was pulled`);
+    const architecture = architectureOf(process.arch);
+    if (!canRun(image.platform, architecture)) {
+      const text = `${name} is for ${formatPlatform(image.platform)}, and this machine is linux/${architecture}`;
+      throw new Rejection('invalidRequest', text);
+    }
+    const isCopy = image.layers.some((path) => path.startsWith(`${this.#folder}/`));
+    if (!(await this.#records.recordUse(image.id)) && isCopy) {
+      await this.#records.add(image.id, { access: 'everyone', names: [] });
+    }
+    return image;
+  }
+
+  /** Finds or pulls an image, and reserves it for the attempt. Returns null if it was removed meanwhile. */
+  async #reserve(
+    engine: ImageEngine,
+    { name, sources }: { readonly name: string; readonly sources: readonly ImageSource[] },
+    key: AttemptKey,
+    signal: AbortSignal,
+  ): Promise<StoredImage | null> {
     let image = await this.#findUsable(engine, sources);
     if (image === null) {
       const { waits } = this.#dependencies;
@@ -169,20 +196,13 @@ export class JobImages {
       const onWait = ({ message }: Fault): void => waits.set(key, `its image ${name} cannot be pulled yet: ${message}`);
       image = await awaitBucket(() => this.#pullFromFirst(engine, sources, signal), { signal, onWait });
     }
-    if (image === null) throw new Fault('blobUnavailable', `${name} was removed after it was pulled`);
-    const architecture = architectureOf(process.arch);
-    if (!canRun(image.platform, architecture)) {
-      const text = `${name} is for ${formatPlatform(image.platform)}, and this machine is linux/${architecture}`;
-      throw new Rejection('invalidRequest', text);
-    }
+    if (image === null) return null;
     const before = this.#reserved.get(attemptName(key)) ?? [];
     this.#reserved.set(attemptName(key), [...before, image.id]);
     this.#justPulled.delete(image.id);
-    const isCopy = image.layers.some((path) => path.startsWith(`${this.#folder}/`));
-    if (!(await this.#records.recordUse(image.id)) && isCopy) {
-      await this.#records.add(image.id, { access: 'everyone', names: [] });
-    }
-    return image;
+    if (!(await this.#eviction.awaitRemoval(image.id))) return image;
+    this.#known = null;
+    return null;
   }
 
   async #findUsable(engine: ImageEngine, sources: readonly ImageSource[]): Promise<StoredImage | null> {

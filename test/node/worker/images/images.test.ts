@@ -27,6 +27,8 @@ class FakeEngine implements ImageEngine {
   ready: Promise<void> = Promise.resolve();
   platform = { os: 'linux', architecture: HERE };
   onRemove = (): void => undefined;
+  /** A removal waits for it. */
+  removable: Promise<void> = Promise.resolve();
 
   async inspect(name: string): Promise<StoredImage | null> {
     this.inspected.push(name);
@@ -53,6 +55,7 @@ class FakeEngine implements ImageEngine {
 
   async remove(id: string, names: readonly string[]): Promise<void> {
     this.removed.push([id, ...names]);
+    await this.removable;
     if (names.length === 0) return;
     for (const [name, image] of this.stored) if (image.id === id) this.stored.delete(name);
     this.onRemove();
@@ -276,6 +279,23 @@ describe('the images of jobs', () => {
     expect(engine.removed).toEqual([['built']]);
     await prepare({ image: 'built' });
     expect(engine.inspected.length).toBeGreaterThan(length);
+  });
+
+  it('are pulled again for a job that finds one whose removal has begun', async () => {
+    const { engine, prepare, images, disk, jobWith } = setUp();
+    const job = jobWith({ image: 'app' });
+    await images.prepare(job);
+    images.ended({ job: job.id, attempt: 1 });
+    disk.free = 5;
+    const removal = Promise.withResolvers<void>();
+    engine.removable = removal.promise;
+    const evicting = images.evictIfNeeded();
+    await expect.poll(() => engine.removed).toHaveLength(1);
+    const preparing = prepare({ image: 'app' });
+    removal.resolve();
+    await evicting;
+    expect(await preparing).toMatchObject({ kind: 'ready' });
+    expect(engine.stored.has('app')).toBe(true);
   });
 
   it('stay when they are not on the disk that is full', async () => {
