@@ -142,11 +142,6 @@ class Dispatcher:
         for call in calls:
             self._settle(call, None, Cancellation())
 
-    def wait_until_idle(self) -> None:
-        """Waits until all calls so far are done, and their callbacks have run."""
-        with self._changed:
-            self._changed.wait_for(lambda: not self._open and self._settling == 0)
-
     def join(self) -> None:
         if threading.current_thread() in self._threads:
             raise RuntimeError("a callback cannot wait for its own executor: pass wait=False to shutdown")

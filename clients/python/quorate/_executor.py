@@ -10,12 +10,11 @@ import os
 import pickle
 import re
 import sys
-import threading
 import time
 import weakref
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from enum import Enum
 from typing import Any, TypeVar
 
@@ -114,7 +113,6 @@ class Executor(concurrent.futures.Executor):
         )
         _dispatchers.add(self._dispatcher)
         weakref.finalize(self, self._dispatcher.close)
-        _finish_calls_of_child()
 
     @property
     def _max_workers(self) -> int:
@@ -247,18 +245,3 @@ def _finish_calls() -> None:
         if is_interrupted:
             dispatcher.terminate()
     _join(dispatchers)
-
-
-def _finish_calls_of_child() -> None:
-    """Delays the exit of a child of `multiprocessing`, which runs no exit handlers before Python 3.13."""
-    process = sys.modules.get("multiprocessing.process")
-    if process is None or process.parent_process() is None:
-        return
-    # The standard library has no public hook for this. It refuses one while the process is exiting.
-    with suppress(RuntimeError):
-        threading._register_atexit(_wait_until_idle)  # type: ignore[attr-defined]
-
-
-def _wait_until_idle() -> None:
-    for dispatcher in list(_dispatchers):
-        dispatcher.wait_until_idle()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-import select
+import selectors
 import struct
 
 PIPE_FOLDER = "quorate-calls"
@@ -54,15 +54,21 @@ class Pipes:
     def _exchange(self, result: bytes) -> bytes:
         unsent = memoryview(LENGTH.pack(len(result)) + result)
         while unsent:
-            if not select.select([], [self._results], [], SILENT_SECONDS)[1]:
-                raise TimeoutError
+            _wait_for(self._results, selectors.EVENT_WRITE)
             unsent = unsent[os.write(self._results, unsent[:PIPE_BYTES]) :]
         return self._read(*LENGTH.unpack(self._read(LENGTH.size)))
 
     def _read(self, length: int) -> bytes:
         data = bytearray()
         while len(data) < length:
-            if not select.select([self._calls], [], [], SILENT_SECONDS)[0]:
-                raise TimeoutError
+            _wait_for(self._calls, selectors.EVENT_READ)
             data += os.read(self._calls, length - len(data))
         return bytes(data)
+
+
+def _wait_for(descriptor: int, event: int) -> None:
+    """Waits until a pipe is ready. `select.select` would refuse it if a call has left a thousand files open."""
+    with selectors.DefaultSelector() as selector:
+        selector.register(descriptor, event)
+        if not selector.select(SILENT_SECONDS):
+            raise TimeoutError

@@ -340,15 +340,3 @@ with quorate.Executor(spec={{"inputs": {{"rootDigest": {client.files.upload(tmp_
     done = subprocess.run([sys.executable, "-c", code], cwd=tmp_path / "program", capture_output=True, text=True)
     assert done.stdout == "oldequal oldequal\n"
     assert re.findall("other code than your program has for (.*), because", done.stderr) == ["changed"]
-
-
-def test_a_child_of_multiprocessing_waits_for_its_calls() -> None:
-    code = """
-import multiprocessing, quorate
-def child():
-    executor = quorate.Executor()
-    executor.submit(abs, -1).add_done_callback(lambda future: print(future.result(), flush=True))
-    executor.shutdown(wait=False)
-multiprocessing.get_context("fork").Process(target=child).start()
-"""
-    assert subprocess.check_output([sys.executable, "-c", code], text=True) == "1\n"

@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import decimal
 import os
+import resource
 import signal
 import subprocess
 import sys
@@ -191,3 +192,13 @@ def list_temporary_files() -> list[str]:
 def test_a_call_finds_nothing_among_its_temporary_files() -> None:
     with Executor(1, spec=SMALL) as executor:
         assert in_one_job(executor, list_temporary_files, list_temporary_files) == ([], [])
+
+
+def keep_many_files_open() -> int:
+    resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+    return len([os.dup(0) for _ in range(1100)])
+
+
+def test_a_shared_interpreter_can_keep_many_files_open() -> None:
+    with Executor(1, spec=SMALL, reuse=True) as executor:
+        assert in_one_job(executor, keep_many_files_open, int) == (1100, 0)
