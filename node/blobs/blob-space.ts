@@ -104,7 +104,7 @@ export class BlobSpace {
     try {
       return await folders.read(name);
     } catch (error) {
-      // It counts as missing, so that it holds up only its own project, and is read again later.
+      // Such a folder counts as missing, so that it holds up only its own project, and is read again later.
       if (error instanceof UnreadableObject) throw new Rejection('notFound', `${formatName(name)} is unreadable`);
       if (this.#areHoldersReachable()) {
         // The folder can only be on members that have been away too long to count as holders. It counts as missing,

@@ -51,7 +51,7 @@ export class ImageEviction {
       // Further jobs may have been given an image meanwhile.
       if (running.has(id) || new Set(reserved()).has(id)) continue;
       try {
-        await this.#remove(engine, id);
+        await this.#removals.getOrInsertComputed(id, () => this.#remove(engine, id));
         logger.info({ image: id }, 'removed an image that no job uses, because disk space is low');
         removed += 1;
       } catch (err) {
@@ -69,15 +69,13 @@ export class ImageEviction {
     return removal !== undefined;
   }
 
-  #remove(engine: Pick<ImageEngine, 'remove'>, id: string): Promise<void> {
+  async #remove(engine: Pick<ImageEngine, 'remove'>, id: string): Promise<void> {
     const { records } = this.#dependencies;
-    const start = (): Promise<void> =>
-      records
-        .get(id)
-        .then((record) => engine.remove(id, record?.names ?? []))
-        .finally(() => records.remove(id))
-        .finally(() => this.#removals.delete(id));
-    return this.#removals.getOrInsertComputed(id, start);
+    try {
+      await engine.remove(id, (await records.get(id))?.names ?? []);
+    } finally {
+      await records.remove(id).finally(() => this.#removals.delete(id));
+    }
   }
 }
 

@@ -51,7 +51,7 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     mistake(
       'bucket: a condemned blob that a job needs is not saved',
       'node/blobs/bucket/bucket-retention.ts',
-      "needed.has(name, size) ? 'needed' : 'none'",
+      "needed.has(name, size) ? 'needed' : otherNeed",
       "'none'",
     ),
     mistake('bucket: a surplus copy is removed with its retention', VERDICT, 'else if (hasBucket)', 'else if (false)'),
@@ -127,7 +127,7 @@ export const CONTENT_MISTAKES: readonly Mistake[] = [
   mistake(
     'an eviction of a blob that has become needed meanwhile',
     'node/blobs/local/eviction.ts',
-    "needed.has(name, size) ? 'needed' : 'none'",
+    "needed.has(name, size) ? 'needed' : otherNeed",
     "'none'",
   ),
   ...BUCKET_MISTAKES,

@@ -46,7 +46,7 @@ export const YEAR_BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     name: 'needed blobs expire in the bucket',
     mutations: [
       { file: 'src/space/verdict.ts', find: "need === 'needed' || need === 'overShare'", replace: 'false' },
-      { file: RETENTION, find: "needed.has(name, size) ? 'needed' : 'none'", replace: "'none'" },
+      { file: RETENTION, find: "needed.has(name, size) ? 'needed' : otherNeed", replace: "'none'" },
     ],
   }),
   ...breaking(

@@ -173,7 +173,8 @@ describe('a temporary failure', () => {
   ])('with status %i and the code "%s" shows throttling: %s', async (status, code, isThrottling) => {
     const { api, send } = await serve(KEY, () => ({ status, code }));
     await expect(send()).rejects.toMatchObject({ code: 'peerUnreachable' });
-    expect([api.wasThrottled('k'), api.wasThrottled('other')]).toEqual([isThrottling, false]);
+    expect(api.wasThrottled('k')).toBe(isThrottling);
+    expect(api.wasThrottled('other')).toBe(false);
   });
 
   it.each(['Throttling', 'RequestLimitExceeded', 'KMS.ThrottlingException'])('can be a 400 with %s', async (code) => {
