@@ -127,7 +127,7 @@ export const CONTENT_MISTAKES: readonly Mistake[] = [
   mistake(
     'an eviction of a blob that has become needed meanwhile',
     'node/blobs/local/eviction.ts',
-    "needed.has(name, size) ? 'needed' : otherNeed",
+    "needed.has(name, size) ? 'needed' : 'none'",
     "'none'",
   ),
   ...BUCKET_MISTAKES,
