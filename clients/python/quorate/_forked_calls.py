@@ -23,6 +23,8 @@ from ._task import Result, Task, flush_streams
 
 # Any signal may be sent to all processes of the job. The call handles it, and its parent must not die first.
 JOB_SIGNALS = frozenset(signal.Signals) - {signal.SIGCHLD}
+# These modules let a call use compiled code without an import.
+FOREIGN_FUNCTIONS = ("_ctypes", "_cffi_backend")
 
 
 class ForkedCalls:
@@ -67,13 +69,14 @@ class ForkedCalls:
         self.pipes.close()
         pid = os.getpid()
         has_succeeded = False
+        earlier_modules = [*sys.modules]
 
         # This handler runs after the threads of the call have ended, and after the handlers that the call registers.
         @atexit.register
         def report() -> None:
             if has_succeeded and os.getpid() == pid and not self._identity.was_read and not has_started_processes():
                 self._is_clean[0] = True
-                _exit_unless_finalization_matters()
+                _exit_unless_finalization_matters(earlier_modules)
 
         result = self._task.run(call, number)
         self._task.store(result)
@@ -81,13 +84,21 @@ class ForkedCalls:
         sys.exit(result.failure)
 
 
-def _exit_unless_finalization_matters() -> None:
+def _exit_unless_finalization_matters(earlier_modules: list[str]) -> None:
     """Skips the teardown of the interpreter, which takes four times as long as all other work for a short call.
 
     The teardown matters if the call has left an object with a finalizer, such as an open file, or has loaded compiled
     code, which may have buffers and exit handlers of its own.
     """
     created = gc.get_objects()
+    # This list is as old as the call, so it is missing if `gc.freeze` has hidden any of the call's objects.
+    if not any(item is earlier_modules for item in created):
+        return
+    imported = sys.modules.keys() - earlier_modules
+    if not (imported.isdisjoint(sys.builtin_module_names) and sys.modules.keys().isdisjoint(FOREIGN_FUNCTIONS)):
+        return
+    if sys.stdout is not sys.__stdout__ or sys.stderr is not sys.__stderr__:
+        return
     if any(kind is ExtensionFileLoader or hasattr(kind, "__del__") for kind in set(map(type, created))):
         return
     # `logging` has registered this handler before the fork, so it has not run yet.

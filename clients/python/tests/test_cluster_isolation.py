@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import decimal
+import gc
 import os
 import resource
 import signal
@@ -202,3 +203,15 @@ def keep_many_files_open() -> int:
 def test_a_shared_interpreter_can_keep_many_files_open() -> None:
     with Executor(1, spec=SMALL, reuse=True) as executor:
         assert in_one_job(executor, keep_many_files_open, int) == (1100, 0)
+
+
+def write_and_freeze(path: Path) -> None:
+    log = cast(Any, sys).log = path.open("a")
+    log.write("record")
+    gc.freeze()
+
+
+def test_a_call_that_freezes_its_objects_loses_no_write(tmp_path: Path) -> None:
+    with Executor(1, spec={**SMALL, "isolation": "process"}) as executor:
+        executor.submit(write_and_freeze, tmp_path / "log").result()
+    assert (tmp_path / "log").read_text() == "record"
