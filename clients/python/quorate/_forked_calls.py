@@ -14,6 +14,7 @@ import mmap
 import os
 import signal
 import sys
+import threading
 from importlib.machinery import ExtensionFileLoader
 from typing import NoReturn
 
@@ -67,6 +68,8 @@ class ForkedCalls:
 
     def _run_in_copy(self, call: bytes, number: int) -> NoReturn:
         self.pipes.close()
+        # Python before 3.14 leaves the id of the parent's thread here.
+        getattr(threading.main_thread(), "_set_native_id", lambda: None)()
         pid = os.getpid()
         has_succeeded = False
         earlier_modules = [*sys.modules]

@@ -215,3 +215,12 @@ def test_a_call_that_freezes_its_objects_loses_no_write(tmp_path: Path) -> None:
     with Executor(1, spec={**SMALL, "isolation": "process"}) as executor:
         executor.submit(write_and_freeze, tmp_path / "log").result()
     assert (tmp_path / "log").read_text() == "record"
+
+
+def knows_its_thread() -> bool:
+    return threading.current_thread().native_id == threading.get_native_id()
+
+
+def test_a_call_knows_the_id_of_its_thread() -> None:
+    with Executor(1, spec=SMALL) as executor:
+        assert in_one_job(executor, knows_its_thread, knows_its_thread) == (True, True)
