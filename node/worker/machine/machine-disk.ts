@@ -26,6 +26,8 @@ export const DISK_WATCH_MS = 1_000;
 /** How long the removal of ended attempts is awaited. One that has failed never ends. */
 const REMOVAL_WAIT_MS = 5_000;
 const REMOVAL_POLL_MS = 100;
+/** Making room may remove cached files on which a write has counted, so it can lack room a second time. */
+const WRITE_TRIES = 3;
 /** The folders of the data folder that have idle content, those with few and large files first. */
 const IDLE_FOLDERS = ['images', 'caches', 'inputs', 'inputs-kept'];
 /** How long a start measures idle content. What it has not found by then counts as used. */
@@ -66,16 +68,17 @@ export class MachineDisk {
 
   /** Runs a write that says how much space it lacks, and runs it again after making room. */
   async withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
-    try {
-      return await write();
-    } catch (error) {
-      const lacking = error instanceof Fault ? error.lackingBytes : null;
-      const room = this.#roomOrNull();
-      // Nothing is removed for a write that would not fit on the empty disk.
-      if (lacking === null || room === null || room.free + lacking > room.total) throw error;
-      // Another caller may have freed the space, so the write is repeated even if this call frees nothing.
-      await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE));
-      return await write();
+    for (let tries = 1; ; tries += 1) {
+      try {
+        return await write();
+      } catch (error) {
+        const lacking = error instanceof Fault ? error.lackingBytes : null;
+        const room = this.#roomOrNull();
+        // Nothing is removed for a write that would not fit on the empty disk.
+        if (lacking === null || room === null || room.free + lacking > room.total || tries === WRITE_TRIES) throw error;
+        // Another caller may have freed the space, so the write is repeated even if this call frees nothing.
+        await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE));
+      }
     }
   }
 

@@ -40,6 +40,13 @@ it('repeats a write for which another caller has made room', async () => {
   await expect(Promise.all([disk.withRoom(write(700)), disk.withRoom(write(700))])).resolves.toHaveLength(2);
 });
 
+it('makes room again for a write that has counted on what was removed for it', async () => {
+  const { disk, write } = setUp(100);
+  const sizes = [200, 500, 500];
+  await disk.withRoom(() => write(sizes.shift()!)());
+  expect(sizes).toEqual([]);
+});
+
 it('makes room for the requests of all running attempts', async () => {
   const { disk, idle } = setUp(300);
   expect(disk.reserve('ended', 200)).toBeNull();
