@@ -113,3 +113,17 @@ export async function fileVersion(path: string): Promise<string | null> {
   const stats = await stat(path).catch(() => null);
   return stats === null ? null : `${stats.ino} ${stats.mtimeMs} ${stats.size}`;
 }
+
+/**
+ * Removes an image of podman, but not its parents that have lost their names, in which jobs may be running.
+ * @throws as `ImageEngineCall`
+ */
+export async function removePodmanImage(call: ImageEngineCall, id: string): Promise<void> {
+  try {
+    await call(['image', 'rm', '--force', '--no-prune', id]);
+  } catch (error) {
+    // Podman before 4.3 lacks the flag, and ends its answer with a hint to its help.
+    if (!(error instanceof Fault) || !/unknown flag|--help/.test(error.message)) throw error;
+    await call(['image', 'rm', '--force', id]);
+  }
+}

@@ -10,6 +10,7 @@ import {
   fileVersion,
   inspectImage,
   PULL_TIMEOUT_MS,
+  removePodmanImage,
   withLogin,
 } from './image-calls.ts';
 import { fullImageName, type ImageEngine, nameInRegistry } from './image-engine.ts';
@@ -94,7 +95,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const release = await loading.acquire(signal);
       await leftoverLayers.runPull(loadAndName).finally(release);
     },
-    remove: async (id) => void (await call(['image', 'rm', '--force', id])),
+    remove: (id) => removePodmanImage(call, id),
     version: () => versionOf(roots),
   };
 }

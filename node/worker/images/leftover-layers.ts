@@ -3,7 +3,7 @@ import { mkdir, mkdtempDisposable, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
 import { architectureOf } from '../../../src/content/images/platform.ts';
-import type { ImageEngineCall } from './image-calls.ts';
+import { type ImageEngineCall, removePodmanImage } from './image-calls.ts';
 
 const NAME = 'quorate-left';
 /** The path, and so the name, of an image while it is loaded from a folder. */
@@ -76,7 +76,7 @@ export class LeftoverLayers {
     const layers = await this.#read<Layer>('overlay-layers/layers.json');
     for (const { names } of await this.#read<Image>('overlay-images/images.json')) {
       const unfinished = names?.find((name) => UNFINISHED.includes(name));
-      if (unfinished !== undefined) await this.#call(['image', 'rm', '--force', unfinished]);
+      if (unfinished !== undefined) await removePodmanImage(this.#call, unfinished);
     }
     const images = await this.#read<Image>('overlay-images/images.json');
     const used = new Set([
@@ -88,7 +88,7 @@ export class LeftoverLayers {
       await writeImage(join(folder.path, NAME), chainOf(last, layers));
       // The path becomes the name of the image, which may contain only lower case.
       const id = (await this.#call(['pull', '--quiet', `oci:${NAME}`], { cwd: folder.path })).trim();
-      await this.#call(['image', 'rm', '--force', id]);
+      await removePodmanImage(this.#call, id);
     }
   }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
+import { bindEngineCall, removePodmanImage } from '../../../../node/worker/images/image-calls.ts';
 import { Fault, Rejection } from '../../../../src/base/errors.ts';
 
 /** A program that fails with a message, as podman and docker do. */
@@ -41,4 +41,17 @@ it('a program that exits with 0 when its time is over has not succeeded', async 
     'trap "exit 0" TERM; while :; do sleep 0.05; done',
   ]);
   await expect(polite([], { timeoutMs: 200 })).rejects.toMatchObject({ code: 'timedOut' });
+});
+
+it.each([
+  ['keeps its parents', 'none', ['image rm --force --no-prune id']],
+  ['works with an old podman', '--no-prune', ['image rm --force --no-prune id', 'image rm --force id']],
+])('the removal of an image %s', async (_, unknownFlag, expected) => {
+  const calls: string[] = [];
+  await removePodmanImage(async (args) => {
+    calls.push(args.join(' '));
+    if (args.includes(unknownFlag)) throw new Fault('diskFailed', "See 'podman image rm --help'");
+    return '';
+  }, 'id');
+  expect(calls).toEqual(expected);
 });
