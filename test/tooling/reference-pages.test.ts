@@ -47,5 +47,8 @@ it('the metrics page has every metric that the sources name', async () => {
   const files = globSync('{node,layers}/**/*.ts', { cwd: ROOT, exclude: ['layers/test-runs/run/frameworks/**'] });
   const sources = files.map((file) => readFile(join(ROOT, file), 'utf8'));
   const named = (await Promise.all(sources)).flatMap((text) => text.match(/(?<=')quorate_\w+(?=')/g) ?? []);
-  expect(registeredMetrics().map(({ name }) => name)).toEqual([...new Set(named)].toSorted());
+  const scripts = globSync('{node,layers}/**/*.sh', { cwd: ROOT }).map((file) => readFile(join(ROOT, file), 'utf8'));
+  const shellFunctions = (await Promise.all(scripts)).flatMap((text) => text.match(/^quorate_\w+(?=\(\))/gm) ?? []);
+  const metrics = new Set(named).difference(new Set(shellFunctions));
+  expect(registeredMetrics().map(({ name }) => name)).toEqual([...metrics].toSorted());
 });
