@@ -104,7 +104,7 @@ export class BucketRetention {
     if (catalog.head.entries === catalog.head.blobs) return;
     for await (const { entries } of catalog.scan()) {
       await this.#markNeeded();
-      const projects = await this.#projectsWithUnknownNeeds();
+      const projects = await this.#projectsWithUnknownNeeds('damaged');
       for (const { name, size, lastUse, account, condemnedAt } of entries) {
         if (condemnedAt === null) continue;
         const otherNeed = mayBelongTo(projects, { account, lastUse }, time) ? 'unknown' : 'none';
@@ -142,7 +142,7 @@ export class BucketRetention {
     const { needed } = this.#dependencies;
     if (blobs.length === 0) return [];
     await this.#markNeeded();
-    const projects = await this.#projectsWithUnknownNeeds();
+    const projects = await this.#projectsWithUnknownNeeds('damagedOrUnread');
     const needOf = (blob: UsedBlob): Need => {
       if (needed.has(blob.name, blob.size)) return 'needed';
       if (needed.isReferenced(blob.name, blob.size)) return 'overShare';
@@ -155,13 +155,15 @@ export class BucketRetention {
    * Returns the top-level projects whose blobs must stay, because they need a folder that is unread or damaged
    * and might refer to any of them. An operator can still restore a damaged folder. A folder that the catalog does not
    * list is lost for good, and does not count.
+   * @param folders unread folders are beyond the share of their project, so they must not hold up an eviction
    */
-  async #projectsWithUnknownNeeds(): Promise<ReadonlySet<string>> {
+  async #projectsWithUnknownNeeds(folders: 'damaged' | 'damagedOrUnread'): Promise<ReadonlySet<string>> {
     const { catalog, needed } = this.#dependencies;
     const projects = new Set<string>();
     for (const { project, hasUnreadFolders, missingFolders } of needed.unknownContent()) {
       const entries = await catalog.find(missingFolders);
-      if (hasUnreadFolders || entries.some((entry) => entry?.isDamaged === true)) projects.add(project);
+      const isUnread = hasUnreadFolders && folders === 'damagedOrUnread';
+      if (isUnread || entries.some((entry) => entry?.isDamaged === true)) projects.add(project);
     }
     return projects;
   }
@@ -173,7 +175,7 @@ export class BucketRetention {
     await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
-    this.#spared = await this.#projectsWithUnknownNeeds();
+    this.#spared = await this.#projectsWithUnknownNeeds('damaged');
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();
   }
