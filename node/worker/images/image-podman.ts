@@ -51,6 +51,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   const own = join(folder, STORAGE);
   const [callOwn, usual] = await Promise.all([openStorage(options), defaultStorage(options)]);
   const shared = usual === null ? [] : ['--storage-opt', `overlay.imagestore=${usual}`];
+  // Pulls do not use this call, or they would borrow layers that the machine's owner can remove.
   const call: ImageEngineCall = (args, more) => callOwn([...shared, ...args], more);
   const leftoverLayers = new LeftoverLayers({ call }, { storage: own, temporary });
   await leftoverLayers.remove();
@@ -72,7 +73,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       const full = nameInRegistry(name);
       const pull = (more: readonly string[]) =>
         leftoverLayers.runPull(() =>
-          call(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
+          callOwn(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
         );
       if (credentials === null) return void (await pull([]));
       const registries = full.split('/', 1);
@@ -87,7 +88,7 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       await rename(folder, path);
       const limits = { cwd: dirname(folder), signal, timeoutMs: PULL_TIMEOUT_MS };
       const loadAndName = async (): Promise<void> => {
-        const id = (await call(['pull', '--quiet', `oci:${LOADING_IMAGE_NAME}:${name}`], limits)).trim();
+        const id = (await callOwn(['pull', '--quiet', `oci:${LOADING_IMAGE_NAME}:${name}`], limits)).trim();
         await call(['tag', id, name]);
         // From podman 5 on, the image does not have this name, so a failure is ignored.
         await call(['untag', id, `localhost/${LOADING_IMAGE_NAME}`]).catch(() => undefined);

@@ -63,9 +63,9 @@ export class JobImages {
   /** The credentials that a registry has accepted since this node started, by image id. */
   readonly #acceptedCredentials = new Map<string, Set<string | null>>();
   #engine: Promise<ImageEngine> | null = null;
-  /** The known folders on whose disks the images are stored. */
   /** The ids of the images that were pulled for preparations in progress, which may not have reserved them yet. */
   readonly #justPulled = new Set<string>();
+  /** The known folders on whose disks the images are stored. */
   #folders: readonly string[];
   #isFreeing = false;
   /** Cached results of `inspect`, valid for one version of the engine's storage. */
