@@ -84,7 +84,7 @@ export class Starter {
   async #prepare(
     job: LiveJob,
     isolation: Isolation | MachineObstacle,
-    makingRoom: Promise<unknown> | null,
+    makingRoom: Promise<void> | null,
   ): Promise<void> {
     const { files, images, commandLine, helperImage } = this.#dependencies;
     const { spec } = job;

@@ -39,12 +39,11 @@ export class ImageEviction {
   }
 
   /**
-   * Removes unused images, and returns how many.
+   * Removes unused images.
    * @param isEnough is asked before each removal
    */
-  async free(engine: Pick<ImageEngine, 'remove'>, isEnough: () => boolean): Promise<number> {
+  async free(engine: Pick<ImageEngine, 'remove'>, isEnough: () => boolean): Promise<void> {
     const { records, reserved, logger } = this.#dependencies;
-    let removed = 0;
     const running = await imagesOfAttempts(this.#attempts);
     for (const id of await records.leastUsed()) {
       if (isEnough()) break;
@@ -53,13 +52,11 @@ export class ImageEviction {
       try {
         await this.#removals.getOrInsertComputed(id, () => this.#remove(engine, id));
         logger.info({ image: id }, 'removed an image that no job uses, because disk space is low');
-        removed += 1;
       } catch (err) {
         // Another program has removed the image or uses it.
         logger.info({ err, image: id }, 'an image could not be removed');
       }
     }
-    return removed;
   }
 
   /** Waits for a removal of the image that has begun, and returns whether there was one. */

@@ -35,8 +35,8 @@ export interface JobImagesDependencies {
   readonly waits: Pick<InputWaits, 'set' | 'clear'>;
   /** Returns the space on the disk of a folder. */
   readonly room: (folder: string) => DiskRoom;
-  /** Removes all idle content of this machine, and returns whether that freed anything. */
-  readonly freeAll: () => Promise<boolean>;
+  /** Removes all idle content of this machine. */
+  readonly freeAll: () => Promise<void>;
   readonly logger: Logger;
 }
 
@@ -280,15 +280,16 @@ export class JobImages {
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       // The images may be on another disk than the rest.
-      const removed = await this.#free(engine, () => false);
-      if (!(await this.#dependencies.freeAll()) && removed === 0) throw error;
+      await this.#free(engine, () => false);
+      await this.#dependencies.freeAll();
+      // The pull is repeated even if these calls have freed nothing, because the watch of the disk may have been faster.
       await this.#store(engine, source, signal);
     }
   }
 
-  async #free(engine: ImageEngine, isEnough: () => boolean): Promise<number> {
+  async #free(engine: ImageEngine, isEnough: () => boolean): Promise<void> {
     try {
-      return await this.#eviction.free(engine, isEnough);
+      await this.#eviction.free(engine, isEnough);
     } finally {
       // The cached lookups are dropped, because removing only an unpacked copy does not change the engine's version.
       this.#known = null;

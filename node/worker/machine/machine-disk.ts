@@ -53,7 +53,7 @@ export class MachineDisk {
    * reservations count in full.
    * @returns null if the space is free already, and otherwise a promise that never rejects
    */
-  reserve(attempt: string, bytes: number): Promise<unknown> | null {
+  reserve(attempt: string, bytes: number): Promise<void> | null {
     if (bytes === 0) return null;
     this.#reserved.set(attempt, bytes);
     const all = this.#reserved.values().reduce((sum, one) => sum + one);
@@ -82,8 +82,8 @@ export class MachineDisk {
     }
   }
 
-  /** Removes all idle content, for a write of unknown size that has failed. Returns whether that freed anything. */
-  freeAll(): Promise<boolean> {
+  /** Removes all idle content, for a write of unknown size that has failed. */
+  freeAll(): Promise<void> {
     return this.#free(Infinity);
   }
 
@@ -97,8 +97,8 @@ export class MachineDisk {
     this.#isWatching = false;
   }
 
-  /** Tries to free this many bytes, and returns whether it has freed any. */
-  async #free(bytes: number): Promise<boolean> {
+  /** Tries to free this many bytes. */
+  async #free(bytes: number): Promise<void> {
     const { idle, logger } = this.#dependencies;
     const freeNow = (): number => this.#roomOrNull()?.free ?? 0;
     const before = freeNow();
@@ -108,7 +108,6 @@ export class MachineDisk {
         await content.giveWay(before + bytes).catch((err: unknown) => logger.warn({ err }, 'no room could be made'));
       }
     });
-    return freeNow() > before;
   }
 
   #roomOrNull(): DiskRoom | null {

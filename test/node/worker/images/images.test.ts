@@ -95,7 +95,7 @@ function setUp() {
       {
         openEngine: async () => engine,
         engineCheck: { recheck() {} },
-        freeAll: async () => false,
+        freeAll: async () => {},
         registry: {
           async find(name) {
             if (name === 'team/gone') throw new Rejection('notFound', 'the registry of this cluster has no team/gone');
@@ -296,6 +296,16 @@ describe('the images of jobs', () => {
     await evicting;
     expect(await preparing).toMatchObject({ kind: 'ready' });
     expect(engine.stored.has('app')).toBe(true);
+  });
+
+  it('are pulled again if something else has made room since the disk was full', async () => {
+    const { engine, prepare } = setUp();
+    const { pull } = engine;
+    engine.pull = async () => {
+      engine.pull = pull;
+      throw new Fault('blobUnavailable', 'write /var: no space left on device');
+    };
+    expect(await prepare({ image: 'app' })).toMatchObject({ kind: 'ready' });
   });
 
   it('stay when they are not on the disk that is full', async () => {
