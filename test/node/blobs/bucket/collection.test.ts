@@ -198,6 +198,20 @@ describe('retention in the bucket', () => {
     await expectReadable(cluster.a, [...folders, ...files]);
   });
 
+  it('lets a project that has more files than a member tracks give way above the limit of space', async () => {
+    const cluster = await BucketCluster.start({ limits: { projectFiles: 1 } });
+    const files = blobsOf(4, 100 * KIB, 2);
+    const folders = files.map((file) => folderOf([file]));
+    for (const blob of [...folders, ...files]) await put(cluster.a, blob, { project: 'team/app' });
+    await cluster.uploaded();
+    needInputs(cluster, folders);
+    await cluster.setBucket({ spaceBytes: 350 * KIB });
+    await cluster.collect(DAY_MS);
+    await cluster.collect(GRACE_MS);
+    const existing = await Promise.all(files.map((file) => exists(cluster, file)));
+    expect(existing).toContain(false);
+  });
+
   it('keeps the files of a damaged folder that is needed, and lets the blobs of other projects expire', async () => {
     const cluster = await BucketCluster.start();
     const file = blobOf(2, KIB);

@@ -1,7 +1,8 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type ImageEngineCall, bindEngineCall } from '../../../../node/worker/images/image-calls.ts';
 import { UnpackedImages } from '../../../../node/worker/images/image-docker.ts';
@@ -21,7 +22,7 @@ interface SetUp {
   /** Makes a folder with a file of this name, for a layer. */
   readonly layer: (name: string, bytes?: number) => string;
   /** Runs podman with the usual storage of the machine. */
-  readonly podman: (...args: string[]) => void;
+  readonly podman: (...args: string[]) => Promise<unknown>;
   readonly stored: () => { layers: readonly string[]; temporary: readonly string[] };
 }
 
@@ -55,7 +56,7 @@ async function setUp(layers: 'forSystem' | 'forFuse' = 'forSystem', name = 'imag
       writeFileSync(join(folder, name, name), name.repeat(bytes));
       return join(folder, name);
     },
-    podman: (...args) => void execFileSync('podman', args, { env, stdio: 'ignore' }),
+    podman: (...args) => promisify(execFile)('podman', args, { env }),
     stored: () => ({
       layers: readdirSync(join(images, 'storage/overlay')).filter((name) => /^[0-9a-f]{64}$/.test(name)),
       temporary: readdirSync(join(images, 'tmp')),
@@ -218,7 +219,7 @@ describe('podman', needs('containers'), () => {
     ];
     const system = layer('a');
     execFileSync('tar', ['-cf', `${system}.tar`, '-C', system, '.']);
-    podman('import', ...config.flatMap((line) => ['--change', line]), `${system}.tar`, 'localhost/built');
+    await podman('import', ...config.flatMap((line) => ['--change', line]), `${system}.tar`, 'localhost/built');
     const image = await engine.inspect('localhost/built');
     expect(image).toMatchObject({
       user: 'app',
@@ -232,7 +233,7 @@ describe('podman', needs('containers'), () => {
       platform: { os: 'linux' },
       ignored: [],
     });
-    podman('tag', 'localhost/built', 'registry.example.com/somebody/tool:1');
+    await podman('tag', 'localhost/built', 'registry.example.com/somebody/tool:1');
     expect(await engine.inspect('registry.example.com/somebody/tool:1')).toMatchObject({ id: image?.id });
     // A short name means an image of Docker Hub.
     expect(await engine.inspect('tool:1')).toBeNull();
@@ -240,11 +241,23 @@ describe('podman', needs('containers'), () => {
     await expect(engine.pull('localhost/other', pull)).rejects.toThrow('there is no image localhost/other');
   });
 
+  it('keeps the layers of a pulled image when the owner of the machine prunes images that have them too', async () => {
+    const { engine, layer, podman } = await setUp();
+    const base = layer('a');
+    const ofMachine = await startImageRegistry([base]);
+    const ofJob = await startImageRegistry([base, layer('b')]);
+    await podman('pull', ofMachine.image);
+    await engine.pull(ofJob.image, pull);
+    const image = await engine.inspect(ofJob.image);
+    await podman('image', 'prune', '--all', '--force');
+    expect(image?.layers.map((path) => readdirSync(path))).toEqual([['b'], ['a']]);
+  });
+
   it('does not use images whose layers the system cannot merge', async () => {
     const { engine, layer, podman } = await setUp('forFuse');
     const system = layer('a');
     execFileSync('tar', ['-cf', `${system}.tar`, '-C', system, '.']);
-    podman('import', `${system}.tar`, 'localhost/built');
+    await podman('import', `${system}.tar`, 'localhost/built');
     expect(await engine.inspect('localhost/built')).toBeNull();
   });
 });
