@@ -41,8 +41,6 @@ export class BucketRetention {
   readonly #surveyor: Surveyor;
   /** The decisions that are not in the journal yet, by blob. */
   readonly #decided = new Map<string, CatalogChange>();
-  /** The projects whose blobs do not give way in the current eviction: see `#projectsWithUnknownNeeds`. */
-  #spared: ReadonlySet<string> = new Set();
 
   constructor(dependencies: RetentionDependencies, limits: BlobLimits) {
     const { catalog, spaceBytes } = dependencies;
@@ -175,7 +173,8 @@ export class BucketRetention {
     await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
-    this.#spared = await this.#projectsWithUnknownNeeds('damaged');
+    // Sparing only the project of a damaged folder would take its part of the excess from the other projects.
+    if ((await this.#projectsWithUnknownNeeds('damaged')).size > 0) return;
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();
   }
@@ -189,7 +188,6 @@ export class BucketRetention {
   async #condemn(name: BlobName, judge: JudgeCopy): Promise<boolean> {
     const [entry = null] = await this.#dependencies.catalog.find([name]);
     if (entry === null || entry.condemnedAt !== null || this.#decided.has(formatName(name))) return false;
-    if (mayBelongTo(this.#spared, entry, this.#dependencies.now())) return false;
     // A use from now on saves the blob, so it need not be tracked here.
     if (judge({ ...entry, isPinned: false, wasUsedDuringEviction: false }).stays) return false;
     this.#decide({ kind: 'condemn', name, lastUse: entry.lastUse });

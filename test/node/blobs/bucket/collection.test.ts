@@ -238,6 +238,31 @@ describe('retention in the bucket', () => {
     expect(await exists(cluster, file)).toBe(false);
   });
 
+  it('lets nothing give way above the limit of space while a needed folder is damaged', async () => {
+    const cluster = await BucketCluster.start();
+    const file = blobOf(2, 100 * KIB);
+    const folder = folderOf([file]);
+    await cluster.store([folder]);
+    const [objectOfFolder = ''] = cluster.objects;
+    await put(cluster.a, file, { project: 'team/app' });
+    await put(cluster.a, BLOB, { project: 'other' });
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    cluster.bucket.objects.delete(objectOfFolder);
+    await cluster.collect();
+
+    needInputs(cluster, [folder]);
+    await cluster.setBucket({ spaceBytes: 50 * KIB });
+    await cluster.collect(DAY_MS);
+    await cluster.collect(GRACE_MS);
+    expect([await exists(cluster, file), await exists(cluster, BLOB)]).toEqual([true, true]);
+
+    needInputs(cluster, []);
+    await cluster.collect();
+    await cluster.collect(GRACE_MS);
+    expect(await exists(cluster, file)).toBe(false);
+  });
+
   it('lets blobs expire although a needed folder is lost for good', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([BLOB]);
