@@ -13,6 +13,7 @@ import { bucketOf, journalOf, previousBucketOf, refuseOtherBucket } from '../../
 import { STILL_MOVING } from '../../../../src/state/member.ts';
 import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import {
+  hasContent,
   hasHold,
   hasJournalObject,
   hasJournalSince,
@@ -116,7 +117,8 @@ export class BucketService {
       const target = await this.#dependencies.connect(access);
       const origin = bucket?.origin ?? clusterId;
       const warnings = await tryBucket(target, origin);
-      if (await isFenced(limited(target), { origin, clusterId })) {
+      // After a recovery, the record still has the id that an adoption has fenced.
+      if (await isFenced(limited(target), { origin, clusterId: bucket?.clusterId ?? clusterId })) {
         const next = 'to take it back, restore a backup of this cluster with --adopt-bucket';
         throw new Rejection('conflict', `a restored cluster has adopted ${target.name}: ${next}`);
       }
@@ -144,7 +146,9 @@ export class BucketService {
     // The way back must stay open, because it is the only way to give the previous bucket a new key.
     if (isHeld === true && !isReturn)
       throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
-    if (isHeld !== false) await holdUntilVerified(limited(target), bucket.origin);
+    // The catalog may not list all objects that are already there, as after the adoption of an outdated prefix.
+    if (isHeld !== false || (!isReturn && (await hasContent(limited(target), bucket.origin))))
+      await holdUntilVerified(limited(target), bucket.origin);
     return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn };
   }
 

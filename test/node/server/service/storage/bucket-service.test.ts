@@ -156,6 +156,14 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
   });
 
+  it.each([0, 1])('holds a new prefix only if it already has content of the cluster: %d objects', async (objects) => {
+    const { log, buckets, set } = setUp();
+    await set();
+    if (objects > 0) buckets.other.objects.set(`${bucketOf(log.state)?.origin}/content/newer`, Uint8Array.of(1));
+    await set({ address: 's3://other', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(objects);
+  });
+
   it('goes back in spite of that hold, and takes it along', async () => {
     const { buckets, set } = setUp();
     await set();
@@ -193,10 +201,12 @@ describe('setting the bucket', () => {
     expect(buckets.first.keys()).toEqual(['quorate-storage.json']);
   });
 
-  it('does not take back a bucket that a restored cluster has adopted', async () => {
+  it('does not take back a bucket that a restored cluster has adopted, even after a recovery', async () => {
     const { log, buckets, set } = setUp();
     await set();
     await adoptBucket(buckets.first.target(), bucketOf(log.state) ?? expect.unreachable(), 'restored');
+    await expect(set()).rejects.toThrow('has adopted');
+    log.system({ kind: 'forkCluster', clusterId: 'recovered', keep: R1 });
     await expect(set()).rejects.toThrow('has adopted');
     expect(ownerIn(buckets.first)).toMatchObject({ clusterId: 'restored' });
   });
