@@ -102,10 +102,9 @@ export class BucketRetention {
     if (catalog.head.entries === catalog.head.blobs) return;
     for await (const { entries } of catalog.scan()) {
       await this.#markNeeded();
-      const projects = await this.#projectsWithUnknownNeeds('damaged');
+      const otherNeed = (await this.#isFolderDamaged()) ? 'unknown' : 'none';
       for (const { name, size, lastUse, account, condemnedAt } of entries) {
         if (condemnedAt === null) continue;
-        const otherNeed = mayBelongTo(projects, { account, lastUse }, time) ? 'unknown' : 'none';
         const need = needed.has(name, size) ? 'needed' : otherNeed;
         const facts = { remover: 'condemned', condemnedAt, need, isRetentionKnown } as const;
         const { stays, reason } = verdictOn(facts, time, this.#limits);
@@ -140,30 +139,25 @@ export class BucketRetention {
     const { needed } = this.#dependencies;
     if (blobs.length === 0) return [];
     await this.#markNeeded();
-    const projects = await this.#projectsWithUnknownNeeds('damagedOrUnread');
+    const isDamaged = await this.#isFolderDamaged();
+    const unread = needed.unknownContent().filter(({ hasUnreadFolders }) => hasUnreadFolders);
+    const projects = new Set(unread.map(({ project }) => project));
     const needOf = (blob: UsedBlob): Need => {
       if (needed.has(blob.name, blob.size)) return 'needed';
       if (needed.isReferenced(blob.name, blob.size)) return 'overShare';
-      return mayBelongTo(projects, blob, time) ? 'unknown' : 'none';
+      return isDamaged || mayBelongTo(projects, blob, time) ? 'unknown' : 'none';
     };
     return blobs.map((blob) => ({ blob, need: needOf(blob) }));
   }
 
   /**
-   * Returns the top-level projects whose blobs must stay, because they need a folder that is unread or damaged
-   * and might refer to any of them. An operator can still restore a damaged folder. A folder that the catalog does not
-   * list is lost for good, and does not count.
-   * @param folders unread folders are beyond the share of their project, so they must not hold up an eviction
+   * Returns whether a needed folder is damaged. An operator can still restore it, and it may refer to any blob, whichever
+   * project is charged for that. A folder that the catalog does not list is lost for good, and does not count.
    */
-  async #projectsWithUnknownNeeds(folders: 'damaged' | 'damagedOrUnread'): Promise<ReadonlySet<string>> {
+  async #isFolderDamaged(): Promise<boolean> {
     const { catalog, needed } = this.#dependencies;
-    const projects = new Set<string>();
-    for (const { project, hasUnreadFolders, missingFolders } of needed.unknownContent()) {
-      const entries = await catalog.find(missingFolders);
-      const isUnread = hasUnreadFolders && folders === 'damagedOrUnread';
-      if (isUnread || entries.some((entry) => entry?.isDamaged === true)) projects.add(project);
-    }
-    return projects;
+    const entries = await catalog.find(needed.unknownContent().flatMap(({ missingFolders }) => missingFolders));
+    return entries.some((entry) => entry?.isDamaged === true);
   }
 
   async #condemnExcess(): Promise<void> {
@@ -173,8 +167,7 @@ export class BucketRetention {
     await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
-    // Sparing only the project of a damaged folder would take its part of the excess from the other projects.
-    if ((await this.#projectsWithUnknownNeeds('damaged')).size > 0) return;
+    if (await this.#isFolderDamaged()) return;
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();
   }

@@ -212,14 +212,13 @@ describe('retention in the bucket', () => {
     expect(existing).toContain(false);
   });
 
-  it('keeps the files of a damaged folder that is needed, and lets the blobs of other projects expire', async () => {
+  it.each(['team/app', 'other'])('keeps a file of a needed, damaged folder that is charged to %s', async (project) => {
     const cluster = await BucketCluster.start();
     const file = blobOf(2, KIB);
     const folder = folderOf([file]);
     await cluster.store([folder]);
     const [objectOfFolder = ''] = cluster.objects;
-    await put(cluster.a, file, { project: 'team/app' });
-    await put(cluster.a, BLOB, { project: 'other' });
+    await put(cluster.a, file, { project });
     await cluster.uploaded();
     await cluster.loseDisks();
     cluster.bucket.objects.delete(objectOfFolder);
@@ -229,7 +228,6 @@ describe('retention in the bucket', () => {
     needInputs(cluster, [folder]);
     await cluster.collect(IDLE_MS);
     await cluster.collect(GRACE_MS);
-    expect(await exists(cluster, BLOB)).toBe(false);
     expect(await exists(cluster, file)).toBe(true);
 
     needInputs(cluster, []);
