@@ -9,7 +9,7 @@ import type { Member } from '../member/member.ts';
 const REVIEW_MS = 5000;
 
 const DAMAGED =
-  'objects in the bucket are missing or damaged, and their blobs count as absent: run quorate storage verify';
+  'objects in the bucket are missing or damaged, so their blobs count as absent, and others may not expire: run quorate storage verify';
 
 const HOLDS: Readonly<Record<BucketHold, string>> = {
   secondWriter: 'the bucket has a journal that this cluster did not write, as from a copy of its disks',
