@@ -159,9 +159,10 @@ class Executor(concurrent.futures.Executor):
             return [fn(*args) for args in chunk]
 
         run_chunk.__name__ = _name_of(fn)
-        # Looking for changed code takes a system call for each file that is not imported, so a map does it only once.
-        runtime = functools.cache(self._runtimes.current)
-        calls = (self._submit(run_chunk, [chunk], {}, runtime()) for chunk in chunks)
+        # Looking for changed code takes a system call for each file that is not imported, so a map does it again
+        # only if its iterables have imported more modules.
+        runtime = functools.lru_cache(maxsize=1)(lambda _module_count: self._runtimes.current())
+        calls = (self._submit(run_chunk, [chunk], {}, runtime(len(sys.modules))) for chunk in chunks)
 
         ahead: deque[Call] = deque()
 

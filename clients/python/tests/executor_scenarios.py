@@ -221,9 +221,21 @@ def changing_code(executor: Executor) -> Iterable[object]:
     yield rate()
 
 
+def call(function: Callable[[], object]) -> object:
+    return function()
+
+
+def imports_during_map(executor: Executor) -> Iterable[object]:
+    names = ["plugin_a", "plugin_b"]
+    for name in names:
+        (HERE / f"{name}.py").write_text("def run(): return __name__")
+    importlib.invalidate_caches()
+    yield list(executor.map(call, (importlib.import_module(name).run for name in names)))
+
+
 SCENARIOS = [
     *(values, classes, exceptions, maps, threads_and_children, exit_code, exit_by_signal, cancelling, waiting),
-    *(shutdown_with_cancelling, shutdown_without_waiting, collected_executor, changing_code),
+    *(shutdown_with_cancelling, shutdown_without_waiting, collected_executor, changing_code, imports_during_map),
 ]
 
 
