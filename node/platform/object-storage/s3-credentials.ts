@@ -1,3 +1,4 @@
+import { getCACertificates } from 'node:tls';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { profileSourceIn } from './aws-profile.ts';
@@ -24,14 +25,16 @@ type Provider = () => Promise<S3Credentials>;
 /**
  * Returns the key in the variables, or else the credentials of the machine.
  * @param region the region in which roles are assumed
+ * @param ca certificates that are trusted besides those of the machine when a role is assumed
  * @throws Rejection `invalidRequest`
  */
-export function credentialSourceFor(env: NodeJS.ProcessEnv, region: string): CredentialSource {
+export function credentialSourceFor(env: NodeJS.ProcessEnv, region: string, ca: string | undefined): CredentialSource {
   const given = s3CredentialsIn(env);
   if (given !== null) return { find: async () => given, replace: async () => false };
   return new MachineCredentials(async () => {
     const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
-    return defaultProvider({ ...profileSourceIn(env), clientConfig: { region } });
+    const trust = ca === undefined ? {} : { requestHandler: { httpsAgent: { ca: [...getCACertificates(), ca] } } };
+    return defaultProvider({ ...profileSourceIn(env), clientConfig: { region, ...trust } });
   });
 }
 

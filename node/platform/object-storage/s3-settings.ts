@@ -22,8 +22,8 @@ export interface S3Settings extends S3Location {
  */
 export async function readS3Settings(env: NodeJS.ProcessEnv, options: S3Options = {}): Promise<S3Settings> {
   const location = await locateS3(env, options);
-  const credentials = credentialSourceFor(env, location.regions[0]);
-  return { ...location, ca: await trustedCertificates(env), env, credentials };
+  const ca = await trustedCertificates(env);
+  return { ...location, ca, env, credentials: credentialSourceFor(env, location.regions[0], ca) };
 }
 
 /**

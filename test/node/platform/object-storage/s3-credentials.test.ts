@@ -1,5 +1,13 @@
-import { expect, it } from 'vitest';
-import { MachineCredentials } from '../../../../node/platform/object-storage/s3-credentials.ts';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { credentialSourceFor, MachineCredentials } from '../../../../node/platform/object-storage/s3-credentials.ts';
+import { makeCertificate } from '../../../support/certificate.ts';
+import { removeFolder } from '../../../support/temp-folder.ts';
 
 function setUp() {
   const machine = { key: 'first' as string | null, searches: 0, now: 0 };
@@ -34,4 +42,29 @@ it('keeps its credentials if a search finds none', async () => {
   machine.key = null;
   expect(await credentials.replace(first)).toBe(false);
   expect(await credentials.find()).toEqual(first);
+});
+
+it('assumes a role at a service that has a certificate of the given authority', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-role-'));
+  onTestFinished(() => removeFolder(folder));
+  const { certificateFile, keyFile } = makeCertificate(folder);
+  const cert = readFileSync(certificateFile, 'utf8');
+  const answer = `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
+    <AccessKeyId>WEB</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
+  </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`;
+  const server = createServer({ cert, key: readFileSync(keyFile) }, (_request, response) => response.end(answer));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  writeFileSync(join(folder, 'identity'), 'a-token');
+  const env = {
+    HOME: folder,
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_WEB_IDENTITY_TOKEN_FILE: join(folder, 'identity'),
+    AWS_ROLE_ARN: 'arn:aws:iam::111122223333:role/quorate',
+    AWS_ENDPOINT_URL_STS: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  };
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(credentialSourceFor(env, 'us-east-1', undefined).find()).rejects.toThrow('certificate');
+  expect(await credentialSourceFor(env, 'us-east-1', cert).find()).toMatchObject({ accessKeyId: 'WEB' });
 });
