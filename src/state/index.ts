@@ -2,7 +2,7 @@
 export { type Caller, identify, mayIn } from './access/permissions.ts';
 export { findNamed } from './access/projects.ts';
 export type { TokenUses } from './access/tokens.ts';
-export { mayGrow, type PlatformCapacity, roomInPools } from './admission/capacity-for.ts';
+export { type Capacity, mayGrow, type PlatformCapacity, roomInPools } from './admission/capacity-for.ts';
 export { isAttemptEnd } from './admission/field-checks.ts';
 export { type LimitFill, type KeptContent, type LimitUse, needsWarning, usedPart } from './admission/limit-uses.ts';
 export { limitJob } from './admission/limited-jobs.ts';

@@ -3,6 +3,7 @@ import type { HostedRunner } from '../../matching/hosted-runner.ts';
 import { declaredBy } from '../../matching/pool-fit.ts';
 import type { WorkerRunner } from '../../matching/worker.ts';
 import {
+  type Capacity,
   type ClusterState,
   freeOf,
   jobsOnRunner,
@@ -128,7 +129,22 @@ export const platformView = z.object({
 /** How many jobs with one spec can run at once on the machines of one operating system and architecture. */
 export type PlatformView = Wire<typeof platformView>;
 
-export function toPlatformView({ pools, ...platform }: PlatformCapacity): PlatformView {
+export const capacityView = z.object({
+  platforms: z.array(platformView),
+  restarting: z
+    .exactOptional(z.array(z.object({ labels: runnerView.shape.labels, total: runnerView.shape.total })))
+    .describe(
+      'The workers that could run the job and have stopped in the last five minutes. Some may be back already.',
+    ),
+});
+export type CapacityView = Wire<typeof capacityView>;
+
+export function toCapacityView({ platforms, restarting }: Capacity): CapacityView {
+  const workers = restarting.map(({ labels, total }) => ({ labels, total: toResourcesView(total) }));
+  return { platforms: platforms.map(toPlatformView), ...(workers.length > 0 && { restarting: workers }) };
+}
+
+function toPlatformView({ pools, ...platform }: PlatformCapacity): PlatformView {
   if (pools === undefined) return platform;
   const views = pools.map(({ pool, machines }) => {
     const { labels, total } = declaredBy(pool);

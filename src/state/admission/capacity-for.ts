@@ -14,7 +14,7 @@ import { type Device, deviceCount, devicesOf } from '../../resources/devices.ts'
 import { amountOf } from '../../resources/resources.ts';
 import { type Caller, permit } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import type { RunnerRecord } from '../tables/records.ts';
+import type { RestartingWorker, RunnerRecord } from '../tables/records.ts';
 import { restartingWorkers } from '../tables/restarting-workers.ts';
 import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 import { isolateChild } from './child-jobs.ts';
@@ -38,6 +38,12 @@ export interface PlatformCapacity {
   readonly contended?: boolean;
 }
 
+export interface Capacity {
+  readonly platforms: readonly PlatformCapacity[];
+  /** The workers that could run the job, and have just stopped. Some may be back already. */
+  readonly restarting: readonly RestartingWorker[];
+}
+
 const RULE = {
   kind: 'submit',
   scope: 'jobs:write',
@@ -55,7 +61,7 @@ export function capacityFor(
   caller: Caller,
   given: JobSpec,
   now: Timestamp = state.cluster?.clock ?? 0,
-): PlatformCapacity[] | Refusal {
+): Capacity | Refusal {
   const limited = permit(state, caller, RULE, given, 'founded') ?? limitJob(caller, given);
   if (isRefusal(limited)) return limited;
   const parent = caller.kind === 'job' ? caller.job.spec : null;
@@ -65,7 +71,8 @@ export function capacityFor(
   if (isRefusal(spec)) return spec;
   const plan = planOrRefuse(spec);
   if (isRefusal(plan)) return plan;
-  const runners = [...state.runners.values(), ...restartingWorkers(state.cluster, now)];
+  const restarting = restartingWorkers(state.cluster, now);
+  const runners = [...state.runners.values(), ...restarting];
   const infeasible = whyInfeasible(runners, plan, state.pools.values()) ?? demandOverLimit(state, plan);
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   const demands = demandsByResource(plan).filter(({ wanted }) => wanted > 0);
@@ -94,7 +101,10 @@ export function capacityFor(
     const { runners = 0, jobs = 0, pools = [], ...shared } = platforms.get(`${os} ${arch}`) ?? {};
     platforms.set(`${os} ${arch}`, { ...shared, os, arch, runners, jobs: jobs + room.jobs, pools: [...pools, room] });
   }
-  return [...platforms.values()].sort((a, b) => b.jobs - a.jobs);
+  return {
+    platforms: [...platforms.values()].sort((a, b) => b.jobs - a.jobs),
+    restarting: restarting.filter((worker) => couldHold(worker, plan)),
+  };
 }
 
 /** Returns, for each requested kind of device, how many jobs with this plan the runner's devices can serve at once. */

@@ -157,9 +157,9 @@ describe('constraints on the labels of devices', () => {
       grants: [],
       until: null,
     } as const;
-    expect(capacityFor(state, caller, { command: ['sh'], ...wants(1, OLD) })).toMatchObject([
-      { jobs: 1, devices: [{ serial: 'b' }] },
-    ]);
+    expect(capacityFor(state, caller, { command: ['sh'], ...wants(1, OLD) })).toMatchObject({
+      platforms: [{ jobs: 1, devices: [{ serial: 'b' }] }],
+    });
   });
 
   it('preempt only the holder of the device that is needed', () => {

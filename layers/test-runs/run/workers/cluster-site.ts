@@ -1,4 +1,4 @@
-import type { PlatformView } from '../../../../src/api/views/runner-view.ts';
+import type { CapacityView, PlatformView } from '../../../../src/api/views/runner-view.ts';
 import { isFinalView, type JobView, type RunnerView } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -17,20 +17,11 @@ import { awaitedGroup, watchWaits } from '../../../../node/client/watch-waits.ts
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
+import { awaitMachines } from './await-machines.ts';
 import { type JobTemplate, prepareInputs } from './cluster-inputs.ts';
 import type { CopyWorkspace } from './copy-workspace.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
-import {
-  addableMachines,
-  type WorkerLayout,
-  layOut,
-  layOutApks,
-  layOutUnlisted,
-  machineName,
-  testPoolOf,
-  processorsOf,
-  type WorkerSet,
-} from './lay-out.ts';
+import { type WorkerLayout, layOutApks, machineName, testPoolOf, processorsOf, type WorkerSet } from './lay-out.ts';
 import { workerVariables } from './run-step.ts';
 import { SharedDevices } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -44,6 +35,9 @@ const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
 const DEVICE_CHECK_MS = 2000;
+const MACHINE_CHECK_MS = 1000;
+/** How long a run waits for machines that may be restarting. */
+const RESTART_MS = 5 * 60_000;
 
 /**
  * Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches.
@@ -54,22 +48,16 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const services = servicesOfWorkers(common, workers);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
-  const listing = client.runners.list({ signal }).catch(nullOn('forbidden'));
   const wanted = { ...common, ...services, resources };
-  const layOutMachines = async (): Promise<WorkerLayout> => {
-    const platforms = await platformsFor(client, wanted, request);
-    const listed = await listing;
-    return listed === null
-      ? layOutUnlisted(platforms[0] ?? null, request)
-      : layOut([...listed, ...addableMachines(platforms)], request);
-  };
-  const [runners, { pools, sets }] = await Promise.all([
-    listing,
-    framework.device ? awaitDevices(client, wanted, request) : layOutMachines(),
-  ]);
+  const listRunners = (): Promise<readonly RunnerView[] | null> =>
+    client.runners.list({ signal }).catch(nullOn('forbidden'));
+  const wait = { checkMs: MACHINE_CHECK_MS, patienceMs: Math.min(RESTART_MS, patienceOf(request)) };
+  const { pools, sets } = framework.device
+    ? await awaitDevices(client, wanted, request)
+    : await awaitMachines({ listRunners, measure: () => capacityOf(client, wanted, request) }, request, wait);
   const versions = new ToolVersions(request);
   const compared = new Set<string>();
-  const sources = await uploadProject(client, request);
+  const [runners, sources] = await Promise.all([listRunners(), uploadProject(client, request)]);
   const group = await createLeasedGroup(client, request);
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
@@ -142,7 +130,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const slots = growTo(length);
     if (workers.device === undefined) return { slots };
     const measure = (stop: AbortSignal): Promise<readonly PlatformView[]> =>
-      measureCapacity(client, { ...template, resources }, stop);
+      measureCapacity(client, { ...template, resources }, stop).then(({ platforms }) => platforms);
     const options = { poolBy, usesSerial, checkMs: DEVICE_CHECK_MS, patienceMs: patienceOf(request) };
     return { slots, devices: new SharedDevices({ measure, growTo }, options) };
   };
@@ -176,14 +164,14 @@ async function awaitDevices(client: QuorateClient, worker: JobTemplate, request:
   const deadline = performance.now() + patienceOf(request);
   for (;;) {
     let withheld: string | undefined;
-    const platforms = await platformsFor(client, worker, request).catch((error: unknown) => {
+    const { platforms } = await capacityOf(client, worker, request).catch((error: unknown) => {
       const lacksDevice =
         error instanceof ApiError &&
         error.code === 'infeasible' &&
         error.problem.field?.startsWith('resources.custom') !== false;
       if (!lacksDevice) throw error;
       if (error.message.includes(DEVICES_WITHHELD)) withheld = DEVICES_WITHHELD;
-      return [];
+      return { platforms: [] };
     });
     const layout = layOutApks(platforms, request);
     if (layout !== null) return layout;
@@ -202,28 +190,20 @@ function patienceOf({ workers }: SiteRequest): number {
   return parseDuration(workers.queueTimeout ?? QUEUE_TIMEOUT);
 }
 
-async function measureCapacity(
-  client: QuorateClient,
-  worker: JobTemplate,
-  signal: AbortSignal,
-): Promise<readonly PlatformView[]> {
-  return (await client.call('POST /v1/capacity', { body: heldJobSpec(worker), repeat: 'always', signal })).platforms;
+function measureCapacity(client: QuorateClient, worker: JobTemplate, signal: AbortSignal): Promise<CapacityView> {
+  return client.call('POST /v1/capacity', { body: heldJobSpec(worker), repeat: 'always', signal });
 }
 
 /**
  * Asks before the upload whether the cluster accepts such workers, and how many it holds.
- * @returns none if the node is too old for that, or if no runner is ready and no pool can add one
+ * @returns no platform if the node is too old for that, or if no runner is ready and no pool can add one
  */
-async function platformsFor(
-  client: QuorateClient,
-  worker: JobTemplate,
-  { signal }: SiteRequest,
-): Promise<readonly PlatformView[]> {
+async function capacityOf(client: QuorateClient, worker: JobTemplate, { signal }: SiteRequest): Promise<CapacityView> {
   try {
     return await measureCapacity(client, worker, signal);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.code === 'notFound') return [];
+    if (error.code === 'notFound') return { platforms: [] };
     if (error.code !== 'infeasible' || error.problem.field !== 'isolation' || worker.isolation !== undefined)
       throw error;
     throw new Rejection(

@@ -16,7 +16,8 @@ import type { WorkerSettings } from '../settings/settings.ts';
 import type { SiteRequest } from './site-request.ts';
 
 type Labels = Readonly<Record<string, string>>;
-type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers' | 'usesSerial'> & Partial<Pick<SiteRequest, 'project'>>;
+export type LayoutRequest = Pick<SiteRequest, 'poolBy' | 'workers' | 'usesSerial'> &
+  Partial<Pick<SiteRequest, 'project'>>;
 
 /** Workers with equal jobs, which share what was prepared and compiled. */
 export interface WorkerSet {
@@ -33,7 +34,7 @@ export interface WorkerLayout {
 }
 
 /** A runner, or a machine that the cluster can add. */
-type Host = Pick<RunnerView, 'state' | 'paused' | 'hosted' | 'worker' | 'labels' | 'total'>;
+export type Host = Pick<RunnerView, 'state' | 'paused' | 'hosted' | 'worker' | 'labels' | 'total'>;
 
 /** The number of workers if the cluster does not say how many it holds. */
 const FALLBACK_WORKERS = 8;
@@ -78,6 +79,25 @@ export function layOut(known: readonly Host[], { poolBy, workers: settings, proj
     },
   );
   return { pools: sets.map(({ pool }) => pool).toSorted(), sets };
+}
+
+/** Returns the test pools that `layOut` would add if the absent machines were ready. */
+export function poolsOfAbsent(
+  known: readonly Host[],
+  absent: readonly Host[],
+  request: LayoutRequest,
+): readonly string[] {
+  const returned = absent.map(({ paused: _, ...host }): Host => ({ ...host, state: 'ready' }));
+  return [...poolsOf([...known, ...returned], request).difference(poolsOf(known, request))];
+}
+
+function poolsOf(known: readonly Host[], request: LayoutRequest): ReadonlySet<string> {
+  try {
+    return new Set(layOut(known, request).pools);
+  } catch (error) {
+    if (error instanceof Rejection && error.code === 'infeasible') return new Set();
+    throw error;
+  }
 }
 
 /** Decides on the workers for a token that may not list the runners. Such a run cannot have pools. */

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/api/endpoints/jobs.ts';
 import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
-import { toPlatformView } from '../../../../src/api/views/runner-view.ts';
+import { toCapacityView } from '../../../../src/api/views/runner-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
@@ -42,12 +42,12 @@ export function jobRoutes(core: CoreServices): readonly HttpRoute[] {
       return json({ ...page, items: page.items.map(toJobTimesView) });
     }),
     handle(measureCapacity, async ({ body, identity }) => {
-      const platforms = await core.state.read('linearizable', (state) => {
+      const capacity = await core.state.read('linearizable', (state) => {
         const caller = identify(state, identity.principal, state.cluster?.clock ?? 0);
         return isRefusal(caller) ? caller : capacityFor(state, caller, withDefaultProject(identity, body), Date.now());
       });
-      if (isRefusal(platforms)) throw toRejection(platforms);
-      return json({ platforms: platforms.map(toPlatformView) });
+      if (isRefusal(capacity)) throw toRejection(capacity);
+      return json(toCapacityView(capacity));
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, ({ params, query, signal }) =>

@@ -15,7 +15,10 @@ it('counts only the runners that the limits of the caller allow', () => {
   replica.system(register(R1, I1, total, labels));
   expect(capacityFor(replica.state, TEAM, WORKER)).toMatchObject({ code: 'infeasible', field: 'isolation' });
   replica.system(register(R2, I2, total, { ...labels, 'isolation.sandbox': 'yes' }));
-  expect(capacityFor(replica.state, TEAM, WORKER)).toEqual([{ ...labels, runners: 1, jobs: 2 }]);
+  expect(capacityFor(replica.state, TEAM, WORKER)).toEqual({
+    platforms: [{ ...labels, runners: 1, jobs: 2 }],
+    restarting: [],
+  });
   expect(capacityFor(replica.state, TEAM, { ...WORKER, project: 'other' })).toMatchObject({ code: 'forbidden' });
 });
 
@@ -30,7 +33,9 @@ it('reports the devices, and whether others wait who could use them', () => {
     replica.local(submit(at + 1, { spec })),
   );
   expect(replica.state.queue.size).toBe(4);
-  expect(capacityFor(replica.state, TEAM, own)).toMatchObject([{ devices: [{ abi: 'x86' }], contended: false }]);
+  expect(capacityFor(replica.state, TEAM, own)).toMatchObject({
+    platforms: [{ devices: [{ abi: 'x86' }], contended: false }],
+  });
   replica.local(submit(5, { spec: wanted }));
-  expect(capacityFor(replica.state, TEAM, own)).toMatchObject([{ contended: true }]);
+  expect(capacityFor(replica.state, TEAM, own)).toMatchObject({ platforms: [{ contended: true }] });
 });

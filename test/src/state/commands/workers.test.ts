@@ -11,6 +11,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { WorkerTerms } from '../../../../src/matching/worker.ts';
 import { explainJobState } from '../../../../src/scheduling/explain.ts';
 import { schedule } from '../../../../src/scheduling/place.ts';
+import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
 import type { RegisterWorkerCommand } from '../../../../src/state/commands/workers.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
@@ -268,6 +269,17 @@ it.each([
   replica.system(admit(1), connect(W1, { labels: { kind: 'rare' } }), about('leaveRunner'));
   const spec = { command: ['true'], constraints: ['kind == rare'], infeasible: 'refuse' as const };
   expect(codesOf(replica.local(submit(1, { spec })))).toEqual([code]);
+});
+
+it('reports the restarting workers that could run a job', () => {
+  const labels = { kind: 'rare' };
+  const replica = founded(poolToken(), admit(1), connect(W1, { labels }), about('leaveRunner'));
+  replica.system(admit(2), connect(W2));
+  const admin = { kind: 'token', id: 'token:admin', token: null, scopes: ['admin'], grants: [], until: null } as const;
+  const capacityWith = (constraint: string) =>
+    capacityFor(replica.state, admin, { command: ['true'], constraints: [constraint] });
+  expect(capacityWith('kind == rare')).toMatchObject({ platforms: [], restarting: [{ labels }] });
+  expect(capacityWith('kind != rare')).toMatchObject({ platforms: [{ runners: 1 }], restarting: [] });
 });
 
 describe('a job whose workers are stopped as planned, outside the machines of pools', () => {

@@ -10,7 +10,7 @@ import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { whyInfeasible } from '../../../../../src/matching/infeasible.ts';
 import type { Pool, PoolSettings } from '../../../../../src/pools/pool.ts';
 import type { Caller } from '../../../../../src/state/access/permissions.ts';
-import { capacityFor } from '../../../../../src/state/admission/capacity-for.ts';
+import { type Capacity, capacityFor } from '../../../../../src/state/admission/capacity-for.ts';
 import type { TokenRecord } from '../../../../../src/state/tables/records.ts';
 import { amounts, I1, R1, register, START, submit, TestReplica } from '../../../../src/builders.ts';
 
@@ -86,7 +86,7 @@ it('counts the machines that pools can add, and those of a paused pool only if t
   const spec = { command: ['sh'], project: 'team', resources: { cpu: 2 } };
   const replica = TestReplica.founded();
   replica.system(register(R1, I1, amounts(), { os: 'linux', arch: 'amd64', 'isolation.sandbox': 'yes' }));
-  const jobsOf = (one: TestReplica) => capacityFor(one.state, TEAM, spec);
+  const jobsOf = (one: TestReplica) => (capacityFor(one.state, TEAM, spec) as Capacity).platforms;
   expect(jobsOf(withPools(replica, pool('a')))).toMatchObject([{ arch: 'arm64', runners: 0, jobs: 6 }, { jobs: 2 }]);
   const paused = pool('a', {}, { state: 'paused' });
   expect(jobsOf(withPools(replica, paused))).toMatchObject([{ arch: 'amd64' }]);
