@@ -38,6 +38,8 @@ export async function* rebuildCatalog(
     sizes.has(id),
   );
 
+  // An index has the last use at the time of the upload. Later ones are unknown, so the rebuild counts as a use.
+  const asUsed = (blob: CatalogedBlob): CatalogChange => additionOf({ ...blob, lastUse: Math.max(blob.lastUse, now) });
   const hasIndex = new Set<string>();
   // The first addition of a blob counts. A later object is preferred, because it may replace a damaged one.
   for await (const blobs of readEach(
@@ -46,7 +48,7 @@ export async function* rebuildCatalog(
     INDEX_READS_AT_ONCE,
   )) {
     for (const { object } of blobs) hasIndex.add(object);
-    yield blobs.filter(isStored).map(additionOf);
+    yield blobs.filter(isStored).map(asUsed);
   }
 
   // The journal is read three times, and the read of a broken object can take a minute.
@@ -69,7 +71,7 @@ export async function* rebuildCatalog(
     blobs
       .map((blob) => ({ ...blob, ...moves.get(formatName(blob.name)) }))
       .filter((blob) => isStored(blob) && !hasIndex.has(blob.object))
-      .map(additionOf);
+      .map(asUsed);
   for await (const blobs of known) yield additionsOf(blobs);
   for await (const changes of readJournal()) yield additionsOf(changes.filter((change) => change.kind === 'add'));
   for await (const changes of readJournal()) yield changes.flatMap((change) => retentionOfLog(change, now));

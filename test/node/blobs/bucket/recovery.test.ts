@@ -142,7 +142,7 @@ describe('an object whose reads fail while the bucket works', () => {
       await expect(cluster.a.store.open(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
   });
 
-  it('keeps the files of a needed folder in a full bucket, while other projects give way', async () => {
+  it('keeps the files of a needed folder in a full bucket, and takes their space from no other project', async () => {
     const cluster = await BucketCluster.start();
     const folder = folderOf([LARGE]);
     await cluster.a.store.putMany([folder], { keepUntil: null, project: 'team' });
@@ -159,7 +159,7 @@ describe('an object whose reads fail while the bucket works', () => {
     cluster.a.space.needed.change({ kind: 'all', needed: [need] });
     await cluster.setBucket({ spaceBytes: 3 * MIB });
     for (const ms of [DAY_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
-    expect(await statusOf(cluster.a)).toMatchObject({ blobs: 2 });
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: 3 });
     await expectReadable(cluster.a, [LARGE]);
   });
 
@@ -268,6 +268,18 @@ describe('a lost journal', () => {
     lose(cluster, '/marks/hold-');
     for (const [key, bytes] of saved) if (key.includes('/content/')) cluster.bucket.objects.set(key, bytes);
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
+  });
+
+  it('counts its rebuild as a use, because the indexes have only the first one', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    cluster.pass(30 * DAY_MS);
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await cluster.verify();
+    await cluster.collect(3 * DAY_MS);
+    await cluster.collect(3 * DAY_MS);
+    await expectReadable(cluster.a, SMALL);
   });
 
   it('is rebuilt although the bucket refuses to show an index', async () => {
