@@ -175,13 +175,14 @@ export class BlobHost {
 
   /** Gives the local store what it must know of the cluster before it evicts, and where it reports a lost blob. */
   #setHooks(logger: Logger): void {
-    const { needed, releaseNames } = this.space;
+    const { needed, releaseNames, freeIdle } = this.space;
     const { repair } = this.#replication;
     this.#local.setHooks({
       needed,
       quotas: () => needed.quotas,
       expectShare: (project, part) => needed.expectShare(project, part),
       releaseNames,
+      freeIdle,
       mayEvict: (names) => repair.mayEvict(names),
       cache: () => this.#replication.bucket?.cache ?? null,
       onLost: (name) => repair.lost(name),

@@ -5,7 +5,7 @@ import type { SpaceUsage } from '../../src/space/kinds.ts';
 import type { KeptContent } from '../../src/state/index.ts';
 import { UnreadableObject } from './bucket/bucket-failures.ts';
 import type { BlobLimits } from './bytes/limits.ts';
-import { boundedRelease } from './local/bounded-release.ts';
+import { boundedFreeIdle, boundedRelease, type FreeIdle } from './local/bounded-release.ts';
 import type { ReleaseNames } from './local/eviction.ts';
 import type { LocalStore } from './local/local-store.ts';
 import { NeededBlobs } from './needed/needed-blobs.ts';
@@ -34,6 +34,7 @@ export class BlobSpace {
   readonly #dependencies: BlobSpaceDependencies;
   readonly #options: BlobSpaceOptions;
   #releaseNames: ReleaseNames = async () => false;
+  #freeIdle: FreeIdle = async () => 0;
 
   constructor(dependencies: BlobSpaceDependencies, options: BlobSpaceOptions) {
     const { local, replication, logger, clock } = dependencies;
@@ -61,6 +62,13 @@ export class BlobSpace {
   releaseNamesWith(release: ReleaseNames): void {
     const { logger, clock } = this.#dependencies;
     this.#releaseNames = boundedRelease({ release, logger, clock }, this.#options.limits);
+  }
+
+  /** Makes room on a full disk, through the function that `freeIdleWith` has set. */
+  readonly freeIdle: FreeIdle = (...request) => this.#freeIdle(...request);
+
+  freeIdleWith(free: FreeIdle): void {
+    this.#freeIdle = boundedFreeIdle({ free, clock: this.#dependencies.clock }, this.#options.limits);
   }
 
   /**

@@ -8,6 +8,7 @@ import type { BucketLog } from './api/bucket.ts';
 import type { JobTreesOptions, JobTreeStore, TreeBlobs } from './api/job-trees.ts';
 import type { ReadDiscards } from './api/result-store.ts';
 import { BlobHost, type BlobHostOptions } from './blob-host.ts';
+import type { FreeIdle } from './local/bounded-release.ts';
 import type { ReleaseNames } from './local/eviction.ts';
 import type { ContentNeed } from './needed/needs.ts';
 import { type SentChange, StagedNeeds } from './needed/staged-needs.ts';
@@ -49,6 +50,7 @@ export interface MainThreadCalls {
   /** Writes a line of JSON to the node's log. */
   log(line: string): void;
   readonly releaseNames: ReleaseNames;
+  readonly freeIdle: FreeIdle;
   readonly bucketLog: BucketLog;
   readonly readDiscards: ReadDiscards;
 }
@@ -98,6 +100,7 @@ export function runBlobThread({ openTrees, startGrpc }: BlobThreadParts): void {
     const host = await BlobHost.open(data, logger);
     const trees = await openTrees(host.treeBlobs, { ...data.trees, outputBytes: data.capacityBytes });
     host.space.releaseNamesWith((...request) => main.remote.releaseNames(...request));
+    host.space.freeIdleWith((...request) => main.remote.freeIdle(...request));
     host.bucket.useBucketLog(main.remote.bucketLog);
     host.results.readDiscardsWith((after) => main.remote.readDiscards(after));
     const staged = new StagedNeeds();

@@ -59,6 +59,7 @@ export { reservedDiskBytes } from './bytes/space.ts';
 export { readExportHeader } from './export-blobs.ts';
 export { logsAccount } from './local/stored-keeping.ts';
 export { blobLayout } from './local/blob-files.ts';
+export type { FreeIdle } from './local/bounded-release.ts';
 export type { ReleaseNames } from './local/eviction.ts';
 export { type LogArchive, type LogArchives, type LogTerms, readShortLog } from './log-archives.ts';
 export {

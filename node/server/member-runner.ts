@@ -79,6 +79,7 @@ export class MemberRunner {
         control,
         blobs: blobs.store,
         trees: blobs.trees,
+        onDisk: (disk) => blobs.freeIdleWith((...request) => disk.freeForStore(...request)),
         waits,
         findJob: (id) => jobs.find(id),
         logger,

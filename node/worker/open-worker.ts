@@ -41,6 +41,8 @@ const IMAGE_WATCH_MS = 10_000;
 export interface WorkerDependencies extends Pick<JobFilesDependencies, 'trees' | 'findJob' | 'waits'> {
   readonly control: Control;
   readonly blobs: JobCachesDependencies['blobs'] & ClusterImagesDependencies['blobs'];
+  /** Called with the owner of the disk, which a member's blob store asks for room too. */
+  readonly onDisk?: (disk: Pick<MachineDisk, 'freeForStore'>) => void;
   readonly logger: Logger;
   readonly registry: Registry;
   readonly warnings: Pick<NodeWarnings, 'set'>;
@@ -58,7 +60,7 @@ export interface OpenWorkerOptions
 
 /** Connects the parts that run jobs on this machine. The caller passes changes to the host, and then starts it. */
 export async function openWorker(
-  { control, blobs, trees: plainTrees, findJob, waits, logger, registry, warnings }: WorkerDependencies,
+  { control, blobs, trees: plainTrees, findJob, waits, onDisk, logger, registry, warnings }: WorkerDependencies,
   options: OpenWorkerOptions,
   shutdown: AsyncDisposableStack,
 ): Promise<RunnerHost> {
@@ -107,6 +109,7 @@ export async function openWorker(
     setInterval(() => void images.evictIfNeeded(), IMAGE_WATCH_MS),
     clearInterval,
   );
+  onDisk?.(machineDisk);
   shutdown.adopt(every(DISK_WATCH_MS, () => void machineDisk.watch()).unref(), (timer) => timer.stop());
   const { disk } = options;
   const total = machineResources(options, disk?.jobsBytes ?? (await usableBytes(dataDir)));

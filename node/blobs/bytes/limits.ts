@@ -54,6 +54,10 @@ export const BLOB_LIMITS = {
   releasedPart: 1 / 8,
   /** An eviction waits this long for named content, such as caches, to be deleted. */
   releaseMs: 10_000,
+  /** On a full disk, an eviction waits this long for the machine to remove idle inputs, caches and images. */
+  freeIdleMs: 30_000,
+  /** If the machine had none, it is not asked again for this long. */
+  freeIdlePauseMs: 10_000,
   /** Blobs that were stored or used within this time give way last. */
   recentMs: 10 * 60_000,
   /**

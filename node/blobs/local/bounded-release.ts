@@ -3,6 +3,12 @@ import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { ReleaseNames } from './eviction.ts';
 
+/**
+ * Removes the inputs, caches and images that this machine keeps for later jobs, and returns the number of bytes freed.
+ * @param diskBytes the size of the disk that lacks room, by which it is recognised
+ */
+export type FreeIdle = (bytes: number, diskBytes: number) => Promise<number>;
+
 export interface BoundedReleaseDependencies {
   readonly release: ReleaseNames;
   readonly logger: Pick<Logger, 'info'>;
@@ -31,5 +37,23 @@ export function boundedRelease(
     }
     pausedUntil = clock() + evictionPauseMs;
     return false;
+  };
+}
+
+/**
+ * Wraps `free` to limit the time for which puts wait for it. After a call that has freed nothing, further ones return at
+ * once for `freeIdlePauseMs`, because a store that fills its disk lacks room for each put.
+ */
+export function boundedFreeIdle(
+  { free, clock }: { readonly free: FreeIdle } & Pick<BoundedReleaseDependencies, 'clock'>,
+  { freeIdleMs, freeIdlePauseMs }: Pick<BlobLimits, 'freeIdleMs' | 'freeIdlePauseMs'>,
+): FreeIdle {
+  let pausedUntil = Number.NEGATIVE_INFINITY;
+  return async (bytes, diskBytes) => {
+    if (clock() < pausedUntil) return 0;
+    const result = await withTimeout(free(bytes, diskBytes), freeIdleMs);
+    const freed = result === TIMED_OUT ? 0 : result;
+    if (freed <= 0) pausedUntil = clock() + freeIdlePauseMs;
+    return freed;
   };
 }

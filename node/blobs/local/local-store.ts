@@ -10,6 +10,7 @@ import { type Shortage, Space, type SpaceDependencies } from '../bytes/space.ts'
 import { BatchPuts } from './batch-puts.ts';
 import { BlobFiles, type BlobLayout } from './blob-files.ts';
 import type { BlobIndex, IndexedBlob } from './blob-index.ts';
+import type { FreeIdle } from './bounded-release.ts';
 import { BlobPuts, UnsyncedBlobs } from './blob-puts.ts';
 import { Eviction, type EvictionDependencies, type JudgeCopy } from './eviction.ts';
 import { type BlobRow, hasFile } from './index-format.ts';
@@ -41,6 +42,7 @@ export interface StoreHooks {
   readonly quotas: EvictionDependencies['quotas'];
   readonly releaseNames: EvictionDependencies['releaseNames'];
   readonly expectShare: SpaceDependencies['expectShare'];
+  readonly freeIdle: FreeIdle;
   /** Returns for each blob whether the copies on other nodes allow its eviction. */
   readonly mayEvict: (names: readonly BlobName[]) => Promise<readonly boolean[]>;
   /** Returns the `DiskCache` that frees space in place of `Eviction`, or null if the cluster has no bucket. */
@@ -50,12 +52,16 @@ export interface StoreHooks {
   readonly onPackFault: (fault: Fault) => void;
 }
 
+/** The most that a blob takes on the disk beyond its size. */
+const BLOCK_BYTES = 4096;
+
 /** The hooks of a single node, on which no blob needs a copy elsewhere. */
 const STANDALONE_HOOKS: StoreHooks = {
   needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [], crowding: () => [] },
   quotas: () => new Map(),
   releaseNames: async () => false,
   expectShare: async () => {},
+  freeIdle: async () => 0,
   mayEvict: async (names) => names.map(() => true),
   cache: () => null,
   onLost: () => {},
@@ -168,16 +174,20 @@ export class LocalStore {
       await this.reclaim();
       return freed;
     }
-    // The disk gains room only when packs are rewritten. The space of blobs that were removed earlier is reclaimed
-    // before any blob is evicted.
+    // The disk gains room only when packs are rewritten. Before any blob is evicted, the space of blobs that were removed
+    // earlier is reclaimed, and the machine removes what it keeps only to make jobs faster.
     const wasted = this.index.wastedBytes;
     await this.reclaim(Math.max(0, wasted - shortage.bytes));
-    const reclaimed = wasted - this.index.wastedBytes;
-    const bytes = shortage.bytes - reclaimed;
-    if (bytes <= 0) return reclaimed;
+    let gained = wasted - this.index.wastedBytes;
+    if (gained < shortage.bytes)
+      gained += await this.#hooks.freeIdle(shortage.bytes - gained, this.disk.roomNow(this.layout.folder).total);
+    const bytes = shortage.bytes - gained;
+    // No blob is evicted for a write that would be refused anyway.
+    const allBytes = this.index.bytes + this.index.blobs * BLOCK_BYTES;
+    if (bytes <= 0 || bytes > allBytes + this.#limits.diskMarginBytes) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
-    return reclaimed + freed;
+    return gained + freed;
   }
 
   setHooks(hooks: Partial<StoreHooks>): void {

@@ -12,6 +12,7 @@ import type {
   NeededChange,
   ReadDiscards,
   RegistryMirror,
+  FreeIdle,
   ReleaseNames,
   ResultStore,
   WorkerBlobs,
@@ -40,6 +41,8 @@ type PartMethod = { [Part in keyof BlobParts]: `${Part}.${keyof BlobParts[Part] 
 export interface BlobClient extends BlobParts, Pick<BlobHost, 'figures'>, Pick<BlobThreadCalls, 'serveGrpc' | 'close'> {
   /** Reports which trees unfinished jobs and names need. Their blobs are not evicted. */
   need(change: NeededChange): void;
+  /** Sets the function that makes room on a full disk before blobs are evicted. */
+  freeIdleWith(free: FreeIdle): void;
 }
 
 export interface BlobClientDependencies {
@@ -84,7 +87,12 @@ export async function startBlobClient(
       return leads;
     },
   };
-  const thread: Thread<BlobThreadCalls> = await startThread({ ...dependencies, releaseNames, bucketLog }, options);
+  let free: FreeIdle | null = null;
+  const freeIdle: FreeIdle = async (...request) => (await free?.(...request)) ?? 0;
+  const thread: Thread<BlobThreadCalls> = await startThread(
+    { ...dependencies, releaseNames, freeIdle, bucketLog },
+    options,
+  );
 
   /** Deletes names to free space. Sends the changed needs before it returns, so the eviction sees what was freed. */
   async function releaseNames(...names: Parameters<ReleaseNames>): ReturnType<ReleaseNames> {
@@ -131,6 +139,7 @@ export async function startBlobClient(
     // bucket by then.
     bucket: part('bucket', { setBucket: (settings) => thread.remote.host.bucket.setBucket(settings) }),
     need: (change) => needs.add(change),
+    freeIdleWith: (given) => void (free = given),
     figures: () => needs.after(() => thread.remote.host.figures()),
     serveGrpc: (grpc, core) => thread.remote.serveGrpc(grpc, core),
     async close() {
@@ -143,7 +152,15 @@ export async function startBlobClient(
 }
 
 async function startThread(
-  { entry, logger: parent, onFatal, releaseNames, bucketLog, readDiscards }: BlobClientDependencies,
+  {
+    entry,
+    logger: parent,
+    onFatal,
+    releaseNames,
+    freeIdle,
+    bucketLog,
+    readDiscards,
+  }: BlobClientDependencies & Pick<MainThreadCalls, 'freeIdle'>,
   options: Omit<BlobThreadData, 'logLevel'>,
 ): Promise<Thread<BlobThreadCalls>> {
   const logger = parent.child({ part: 'blobs' });
@@ -158,6 +175,7 @@ async function startThread(
   });
   thread.serve<MainThreadCalls>({
     releaseNames,
+    freeIdle,
     bucketLog,
     readDiscards,
     log(line) {

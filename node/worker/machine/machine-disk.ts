@@ -82,6 +82,17 @@ export class MachineDisk {
     }
   }
 
+  /**
+   * Makes room for a write of the blob store, and returns the number of bytes freed. Never rejects.
+   * @param diskBytes the size of the store's disk, which may be another one
+   */
+  async freeForStore(bytes: number, diskBytes: number): Promise<number> {
+    const before = this.#roomOrNull();
+    if (before?.total !== diskBytes || before.free + bytes > before.total) return 0;
+    await this.#free(bytes);
+    return Math.max(0, (this.#roomOrNull()?.free ?? 0) - before.free);
+  }
+
   /** Removes all idle content, for a write of unknown size that has failed. */
   freeAll(): Promise<void> {
     return this.#free(Infinity);

@@ -4,6 +4,7 @@ import { Level } from 'level';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type OpenFile, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
+import type { LocalStore } from '../../../../node/blobs/local/local-store.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { descriptorPath } from '../../../../node/worker/trees/outputs/user-outputs.ts';
 import { Fault } from '../../../../src/base/errors.ts';
@@ -668,4 +669,32 @@ test('late writes do not open a closed store again', async () => {
   const store = await openStore(await tempFolder());
   await store.close();
   for (const late of ['first', 'second']) await expect(store.index.setNote('store', late)).rejects.toThrow(Fault);
+});
+
+describe('a store on a full disk', () => {
+  const MIB = 1024 * 1024;
+
+  /** The disk has room for one more MiB, and this much idle content of the machine. */
+  async function setUp(idle: number) {
+    let gained = 0;
+    const free = () => BLOB_LIMITS.reservedBytes + MIB + HELLO.length - (store?.index.bytes ?? 0) + gained;
+    const disk = { ...systemDisk(new Semaphore(4)), roomNow: () => ({ total: 1e12, free: free() }) };
+    let store: LocalStore | null = null;
+    store = await openStore(await tempFolder(), { disk });
+    store.setHooks({ freeIdle: async () => (gained === 0 ? (gained = idle) : 0) });
+    await put(store, HELLO);
+    return store;
+  }
+
+  test('lets the idle content of the machine give way before its blobs', async () => {
+    const store = await setUp(2 * MIB);
+    await put(store, Buffer.alloc(2 * MIB), { size: 2 * MIB });
+    expect(await read(store, NAME)).toHaveLength(HELLO.length);
+  });
+
+  test('evicts nothing for a blob that cannot fit', async () => {
+    const store = await setUp(0);
+    await expect(put(store, Buffer.alloc(8 * MIB), { size: 8 * MIB })).rejects.toMatchObject({ code: 'diskFull' });
+    expect(await read(store, NAME)).toHaveLength(HELLO.length);
+  });
 });

@@ -35,6 +35,12 @@ it('removes nothing for a write that is larger than the disk', async () => {
   expect(idle).toEqual([200, 200, 200]);
 });
 
+it('makes room for a blob store only if that is on the same disk', async () => {
+  const { disk, idle } = setUp(100);
+  expect([await disk.freeForStore(300, 2000), await disk.freeForStore(300, 1000)]).toEqual([0, 300]);
+  expect(idle).toEqual([0, 100, 200]);
+});
+
 it('repeats a write for which another caller has made room', async () => {
   const { disk, write } = setUp(100);
   await expect(Promise.all([disk.withRoom(write(700)), disk.withRoom(write(700))])).resolves.toHaveLength(2);
