@@ -1,5 +1,6 @@
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
@@ -24,8 +25,8 @@ export interface ResultCacheDependencies {
   readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
 }
 
-/** Whether a client has waited for the end of an execution, or has asked for its result only afterwards. */
-export type ClientArrival = 'waiting' | 'late';
+/** Whether a client has waited for the end of an execution, or has asked for its result soon or long afterwards. */
+export type ClientArrival = 'waiting' | 'reconnected' | 'late';
 
 export interface EndedExecution {
   /** The index of the log entry that has made the job final. */
@@ -89,7 +90,10 @@ export class ResultCache {
     const { results } = this.#dependencies;
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
-    if (arrival === 'waiting' || (await results.get(name)) === null) await this.put(place, action, result);
+    const cached = arrival === 'waiting' ? null : await results.get(name);
+    const isOutdated = (bytes: Uint8Array): boolean =>
+      arrival === 'reconnected' && completedAt(fromBinary(ActionResultSchema, bytes)) < completedAt(result);
+    if (cached === null || isOutdated(cached)) await this.put(place, action, result);
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
@@ -153,4 +157,10 @@ export function resultKey(place: CachePartition, action: Digest): string {
 
 function resultName(place: CachePartition, action: Digest): ResultName {
   return entryName(place, formatDigest(action));
+}
+
+/** Returns when the execution of a result has ended, or 0 if the result does not say so. */
+function completedAt({ executionMetadata }: ActionResult): number {
+  const time = executionMetadata?.workerCompletedTimestamp;
+  return time === undefined ? 0 : timestampMs(time);
 }

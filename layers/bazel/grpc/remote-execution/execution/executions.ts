@@ -64,7 +64,7 @@ interface Followed extends SharedJob {
 
 type Asked = Pick<Followed, 'action' | 'arrival'>;
 
-/** A client that follows an operation this soon after its end counts as having waited, and lost its connection. */
+/** A client that follows an operation this soon after its end has probably waited for it, and lost its connection. */
 const RECONNECT_MS = 15 * 60_000;
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
@@ -107,7 +107,8 @@ export class Executions {
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
     const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
-    const arrival = !isFinalView(job) || endedMsAgo < RECONNECT_MS ? 'waiting' : 'late';
+    const afterEnd = endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
+    const arrival = isFinalView(job) ? afterEnd : 'waiting';
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
 

@@ -66,6 +66,18 @@ it('replaces a result only for a client that has waited for the execution', asyn
   expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 2 });
 });
 
+it.each([
+  { endedAt: 1n, kept: 1 },
+  { endedAt: 3n, kept: 2 },
+])('replaces a result for a client that has reconnected only by a newer one: $endedAt', async ({ endedAt, kept }) => {
+  const { cache } = setUp();
+  const resultOf = (exitCode: number, seconds: bigint) =>
+    create(ActionResultSchema, { exitCode, executionMetadata: { workerCompletedTimestamp: { seconds } } });
+  await cache.put(TRUSTED, ACTION, resultOf(1, 2n));
+  await cache.putExecuted(TRUSTED, ACTION, resultOf(2, endedAt), { index: DISCARD_INDEX + 1, arrival: 'reconnected' });
+  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: kept });
+});
+
 it('keeps protected results under the key of earlier versions', () => {
   expect(resultKey(TRUSTED, ACTION)).toBe(hash('sha256', `default\n${formatDigest(ACTION)}`));
 });
