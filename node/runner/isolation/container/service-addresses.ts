@@ -28,6 +28,7 @@ const PORT_SETTINGS = [
   /(?:^|[\s=,/*+\]]|0\.0\.0\.0|127\.0\.0\.1|localhost):(\d+)(?![\w.])/g,
 ];
 const NUMBER = /(?<![\d.])\d{2,5}(?![\d.])/g;
+const OPTION = /^--?[\w.-]+/;
 const OF_GITLAB = /^(?:CI|GITLAB)_/;
 
 /**
@@ -52,21 +53,32 @@ export function chooseAddresses(services: readonly ServicePorts[]): readonly (st
 function collide(one: ServicePorts, other: ServicePorts): boolean {
   const port = one.ports.find((wanted) => other.ports.includes(wanted));
   if (port === undefined) return false;
-  // A setting that both have, such as a variable of a GitLab job, is not meant to keep them apart.
-  const settings = new Set(settingsOf(one)).symmetricDifference(new Set(settingsOf(other)));
-  return [...settings].flatMap(portsNamedIn).every((named) => named === port);
+  // A setting that names the same ports in both, such as a variable of a GitLab job, is not meant to keep them apart.
+  const ofOne = portSettingsOf(one);
+  const ofOther = portSettingsOf(other);
+  const differing = [...ofOne, ...ofOther].filter(([key]) => !ofOne.has(key) || !ofOther.has(key));
+  return differing.flatMap(([, ports]) => ports).every((named) => named === port);
+}
+
+/** Returns the ports that each variable and each argument names, by a key of its name and these ports. */
+function portSettingsOf({ env, words }: ServicePorts): ReadonlyMap<string, readonly number[]> {
+  const variables = Object.entries(env).filter(([name]) => !OF_GITLAB.test(name));
+  const settings = [
+    ...variables.map(([name, value]) => ({ name, text: `${name}=${value}` })),
+    ...words.map((word, at) => {
+      const previous = words[at - 1] ?? '';
+      return { name: OPTION.exec(word)?.[0] ?? previous, text: `${previous} ${word}` };
+    }),
+  ];
+  return new Map(
+    settings.map(({ name, text }) => {
+      const ports = portsNamedIn(text);
+      return [`${name} ${ports.join()}`, ports];
+    }),
+  );
 }
 
 function portsNamedIn(setting: string): readonly number[] {
   const values = PORT_SETTINGS.flatMap((pattern) => Array.from(setting.matchAll(pattern), ([, value = '']) => value));
   return values.flatMap((value) => value.match(NUMBER) ?? []).map(Number);
-}
-
-/** Returns the variables, and each argument with the one before it. */
-function settingsOf({ env, words }: ServicePorts): readonly string[] {
-  const variables = Object.entries(env).filter(([name]) => !OF_GITLAB.test(name));
-  return [
-    ...variables.map(([name, value]) => `${name}=${value}`),
-    ...words.map((word, at) => `${words[at - 1] ?? ''} ${word}`),
-  ];
 }

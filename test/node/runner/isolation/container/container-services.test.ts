@@ -65,6 +65,23 @@ it.each<[string, Specs[number], boolean]>([
   expect(addresses).toEqual([null, hasAddress ? '198.19.255.3' : null]);
 });
 
+it.each<[string, (name: string, ports: string[]) => object, boolean]>([
+  ['a variable with the same port', (name) => ({ env: { PEER_URLS: `http://${name}:2380` } }), true],
+  ['an option with the same port', (name) => ({ command: ['--name', name, `--peer-urls=http://${name}:2380`] }), true],
+  ['variables with swapped ports', (_, [own, other]) => ({ env: { PORT: own, PEER_PORT: other } }), false],
+  [
+    'a script with swapped ports',
+    (_, [own, other]) => ({ command: ['-c', `db --port ${own} --peer :${other}`] }),
+    false,
+  ],
+])('two services that differ in %s', (_what, settingsOf, hasAddress) => {
+  const specs = [settingsOf('a', ['81', '82']), settingsOf('b', ['82', '81'])].map((own) => ({
+    image: 'db:1',
+    ...own,
+  }));
+  expect(withImages(specs).map(({ address }) => address)).toEqual([null, hasAddress ? '198.19.255.3' : null]);
+});
+
 it('each container has the addresses at which it reaches the others', () => {
   const services = withImages([{ image: 'db' }, { image: 'db', alias: 'copy' }]);
   const localhost = '127.0.0.1 localhost\n::1 localhost\n';
