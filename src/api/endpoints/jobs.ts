@@ -24,7 +24,7 @@ import { explanationView } from '../views/explanation-view.ts';
 import { jobTimesView } from '../views/job-times-view.ts';
 import { jobView } from '../views/job-view.ts';
 import { batchLine } from '../views/problem.ts';
-import { capacityView } from '../views/runner-view.ts';
+import { jobCapacityView } from '../views/runner-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
 const job = { 200: { description: 'The job.', schema: jobView } };
@@ -67,7 +67,7 @@ export const measureCapacity = endpoint({
     200: {
       description:
         'The capacity of each platform, the largest first. The request is refused like a submission if the token or the queue forbids such a job, or if no runner or pool could run it.',
-      schema: capacityView,
+      schema: jobCapacityView,
     },
   },
 });

@@ -129,7 +129,7 @@ export const platformView = z.object({
 /** How many jobs with one spec can run at once on the machines of one operating system and architecture. */
 export type PlatformView = Wire<typeof platformView>;
 
-export const capacityView = z.object({
+export const jobCapacityView = z.object({
   platforms: z.array(platformView),
   restarting: z
     .exactOptional(z.array(z.object({ labels: runnerView.shape.labels, total: runnerView.shape.total })))
@@ -137,9 +137,9 @@ export const capacityView = z.object({
       'The workers that could run the job and have stopped in the last five minutes. Some may be back already.',
     ),
 });
-export type CapacityView = Wire<typeof capacityView>;
+export type JobCapacityView = Wire<typeof jobCapacityView>;
 
-export function toCapacityView({ platforms, restarting }: Capacity): CapacityView {
+export function toJobCapacityView({ platforms, restarting }: Capacity): JobCapacityView {
   const workers = restarting.map(({ labels, total }) => ({ labels, total: toResourcesView(total) }));
   return { platforms: platforms.map(toPlatformView), ...(workers.length > 0 && { restarting: workers }) };
 }

@@ -1,12 +1,13 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { uploadFolder } from '../../../node/client/files.ts';
 import { hostSystem } from '../../node/runner/isolation/host-image.ts';
 import { startImageRegistry } from '../../support/images/image-registry.ts';
 import { needs } from '../../support/needs/needs.ts';
-import { LONG_LEASE } from '../../support/nodes/cluster.ts';
+import { LONG_LEASE, TestCluster } from '../../support/nodes/cluster.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 
 const MIB = 1024 * 1024;
@@ -16,16 +17,25 @@ const IDLE_MIB = 10;
 /** This leaves the tenth of the disk below which a runner pauses, but does not fit beside idle content. */
 const LARGE_MIB = 113;
 
+function folderIn(parent: string, mib: number): string {
+  const folder = mkdtempSync(join(parent, 'files-'));
+  writeFileSync(join(folder, 'data'), randomBytes(mib * MIB));
+  return folder;
+}
+
+/** Returns the variables with which podman accepts the registries of tests. */
+function trustingRegistries(folder: string): Record<string, string> {
+  const registries = join(folder, 'registries.conf');
+  writeFileSync(registries, '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
+  return { CONTAINERS_REGISTRIES_CONF: registries };
+}
+
 describe('a job that fits on a small disk only without idle content', needs('containers', 'mounts'), () => {
   const cluster = useCluster({ size: 1, flags: [...LONG_LEASE, '--no-runner'] });
   const system = needs('containers').skip ? '' : hostSystem();
   let largeInputs: object;
 
-  function folderWith(mib: number): string {
-    const folder = mkdtempSync(join(cluster().folder, 'files-'));
-    writeFileSync(join(folder, 'data'), randomBytes(mib * MIB));
-    return folder;
-  }
+  const folderWith = (mib: number): string => folderIn(cluster().folder, mib);
 
   async function inputsOf(mib: number): Promise<object> {
     return { rootDigest: await uploadFolder(await cluster().client(cluster().node(0)), folderWith(mib)) };
@@ -41,11 +51,9 @@ describe('a job that fits on a small disk only without idle content', needs('con
   beforeAll(async () => {
     const folder = join(cluster().folder, 'small');
     mkdirSync(folder);
-    const registries = join(cluster().folder, 'registries.conf');
-    writeFileSync(registries, '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n');
     const mount = `mkdir "$0/work" && mount -t tmpfs -o size=${DISK_MIB}m none "$0/work" && exec "$@"`;
     const prefix = ['unshare', '--mount', 'sh', '-c', mount, folder];
-    const place = { prefix, env: { CONTAINERS_REGISTRIES_CONF: registries }, socketPath: null };
+    const place = { prefix, env: trustingRegistries(cluster().folder), socketPath: null };
     await cluster().runnerOf(await cluster().launchWorker({ folder, place }));
     await cluster().untilOffered('image');
     largeInputs = await inputsOf(LARGE_MIB);
@@ -74,4 +82,27 @@ describe('a job that fits on a small disk only without idle content', needs('con
     const command = ['sh', '-c', `[ $(($(stat -f -c '%a * %S' .) / ${MIB})) -gt 100 ]`];
     await expectSuccess({ command, resources: { disk: '65MiB' } });
   });
+});
+
+it('a member removes an idle image for an upload', needs('containers', 'mounts'), async () => {
+  function place(_name: string, folder: string) {
+    const data = join(folder, 'data');
+    mkdirSync(data, { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_MIB}m,mode=700`, 'small', data]);
+    return { prefix: [], env: trustingRegistries(folder), socketPath: null };
+  }
+  const cluster = await TestCluster.start({ size: 1, flags: LONG_LEASE, site: { place } });
+  const { api, dataDir } = cluster.node(0);
+  onTestFinished(async () => {
+    cluster.end();
+    execFileSync('umount', ['--lazy', dataDir]);
+    await cluster.removeFolder();
+  });
+  await cluster.untilOffered('image');
+  const root = folderIn(cluster.folder, 45);
+  cpSync(hostSystem(), root, { recursive: true });
+  const { id } = await api.submit({ command: ['id'], image: (await startImageRegistry([root])).image });
+  expect(await api.waitFinal(id)).toMatchObject({ state: 'succeeded' });
+  const upload = uploadFolder(await cluster.client(cluster.node(0)), folderIn(cluster.folder, 90));
+  await expect(upload).resolves.toMatch(/^sha256:/);
 });

@@ -1,4 +1,4 @@
-import type { CapacityView } from '../../../../src/api/views/runner-view.ts';
+import type { JobCapacityView } from '../../../../src/api/views/runner-view.ts';
 import type { RunnerView } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import {
@@ -15,7 +15,7 @@ import type { SiteRequest } from './site-request.ts';
 export interface MachineSources {
   /** Returns null if the token may not list the runners. */
   readonly listRunners: () => Promise<readonly RunnerView[] | null>;
-  readonly measure: () => Promise<CapacityView>;
+  readonly measure: () => Promise<JobCapacityView>;
 }
 
 export interface MachineWait {

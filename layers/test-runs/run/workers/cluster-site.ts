@@ -1,4 +1,4 @@
-import type { CapacityView, PlatformView } from '../../../../src/api/views/runner-view.ts';
+import type { JobCapacityView, PlatformView } from '../../../../src/api/views/runner-view.ts';
 import { isFinalView, type JobView, type RunnerView } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -190,7 +190,7 @@ function patienceOf({ workers }: SiteRequest): number {
   return parseDuration(workers.queueTimeout ?? QUEUE_TIMEOUT);
 }
 
-function measureCapacity(client: QuorateClient, worker: JobTemplate, signal: AbortSignal): Promise<CapacityView> {
+function measureCapacity(client: QuorateClient, worker: JobTemplate, signal: AbortSignal): Promise<JobCapacityView> {
   return client.call('POST /v1/capacity', { body: heldJobSpec(worker), repeat: 'always', signal });
 }
 
@@ -198,7 +198,11 @@ function measureCapacity(client: QuorateClient, worker: JobTemplate, signal: Abo
  * Asks before the upload whether the cluster accepts such workers, and how many it holds.
  * @returns no platform if the node is too old for that, or if no runner is ready and no pool can add one
  */
-async function capacityOf(client: QuorateClient, worker: JobTemplate, { signal }: SiteRequest): Promise<CapacityView> {
+async function capacityOf(
+  client: QuorateClient,
+  worker: JobTemplate,
+  { signal }: SiteRequest,
+): Promise<JobCapacityView> {
   try {
     return await measureCapacity(client, worker, signal);
   } catch (error) {

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/api/endpoints/jobs.ts';
 import { toJobTimesView } from '../../../../src/api/views/job-times-view.ts';
 import type { JobView } from '../../../../src/api/views/job-view.ts';
-import { toCapacityView } from '../../../../src/api/views/runner-view.ts';
+import { toJobCapacityView } from '../../../../src/api/views/runner-view.ts';
 import type { Page } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
@@ -47,7 +47,7 @@ export function jobRoutes(core: CoreServices): readonly HttpRoute[] {
         return isRefusal(caller) ? caller : capacityFor(state, caller, withDefaultProject(identity, body), Date.now());
       });
       if (isRefusal(capacity)) throw toRejection(capacity);
-      return json(toCapacityView(capacity));
+      return json(toJobCapacityView(capacity));
     }),
     handle(getJob, async ({ params, query }) => json(await core.jobs.get(params.id, query.consistency))),
     handle(waitForJob, ({ params, query, signal }) =>

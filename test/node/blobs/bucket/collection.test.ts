@@ -253,7 +253,8 @@ describe('retention in the bucket', () => {
     await cluster.setBucket({ spaceBytes: 50 * KIB });
     await cluster.collect(DAY_MS);
     await cluster.collect(GRACE_MS);
-    expect([await exists(cluster, file), await exists(cluster, BLOB)]).toEqual([true, true]);
+    expect(await exists(cluster, file)).toBe(true);
+    expect(await exists(cluster, BLOB)).toBe(true);
 
     needInputs(cluster, []);
     await cluster.collect();

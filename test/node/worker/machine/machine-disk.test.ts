@@ -37,7 +37,8 @@ it('removes nothing for a write that is larger than the disk', async () => {
 
 it('makes room for a blob store only if that is on the same disk', async () => {
   const { disk, idle } = setUp(100);
-  expect([await disk.freeForStore(300, 2000), await disk.freeForStore(300, 1000)]).toEqual([0, 300]);
+  expect(await disk.freeForStore(300, 2000)).toBe(0);
+  expect(await disk.freeForStore(300, 1000)).toBe(300);
   expect(idle).toEqual([0, 100, 200]);
 });
 
