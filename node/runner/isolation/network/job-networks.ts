@@ -362,9 +362,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
 
   #pastaOptions(reach: Reach, forwarded: string): readonly string[] {
     const ports = ['-t', 'none', '-u', 'none', '-T', forwarded, '-U', 'none'];
-    const user = this.#options.isRoot ? ['--runas', '0:0'] : [];
-    // Otherwise the network would belong to yet another namespace, and a container could not mount /sys.
-    if (this.#options.within.length > 0) user.push('--netns-only');
+    // Without --netns-only, the network would belong to a new user namespace. A container could then not mount /sys, or
+    // its root would own that namespace, and so have every capability over the network.
+    const user = this.#options.isRoot ? ['--runas', '0:0', '--netns-only'] : [];
     const outgoing = reach === 'none' ? [] : ['--config-net', ...forwardingOptions(readResolver())];
     // Without --no-map-gw the address of the gateway would lead to the loopback interface of the machine.
     return ['--foreground', '--no-map-gw', ...user, ...ports, ...outgoing];

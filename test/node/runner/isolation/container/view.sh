@@ -8,6 +8,12 @@ perl -e '
   /^Max (.*?)  +(\S+) +(\S+)/ and print "limit $1: $2 $3\n" while <F>;
   open F, "/proc/self/status";
   /^(Umask|Cap[A-Z]\w+|NoNewPrivs|Seccomp|SigIgn|SigBlk|Groups):\s*(.*?)\s*$/ and print "status $1: $2\n" while <F>;
+  my ($inet, $datagram, $raw, $icmp, $set_mtu) = (2, 2, 3, 1, 0x8922);
+  print "raw socket: ", socket(RAW, $inet, $raw, $icmp) ? "allowed" : "refused", "\n";
+  print "socket for pings: ", socket(PING, $inet, $datagram, $icmp) ? "allowed" : "refused", "\n";
+  socket S, $inet, $datagram, 0;
+  my $request = pack "a16 i x20", "lo", 65536;
+  print "change of an interface: ", ioctl(S, $set_mtu, $request) ? "allowed" : "refused", "\n";
   printf "device %s: %o %s\n", $_, (lstat)[2], readlink // (stat)[6] for </dev/*>;
   open F, "/proc/self/mounts";
   for (<F>) {
