@@ -1,4 +1,4 @@
-import { fromBinary, toBinary } from '@bufbuild/protobuf';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
@@ -40,6 +40,8 @@ export interface EndedExecution {
  * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
+/** An entry that every version takes for a cache miss: see `PRODUCED_NOTHING`. */
+const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { executionMetadata: {} }));
 
 /**
  * Caches the results of actions by instance, section and digest. A result is returned only while all blobs that it
@@ -91,9 +93,12 @@ export class ResultCache {
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
     const cached = arrival === 'waiting' ? null : await results.get(name);
-    const isOutdated = (bytes: Uint8Array): boolean =>
-      arrival === 'reconnected' && completedAt(fromBinary(ActionResultSchema, bytes)) < completedAt(result);
-    if (cached === null || isOutdated(cached)) await this.put(place, action, result);
+    if (cached === null) return await this.put(place, action, result);
+    if (arrival === 'late') return;
+    const cachedAt = completedAt(fromBinary(ActionResultSchema, cached));
+    // Either result may be the replacement of the other, so neither is served.
+    if (cachedAt === null) await results.put(name, NO_RESULT);
+    else if (cachedAt < (completedAt(result) ?? 0)) await this.put(place, action, result);
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
@@ -159,8 +164,8 @@ function resultName(place: CachePartition, action: Digest): ResultName {
   return entryName(place, formatDigest(action));
 }
 
-/** Returns when the execution of a result has ended, or 0 if the result does not say so. */
-function completedAt({ executionMetadata }: ActionResult): number {
+/** Returns when the execution of a result has ended, or null if the result does not say so. */
+function completedAt({ executionMetadata }: ActionResult): number | null {
   const time = executionMetadata?.workerCompletedTimestamp;
-  return time === undefined ? 0 : timestampMs(time);
+  return time === undefined ? null : timestampMs(time);
 }

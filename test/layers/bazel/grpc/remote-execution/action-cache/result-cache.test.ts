@@ -78,6 +78,16 @@ it.each([
   expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: kept });
 });
 
+it('serves neither result after a client has reconnected, if their order is unknown', async () => {
+  const { cache } = setUp();
+  await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { exitCode: 1 }));
+  const executed = create(ActionResultSchema, { executionMetadata: { workerCompletedTimestamp: { seconds: 1n } } });
+  for (const arrival of ['reconnected', 'late'] as const) {
+    await cache.putExecuted(TRUSTED, ACTION, executed, { index: DISCARD_INDEX + 1, arrival });
+    expect(await cache.get(TRUSTED, ACTION)).toBeNull();
+  }
+});
+
 it('keeps protected results under the key of earlier versions', () => {
   expect(resultKey(TRUSTED, ACTION)).toBe(hash('sha256', `default\n${formatDigest(ACTION)}`));
 });
