@@ -27,7 +27,8 @@ const PORT_SETTINGS = [
   // `:81`, `localhost:81`
   /(?:^|[\s=,/*+\]]|0\.0\.0\.0|127\.0\.0\.1|localhost):(\d+)(?![\w.])/g,
 ];
-const NUMBER = /(?<![\d.])\d{2,5}(?![\d.])/g;
+/** A number that is no part of an address or a name, such as `db-01`. */
+const NUMBER = /(?<![\w.-])\d{2,5}(?![\w.])/g;
 const OPTION = /^--?[\w.-]+/;
 const OF_GITLAB = /^(?:CI|GITLAB)_/;
 

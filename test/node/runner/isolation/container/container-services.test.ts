@@ -68,6 +68,11 @@ it.each<[string, Specs[number], boolean]>([
 it.each<[string, (name: string, ports: string[]) => object, boolean]>([
   ['a variable with the same port', (name) => ({ env: { PEER_URLS: `http://${name}:2380` } }), true],
   ['an option with the same port', (name) => ({ command: ['--name', name, `--peer-urls=http://${name}:2380`] }), true],
+  [
+    'a host name with digits',
+    (_, [own]) => ({ env: { PEER_URLS: `http://db${own}:2380,http://db-${own}:2380` } }),
+    true,
+  ],
   ['variables with swapped ports', (_, [own, other]) => ({ env: { PORT: own, PEER_PORT: other } }), false],
   [
     'a script with swapped ports',
