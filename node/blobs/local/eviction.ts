@@ -71,6 +71,13 @@ export class Eviction {
     await this.#surveyor.stop();
   }
 
+  /** Returns whether this many bytes may give way at all. */
+  async canFree(bytes: number): Promise<boolean> {
+    const suffices = (survey: Survey | null): boolean => survey !== null && sumOfBytes(survey.holdings) >= bytes;
+    // An earlier survey may lack what can give way by now.
+    return suffices(await this.#surveyor.available()) || suffices(await this.#surveyor.renewed());
+  }
+
   /**
    * Evicts blobs to end a shortage. Calls must not overlap.
    * @returns the number of bytes freed, which is less than requested if the remaining blobs must stay

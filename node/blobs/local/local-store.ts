@@ -179,12 +179,14 @@ export class LocalStore {
     const wasted = this.index.wastedBytes;
     await this.reclaim(Math.max(0, wasted - shortage.bytes));
     let gained = wasted - this.index.wastedBytes;
-    if (gained < shortage.bytes)
-      gained += await this.#hooks.freeIdle(shortage.bytes - gained, this.disk.roomNow(this.layout.folder).total);
+    const { free, total } = this.disk.roomNow(this.layout.folder);
+    if (free + shortage.bytes - gained > total) return gained;
+    if (gained < shortage.bytes) gained += await this.#hooks.freeIdle(shortage.bytes - gained, total);
     const bytes = shortage.bytes - gained;
-    // No blob is evicted for a write that would be refused anyway.
-    const allBytes = this.index.bytes + this.index.blobs * BLOCK_BYTES;
-    if (bytes <= 0 || bytes > allBytes + this.#limits.diskMarginBytes) return gained;
+    if (bytes <= 0) return gained;
+    // Without a bucket an eviction loses content, so none is made for a write that would be refused anyway.
+    const least = bytes - this.index.blobs * BLOCK_BYTES - this.#limits.diskMarginBytes;
+    if (eviction === this.eviction && least > 0 && !(await this.eviction.canFree(least))) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
     return gained + freed;

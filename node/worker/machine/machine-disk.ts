@@ -88,7 +88,7 @@ export class MachineDisk {
    */
   async freeForStore(bytes: number, diskBytes: number): Promise<number> {
     const before = this.#roomOrNull();
-    if (before?.total !== diskBytes || before.free + bytes > before.total) return 0;
+    if (before?.total !== diskBytes) return 0;
     await this.#free(bytes);
     return Math.max(0, (this.#roomOrNull()?.free ?? 0) - before.free);
   }

@@ -692,6 +692,25 @@ describe('a store on a full disk', () => {
     expect(await read(store, NAME)).toHaveLength(HELLO.length);
   });
 
+  test('does not ask the machine for a blob that is larger than the disk', async () => {
+    const store = await setUp(0);
+    const freeIdle = vi.fn(async () => 0);
+    store.setHooks({ freeIdle });
+    await expect(store.space.expectDisk(2e12)).rejects.toMatchObject({ code: 'diskFull' });
+    expect(freeIdle).not.toHaveBeenCalled();
+  });
+
+  test('evicts nothing for a blob that would fit only without the needed ones', async () => {
+    const store = await setUp(8 * MIB);
+    await put(store, Buffer.alloc(8 * MIB), { size: 8 * MIB });
+    const has = (_: unknown, size: number) => size === 8 * MIB;
+    store.setHooks({
+      needed: { mark: async () => true, has, forgetStale: () => false, parts: () => [], crowding: () => [] },
+    });
+    await expect(store.space.expectDisk(8 * MIB)).rejects.toMatchObject({ code: 'diskFull' });
+    expect(await read(store, NAME)).toHaveLength(HELLO.length);
+  });
+
   test('evicts nothing for a blob that cannot fit', async () => {
     const store = await setUp(0);
     await expect(put(store, Buffer.alloc(8 * MIB), { size: 8 * MIB })).rejects.toMatchObject({ code: 'diskFull' });
