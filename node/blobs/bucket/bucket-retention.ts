@@ -164,10 +164,10 @@ export class BucketRetention {
     const { log, catalog, spaceBytes } = this.#dependencies;
     const excess = catalog.head.bytes - spaceBytes();
     if (excess <= 0) return;
-    await log.acceptGaps();
     // This refreshes the survey. The eviction would otherwise decide by one that is hours old.
     await this.#eviction.usage();
     if (await this.#isFolderDamaged()) return;
+    await log.acceptGaps();
     await this.#eviction.free({ bytes: excess, least: excess });
     await this.#commit();
   }

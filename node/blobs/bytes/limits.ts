@@ -56,7 +56,7 @@ export const BLOB_LIMITS = {
   releaseMs: 10_000,
   /** On a full disk, an eviction waits this long for the machine to remove idle inputs, caches and images. */
   freeIdleMs: 30_000,
-  /** If the machine had none, it is not asked again for this long. */
+  /** A machine that had no idle content is not asked for room again for this long. */
   freeIdlePauseMs: 10_000,
   /** Blobs that were stored or used within this time give way last. */
   recentMs: 10 * 60_000,

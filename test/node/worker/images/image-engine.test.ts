@@ -233,8 +233,8 @@ describe('podman', needs('containers'), () => {
       platform: { os: 'linux' },
       ignored: [],
     });
-    await podman('tag', 'localhost/built', 'registry.example.com/somebody/tool:1');
-    expect(await engine.inspect('registry.example.com/somebody/tool:1')).toMatchObject({ id: image?.id });
+    await podman('tag', 'localhost/built', 'registry.example.com/team/tool:1');
+    expect(await engine.inspect('registry.example.com/team/tool:1')).toMatchObject({ id: image?.id });
     // A short name means an image of Docker Hub.
     expect(await engine.inspect('tool:1')).toBeNull();
     await expect(engine.remove(image?.id ?? '', [])).rejects.toThrow('read-only');

@@ -40,7 +40,7 @@ export interface EndedExecution {
  * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
-/** An entry that every version takes for a cache miss: see `PRODUCED_NOTHING`. */
+/** An entry without outputs, which counts as a cache miss: see `PRODUCED_NOTHING`. */
 const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { executionMetadata: {} }));
 
 /**
