@@ -153,12 +153,18 @@ export function lastOutputOf(services: readonly ServiceContainer[], folder: stri
   return [...texts, ...causes].join('');
 }
 
-/** Returns a line for each service that has failed since its job began. */
+const PORT_ADVICE = 'quorate: if another service had taken its port, give it the variable QUORATE_OWN_ADDRESS=true\n';
+
+/** Returns the lines about each service that has failed since its job began. */
 export function failuresOf(services: readonly ServiceContainer[], folder: string): string {
-  const lines = services.map(({ container: { name, hostname }, kind }) => {
+  const lines = services.map((service) => {
+    const { container, kind } = service;
+    const { name, hostname } = container;
     const code = Number(readTextOrEmpty(`${folder}/${name}.exit`));
     const isReported = code === 0 || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`);
-    return isReported ? '' : `quorate: the service ${hostname} ended with exit code ${code} before the job did\n`;
+    if (isReported) return '';
+    const advice = neighboursOf(service, services).length > 0 && kind === 'ordinary' ? PORT_ADVICE : '';
+    return `quorate: the service ${hostname} ended with exit code ${code} before the job did\n${advice}`;
   });
   return lines.join('');
 }
@@ -179,6 +185,22 @@ function readLastLines(path: string, count: number): string {
   } finally {
     closeSync(fd);
   }
+}
+
+/** Returns the other services that share the job's network with a service. */
+function neighboursOf(service: ServiceContainer, services: readonly ServiceContainer[]): readonly ServiceContainer[] {
+  return service.address === null ? services.filter((other) => other !== service && other.address === null) : [];
+}
+
+/** Returns whether a neighbour is awaited on a port of this service. Their settings suggest that one of them moves. */
+function hasRival(service: ServiceContainer, services: readonly ServiceContainer[]): boolean {
+  const taken = neighboursOf(service, services).flatMap(awaitedPorts);
+  return awaitedPorts(service).some((port) => taken.includes(port));
+}
+
+function exclusiveNamesOf(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
+  const ofOthers = services.flatMap((other) => (other === service ? [] : other.hostNames));
+  return service.hostNames.filter((name) => name !== 'localhost' && !ofOthers.includes(name));
 }
 
 const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
@@ -202,6 +224,12 @@ export function startServices(
   const networks = services
     .filter(({ address }) => address !== null)
     .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
-  const lists = [texts, networks, runtime].map((words) => words.join(' '));
+  const neighbours = services
+    .filter((service) => neighboursOf(service, services).length > 0)
+    .map((service) => ({ name: service.container.name, hosts: exclusiveNamesOf(service, services) }))
+    .filter(({ hosts }) => hosts.length > 0)
+    .map(({ name, hosts }) => `${name}:${hosts.map((host) => host.replaceAll('.', '\\.')).join('|')}`);
+  const rivals = services.filter((service) => hasRival(service, services)).map(({ container }) => container.name);
+  const lists = [texts, networks, neighbours, rivals, runtime].map((words) => words.join(' '));
   return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, PRIVATE_TMPFS, JOB_ADDRESS, ...lists];
 }

@@ -10,9 +10,14 @@ job_address=$3
 services=$4
 # `NAME:ADDRESS:DESCRIPTOR` for each service with its own network. The descriptor gives the id of a process in it.
 networks=$5
+# `NAME:HOST|HOST...` for each service that shares the job's network with another one. The hosts are patterns for the
+# names that only it has.
+neighbours=$6
+# The names of those among them that are awaited on the same port as another one.
+rivals=$7
 # The call of the runtime, whose words contain no blanks.
-runtime=$6
-shift 6
+runtime=$8
+shift 8
 
 # How long the job waits for a service that does not open its port, in tenths of a second.
 tries_max=300
@@ -44,6 +49,37 @@ run_service() (
   # shellcheck disable=SC2086 # These two variables are lists of words.
   exec setsid $enter $runtime run --pid-file "$folder/$1.pid" --bundle "$bundles/$1" "$1"
 )
+
+# `withdraw_names NAME` keeps the names of a failed service from leading to a neighbour, which may have taken its port.
+# TCP refuses a multicast address at once. The files are mounted, so they are changed in place and keep their length.
+withdraw_names() {
+  for neighbour in $neighbours; do
+    [ "${neighbour%%:*}" = "$1" ] || continue
+    for file in "$folder"/*.hosts; do
+      flock "$folder" sed -E "/ (${neighbour#*:})\$/ {
+        s/^127\.0\.0\.1 /224.0.0.0 /
+        s/^$job_address /$(printf "%-${#job_address}s" 224.0.0.0) /
+        s/^::1 /### /
+      }" "$file" 1<>"$file"
+    done
+  done
+}
+
+# `listens_itself NAME` succeeds if a process of the service has a listening socket in the job's network.
+listens_itself() {
+  readlink "/proc/$(cat "$folder/$1.pid" 2>/dev/null)"/root/proc/[0-9]*/fd/* |
+    sed -n 's/^socket:\[\(.*\)\]$/:0000 0A( +[^ ]+){5} +\1 /p' |
+    grep -Eqsf - /proc/self/net/tcp /proc/self/net/tcp6
+}
+
+# `await_rival NAME` waits until the service has got a port or has ended, because the open port may be another's.
+await_rival() {
+  tries=0
+  until [ -e "$folder/$1.exit" ] || [ "$tries" -ge "$tries_max" ] || listens_itself "$1"; do
+    sleep 0.1
+    tries=$((tries + 1))
+  done
+}
 
 # `await_service NAME:PORTS:ON_EARLY_END:HOST`
 await_service() {
@@ -83,10 +119,13 @@ for service in $services; do
   (
     {
       run_service "$name"
-      echo $? >"$folder/$name.exit"
+      code=$?
+      [ "$code" = 0 ] || withdraw_names "$name"
+      echo "$code" >"$folder/$name.exit"
     } </dev/null >"$folder/$name.log" 2>&1 &
   )
 done
 
 for service in $services; do await_service "$service"; done
+for rival in $rivals; do await_rival "$rival"; done
 exec "$@"

@@ -242,6 +242,33 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect([end.reason, stderr, ...lines]).toEqual([null, '', 'first', 'second', 'third', 'first']);
   });
 
+  /** The second service is slower, and its settings name a port, so that it stays in the job's network. */
+  function runWithRival(port: number, ofJob: string) {
+    const slowly = ['sh', '-c', 'sleep 1; exec "$@"', 'sh', ...serving('second', port).command];
+    const services = [
+      { image: 'db', alias: 'one', ...serving('first', 5432) },
+      { image: 'db', alias: 'two.test', command: slowly, env: { ADMIN_PORT: '5433' } },
+    ];
+    const images = { job: imageOf(system), services: services.map(() => imageOf(system, { ports: [5432] })) };
+    return run({ command: ['sh', '-ec', ofJob], services }, { isolation: 'image', images });
+  }
+
+  test('does not reach one service under the name of another that could not get the port', async () => {
+    const { end, lines, stderr } = await runWithRival(5432, `${reading('one', 5432)}; ${reading('two.test', 5432)}`);
+    expect([end.outcome, ...lines]).toEqual(['failed', 'first']);
+    expect(stderr).toMatch(/service two.test ended with exit code .*\n.*QUORATE_OWN_ADDRESS=true/);
+  });
+
+  test('succeeds if it does not use the service that could not get the port', async () => {
+    const { end, lines } = await runWithRival(5432, `${reading('one', 5432)}; ${reading('db', 5432)}`);
+    expect([end.outcome, ...lines]).toEqual(['succeeded', 'first', 'first']);
+  });
+
+  test('waits for a service that moves to another port', async () => {
+    const { lines, stderr } = await runWithRival(5433, `${reading('two.test', 5433)}; ${reading('localhost', 5433)}`);
+    expect([stderr, ...lines]).toEqual(['', 'second', 'second']);
+  });
+
   test('says that a service has failed while it ran', async () => {
     const services = [{ image: 'db', command: ['sh', '-c', 'exit 3'] }];
     const images = { job: imageOf(system), services: [imageOf(system)] };
