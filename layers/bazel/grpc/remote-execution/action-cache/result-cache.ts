@@ -40,8 +40,8 @@ export interface EndedExecution {
  * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
-/** An entry without outputs, which counts as a cache miss: see `PRODUCED_NOTHING`. */
-const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { executionMetadata: {} }));
+/** An entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no success. */
+const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata: {} }));
 
 /**
  * Caches the results of actions by instance, section and digest. A result is returned only while all blobs that it
