@@ -111,7 +111,7 @@ export interface VerifyOptions {
   readonly readsAll: boolean;
   /** Whether the operator has declared that a second writer is gone for good. */
   readonly takesOver: boolean;
-  /** Whether to give up what is missing: what a move cannot copy, and what the catalog lacks. */
+  /** Whether to give up what a move cannot copy, what the catalog lacks, and what exceeds the space. */
   readonly acceptsLoss: boolean;
 }
 
@@ -132,6 +132,8 @@ export interface VerifyReport {
   readonly hasSecondWriter: boolean;
   /** Whether a rebuilt catalog lacks content, so that nothing is deleted until that is back or given up. */
   readonly awaitsContent: boolean;
+  /** Whether a rebuilt catalog exceeds the bucket's space, so that nothing is deleted until an operator has decided. */
+  readonly awaitsSpace: boolean;
   /** Whether some of the content may have been only in the previous bucket of a move. */
   readonly isMoving: boolean;
 }

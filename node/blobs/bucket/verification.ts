@@ -33,6 +33,8 @@ export interface VerificationDependencies {
   readonly readFolder: ReadFolder;
   /** Returns whether a member or the bucket has an intact copy of a blob. */
   readonly exists: (name: BlobName) => Promise<boolean>;
+  /** Returns the maximum total size of the blobs in the bucket. */
+  readonly spaceBytes: () => number;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -60,7 +62,7 @@ export class Verification {
   }
 
   async #verify({ readsAll, takesOver, acceptsLoss }: VerifyOptions, signal: AbortSignal): Promise<VerifyReport> {
-    const { log, objects, catalog, marks, repair, housekeeping, move, jobs } = this.#dependencies;
+    const { log, objects, catalog, marks, repair, housekeeping, move, jobs, spaceBytes } = this.#dependencies;
     await objects.expectOwner();
     if (acceptsLoss) await move.endWithLoss(signal);
     const { isMoving } = objects;
@@ -85,14 +87,18 @@ export class Verification {
     signal.throwIfAborted();
     if (acceptsLoss) await log.acceptGaps();
     // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
-    const awaitsContent = ending.includes('rebuilt') && affected.affectedCount > 0 && !acceptsLoss;
-    for (const hold of ending) if (hold !== 'rebuilt' || !awaitsContent) await marks.release(hold);
+    const mayAwait = ending.includes('rebuilt') && !acceptsLoss;
+    const awaitsContent = mayAwait && affected.affectedCount > 0;
+    // An adoption has the space of its backup, which an operator may have raised since.
+    const awaitsSpace = mayAwait && catalog.head.bytes > spaceBytes();
+    for (const hold of ending) if (hold !== 'rebuilt' || !(awaitsContent || awaitsSpace)) await marks.release(hold);
     const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs };
     return {
       ...totals,
       ...damage,
       ...affected,
       awaitsContent,
+      awaitsSpace,
       isMoving,
       hasSecondWriter: marks.holds.includes('secondWriter'),
     };

@@ -35,6 +35,11 @@ export const verificationView = z
     awaitsContent: z
       .boolean()
       .describe('Whether a rebuilt catalog lacks content, so that nothing is deleted until that is back or given up.'),
+    awaitsSpace: z
+      .boolean()
+      .describe(
+        "Whether a rebuilt catalog exceeds the bucket's space, so that nothing is deleted until that is decided.",
+      ),
   })
   .meta({ id: 'BucketVerification' });
 export type VerificationView = Wire<typeof verificationView>;

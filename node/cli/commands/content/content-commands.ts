@@ -90,7 +90,7 @@ address, and ?sse=none removes it. A cluster can move to another bucket, but not
       flags: {
         '--read': 'read every byte, instead of comparing only the sizes of the objects',
         '--take-over': 'declare that a second cluster that has written to the bucket is gone for good',
-        '--accept-loss': 'give up what a move cannot copy, and what the catalog lacks',
+        '--accept-loss': 'give up what a move cannot copy, the catalog lacks, or the space cannot hold',
       },
       epilog: `
 Requires the scope admin. Exits with 1 if content is lost, if a second cluster has written to the bucket, or during a move.`,

@@ -18,13 +18,18 @@ const AWAITS_CONTENT = `The rebuilt catalog lacks content, so nothing is deleted
 Bring the missing objects back if you can, and verify again. To go on without them, run:
   quorate storage verify --accept-loss`;
 
+const AWAITS_SPACE = `The bucket has more content than its space allows, so nothing is deleted there: see quorate storage show.
+If the space is too small, raise it with quorate storage set, and verify again. To let content give way, run:
+  quorate storage verify --accept-loss`;
+
 export const verifyBucket: Action<typeof STORAGE>['verify'] = async (
   context,
   _,
   { read, takeOver, acceptLoss, ...options },
 ) => {
   const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver, acceptLoss }));
-  const isSound = result.lostBlobs === 0 && result.affectedCount === 0 && !result.hasSecondWriter && !result.isMoving;
+  const { lostBlobs, affectedCount, hasSecondWriter, isMoving, awaitsSpace } = result;
+  const isSound = lostBlobs === 0 && affectedCount === 0 && !hasSecondWriter && !isMoving && !awaitsSpace;
   return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
 };
 
@@ -44,6 +49,7 @@ function describe(view: VerificationView, columns: number | null): string {
     ...(unnamed === 0 ? [] : [`${formatNumber(unnamed)} more are affected.`]),
     ...(view.isMoving ? [MOVING] : []),
     ...(view.awaitsContent ? [AWAITS_CONTENT] : []),
+    ...(view.awaitsSpace ? [AWAITS_SPACE] : []),
     ...(hasSecondWriter ? [SECOND_WRITER] : []),
   ].join('\n\n');
 }

@@ -102,9 +102,7 @@ async function restoreOptions(context: ActionContext, options: Options): Promise
     layers: await loadStateLayers(context.program.layers),
   } as const;
   if (options.adoptBucket === true) {
-    const adopt = ({ address, spaceBytes }: BucketRecord): Promise<NewStorage> =>
-      openStorage(context, options, { address: keepEncryption(options.storage ?? address, address), spaceBytes });
-    return { ...common, adopt };
+    return { ...common, adopt: (original) => openAdopted(context, options, original) };
   }
   const { storage: address, space, memberCredentials } = options;
   if (address !== undefined)
@@ -114,6 +112,20 @@ async function restoreOptions(context: ActionContext, options: Options): Promise
     };
   if (space === undefined && memberCredentials !== true) return common;
   throw new UsageError('--space and --member-credentials are only for --storage and --adopt-bucket');
+}
+
+/** Opens the original's bucket. The user is shown its settings, because they may have changed since the backup. */
+async function openAdopted(
+  context: ActionContext,
+  options: Options,
+  { address, spaceBytes }: BucketRecord,
+): Promise<NewStorage> {
+  const present = keepEncryption(options.storage ?? address, address);
+  const storage = await openStorage(context, options, { address: present, spaceBytes });
+  const settings = `${storage.address} with a space of ${formatSize(storage.spaceBytes)}`;
+  const next = 'If these settings have changed since the backup, repeat that change with quorate storage set';
+  await context.print({ note: `quorate: adopting ${settings}. ${next}` });
+  return storage;
 }
 
 /**

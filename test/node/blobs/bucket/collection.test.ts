@@ -250,11 +250,13 @@ describe('retention in the bucket', () => {
     await cluster.collect();
 
     needInputs(cluster, [folder]);
+    const { completeSince } = cluster.log.view;
     await cluster.setBucket({ spaceBytes: 50 * KIB });
     await cluster.collect(DAY_MS);
     await cluster.collect(GRACE_MS);
     expect(await exists(cluster, file)).toBe(true);
     expect(await exists(cluster, BLOB)).toBe(true);
+    expect(cluster.log.view.completeSince).toBe(completeSince);
 
     needInputs(cluster, []);
     await cluster.collect();

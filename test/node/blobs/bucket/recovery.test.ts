@@ -270,6 +270,19 @@ describe('a lost journal', () => {
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });
 
+  it('stays held while it exceeds the space, which may be that of an old backup', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    await cluster.setBucket({ spaceBytes: 1 });
+    expect(await cluster.verify()).toMatchObject({ affectedCount: 0, awaitsSpace: true });
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['rebuilt'], blobs: 1 });
+    await cluster.setBucket({ spaceBytes: 2 ** 40 });
+    expect(await cluster.verify()).toMatchObject({ awaitsSpace: false });
+    expect((await statusOf(cluster.a)).holds).toEqual([]);
+  });
+
   it('counts its rebuild as a use, because the indexes have only the first one', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(SMALL);

@@ -147,6 +147,7 @@ export class FakeCore implements CoreServices {
       affectedCount: 0,
       hasSecondWriter: false,
       awaitsContent: false,
+      awaitsSpace: false,
       isMoving: false,
     }),
   };
