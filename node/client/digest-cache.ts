@@ -1,8 +1,10 @@
 import { hash, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Digest } from '../../src/content/cas/digest.ts';
 import type { KnownDigests, ScannedFile } from '../blobs/trees/index.ts';
+import { hidesChanges } from '../platform/fs/change-times.ts';
 import { type CacheLimits, trimUserCache, userCache } from './user-cache.ts';
 
 /** A time longer than one tick of the coarsest file system clock, which counts in steps of two seconds. */
@@ -40,33 +42,36 @@ export interface DigestCacheOptions {
  *
  * A file counts as unchanged if it has the same path, size, inode and times. Programs can restore its mtime, but not
  * its ctime. A file that changed within the last `TICK_MS` is not remembered, because it could change again without
- * getting a new ctime. Git calls such files racily clean.
+ * getting a new ctime. Git calls such files racily clean. Where the ctime can miss a change, every file is read.
  */
 export class DigestCache implements KnownDigests {
   readonly #file: string;
   readonly #stored = new Map<string, Row>();
   readonly #settledBefore: number;
+  readonly #trustsTimes: boolean;
   readonly #used: Row[] = [];
   #hasNewRows = false;
 
-  private constructor(file: string, rows: readonly Row[], now: number) {
+  private constructor(file: string, rows: readonly Row[], { folder, now }: DigestCacheOptions) {
     this.#file = file;
+    this.#trustsTimes = existsSync(folder) && !hidesChanges(folder);
     for (const row of rows) this.#stored.set(row[0], row);
     this.#settledBefore = now - TICK_MS;
   }
 
   /** Loads the cache of a folder. A missing or damaged cache counts as empty. */
-  static async open({ env, use, folder, now }: DigestCacheOptions): Promise<DigestCache> {
+  static async open(options: DigestCacheOptions): Promise<DigestCache> {
+    const { env, use, folder } = options;
     const file = join(userCache(env, 'digests'), `${use}-${hash('sha256', folder).slice(0, 24)}`);
     const bytes = await readFile(file).catch(() => Buffer.alloc(0));
     const json = bytes.subarray(CHECKSUM_LENGTH);
     const isIntact = bytes.toString('latin1', 0, CHECKSUM_LENGTH) === hash('sha256', json);
-    return new DigestCache(file, isIntact ? (JSON.parse(json.toString()) as Row[]) : [], now);
+    return new DigestCache(file, isIntact ? (JSON.parse(json.toString()) as Row[]) : [], options);
   }
 
   ofFile({ source, size, stamp }: ScannedFile): Digest | undefined {
     const row = this.#stored.get(source);
-    if (row === undefined || stamp === undefined) return undefined;
+    if (row === undefined || stamp === undefined || !this.#trustsTimes) return undefined;
     const isUnchanged =
       row[2] === size &&
       row[3] === stamp.inode &&
@@ -79,7 +84,7 @@ export class DigestCache implements KnownDigests {
     // A file is not remembered if its file system has no inodes, or has fixed times as in a read-only image, because
     // a replacement of the file could not be detected.
     if (stamp === undefined || stamp.inode === 0 || stamp.ctimeMs < TICK_MS) return;
-    if (Math.max(stamp.mtimeMs, stamp.ctimeMs) >= this.#settledBefore) return;
+    if (!this.#trustsTimes || Math.max(stamp.mtimeMs, stamp.ctimeMs) >= this.#settledBefore) return;
     this.#add([source, digest.hash, digest.size, stamp.inode, Math.floor(stamp.mtimeMs), Math.floor(stamp.ctimeMs)]);
   }
 

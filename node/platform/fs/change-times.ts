@@ -8,6 +8,7 @@ import { sleep } from '../../../src/async/sleep.ts';
  * tmpfs, ZFS and NFS, set it late or never for a write through a memory map.
  */
 const EXACT_FILE_SYSTEMS = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, f2fs: 0xf2f52010 };
+const OVERLAY_FILE_SYSTEM = 0x794c7630;
 const CLOCK_POLL_MS = 1;
 /** The tick of the coarsest clock that any file system has. */
 const CLOCK_TICK_MAX_MS = 2_000;
@@ -18,6 +19,15 @@ const CLOCK_TICK_MAX_MS = 2_000;
  */
 export function showsAllChanges(path: string): boolean {
   return process.platform === 'linux' && Object.values(EXACT_FILE_SYSTEMS).includes(statfsSync(path).type);
+}
+
+/**
+ * Returns whether the file system of a path is one of Linux whose ctime can miss a change. An overlay, as in a
+ * container, has the times of the file system below it, which cannot be seen and is nearly always exact.
+ * @throws a system error
+ */
+export function hidesChanges(path: string): boolean {
+  return process.platform === 'linux' && !showsAllChanges(path) && statfsSync(path).type !== OVERLAY_FILE_SYSTEM;
 }
 
 /**

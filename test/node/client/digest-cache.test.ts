@@ -1,10 +1,12 @@
 import { hash } from 'node:crypto';
 import { existsSync, globSync, readFileSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeAt, type ScannedFile, scanFolder } from '../../../node/blobs/trees/scan-folder.ts';
 import { type KnownDigests, treeOf } from '../../../node/blobs/trees/tree-of-folder.ts';
 import { DigestCache, SMALL_FOLDER_BYTES } from '../../../node/client/digest-cache.ts';
+import { hidesChanges } from '../../../node/platform/fs/change-times.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 
@@ -37,7 +39,7 @@ async function folderWithCache() {
   return { path, file, write, open, hashFolder, caches: () => globSync(join(path, 'quorate/digests/*')) };
 }
 
-describe('the cache of digests', () => {
+describe.skipIf(hidesChanges(tmpdir()))('the cache of digests', () => {
   it('spares reading a file until it is replaced, even by one of the same size and time', async () => {
     const { path, file, hashFolder } = await folderWithCache();
     expect(await hashFolder()).toEqual(['file', 'large']);
@@ -74,6 +76,15 @@ describe('the cache of digests', () => {
     cache.addFile(file, { function: 'sha256', hash: hash('sha256', ''), size: file.size });
     await cache.save();
     expect((await open(LATER)).ofFile(file)).toBeUndefined();
+  });
+
+  it.runIf(process.platform === 'linux')('does not remember files of a folder in tmpfs', async () => {
+    const { path, open } = await folderWithCache();
+    const file = describeAt(join(path, 'in/large'), 'large') as ScannedFile;
+    const cache = await open(LATER, '/dev');
+    cache.addFile(file, { function: 'sha256', hash: hash('sha256', ''), size: file.size });
+    await cache.save();
+    expect((await open(LATER, '/dev')).ofFile(file)).toBeUndefined();
   });
 
   it('is ignored if it is damaged', async () => {
