@@ -71,11 +71,16 @@ export class Eviction {
     await this.#surveyor.stop();
   }
 
-  /** Returns whether this many bytes may give way at all. */
-  async canFree(bytes: number): Promise<boolean> {
-    const suffices = (survey: Survey | null): boolean => survey !== null && sumOfBytes(survey.holdings) >= bytes;
+  /** Returns whether some content may give way, but less than this many bytes. */
+  async fallsShortOf(bytes: number): Promise<boolean> {
+    if (this.#dependencies.now() < this.#pausedUntil) return false;
+    await this.releaseCrowding();
+    const earlier = await this.#surveyor.available();
+    if (earlier === null || sumOfBytes(earlier.holdings) >= bytes) return false;
     // An earlier survey may lack what can give way by now.
-    return suffices(await this.#surveyor.available()) || suffices(await this.#surveyor.renewed());
+    const survey = this.#surveyor.isQuick ? earlier : await this.#surveyor.renewed();
+    const offered = sumOfBytes(survey?.holdings ?? []);
+    return offered > 0 && offered < bytes;
   }
 
   /**

@@ -169,7 +169,11 @@ export class LocalStore {
 
   async #evict(shortage: Shortage): Promise<number> {
     const eviction = this.#hooks.cache() ?? this.eviction;
+    // Without a bucket an eviction loses content, so none is made for a write that would be refused anyway.
+    const isInVain = async (least: number): Promise<boolean> =>
+      eviction === this.eviction && least > 0 && (await this.eviction.fallsShortOf(least));
     if (shortage.isOnDisk !== true) {
+      if (await isInVain(shortage.least)) return 0;
       const freed = await eviction.free(shortage);
       await this.reclaim();
       return freed;
@@ -184,9 +188,7 @@ export class LocalStore {
     if (gained < shortage.bytes) gained += await this.#hooks.freeIdle(shortage.bytes - gained, total);
     const bytes = shortage.bytes - gained;
     if (bytes <= 0) return gained;
-    // Without a bucket an eviction loses content, so none is made for a write that would be refused anyway.
-    const least = bytes - this.index.blobs * BLOCK_BYTES - this.#limits.diskMarginBytes;
-    if (eviction === this.eviction && least > 0 && !(await this.eviction.canFree(least))) return gained;
+    if (await isInVain(bytes - this.index.blobs * BLOCK_BYTES - this.#limits.diskMarginBytes)) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
     return gained + freed;

@@ -711,6 +711,18 @@ describe('a store on a full disk', () => {
     expect(await read(store, NAME)).toHaveLength(HELLO.length);
   });
 
+  test('evicts nothing for a blob that exceeds what the needed ones leave of the space for blobs', async () => {
+    const store = await openStore(await tempFolder(), { capacityBytes: 10 * MIB });
+    await put(store, HELLO);
+    await put(store, Buffer.alloc(8 * MIB));
+    const has = (_: unknown, size: number) => size === 8 * MIB;
+    store.setHooks({
+      needed: { mark: async () => true, has, forgetStale: () => false, parts: () => [], crowding: () => [] },
+    });
+    await expect(put(store, Buffer.alloc(3 * MIB), { size: 3 * MIB })).rejects.toMatchObject({ code: 'diskFull' });
+    expect(await read(store, NAME)).toHaveLength(HELLO.length);
+  });
+
   test('evicts nothing for a blob that cannot fit', async () => {
     const store = await setUp(0);
     await expect(put(store, Buffer.alloc(8 * MIB), { size: 8 * MIB })).rejects.toMatchObject({ code: 'diskFull' });
