@@ -192,15 +192,16 @@ function neighboursOf(service: ServiceContainer, services: readonly ServiceConta
   return service.address === null ? services.filter((other) => other !== service && other.address === null) : [];
 }
 
-/** Returns whether a neighbour is awaited on a port of this service. Their settings suggest that one of them moves. */
+/** Returns whether a neighbour is awaited on a port of this service. One of them probably listens on another. */
 function hasRival(service: ServiceContainer, services: readonly ServiceContainer[]): boolean {
   const taken = neighboursOf(service, services).flatMap(awaitedPorts);
   return awaitedPorts(service).some((port) => taken.includes(port));
 }
 
-function exclusiveNamesOf(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
-  const ofOthers = services.flatMap((other) => (other === service ? [] : other.hostNames));
-  return service.hostNames.filter((name) => name !== 'localhost' && !ofOthers.includes(name));
+/** Returns the names that `hostsFileOf` gives to a service. */
+function namesLeadingTo(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
+  const ofEarlier = services.slice(0, services.indexOf(service)).flatMap(({ hostNames }) => hostNames);
+  return service.hostNames.filter((name) => name !== 'localhost' && !ofEarlier.includes(name));
 }
 
 const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
@@ -226,7 +227,7 @@ export function startServices(
     .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
   const neighbours = services
     .filter((service) => neighboursOf(service, services).length > 0)
-    .map((service) => ({ name: service.container.name, hosts: exclusiveNamesOf(service, services) }))
+    .map((service) => ({ name: service.container.name, hosts: namesLeadingTo(service, services) }))
     .filter(({ hosts }) => hosts.length > 0)
     .map(({ name, hosts }) => `${name}:${hosts.map((host) => host.replaceAll('.', '\\.')).join('|')}`);
   const rivals = services.filter((service) => hasRival(service, services)).map(({ container }) => container.name);

@@ -67,8 +67,11 @@ function portSettingsOf({ env, words }: ServicePorts): ReadonlyMap<string, reado
   const settings = [
     ...variables.map(([name, value]) => ({ name, text: `${name}=${value}` })),
     ...words.map((word, at) => {
+      const option = OPTION.exec(word)?.[0];
+      if (option !== undefined) return { name: option, text: word };
       const previous = words[at - 1] ?? '';
-      return { name: OPTION.exec(word)?.[0] ?? previous, text: `${previous} ${word}` };
+      // Such a word is the value of the previous one, unless that has its own.
+      return previous.includes('=') ? { name: '', text: word } : { name: previous, text: `${previous} ${word}` };
     }),
   ];
   return new Map(

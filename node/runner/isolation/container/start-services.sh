@@ -11,7 +11,7 @@ services=$4
 # `NAME:ADDRESS:DESCRIPTOR` for each service with its own network. The descriptor gives the id of a process in it.
 networks=$5
 # `NAME:HOST|HOST...` for each service that shares the job's network with another one. The hosts are patterns for the
-# names that only it has.
+# names that lead to it.
 neighbours=$6
 # The names of those among them that are awaited on the same port as another one.
 rivals=$7
@@ -67,15 +67,20 @@ withdraw_names() {
 
 # `listens_itself NAME` succeeds if a process of the service has a listening socket in the job's network.
 listens_itself() {
-  readlink "/proc/$(cat "$folder/$1.pid" 2>/dev/null)"/root/proc/[0-9]*/fd/* |
-    sed -n 's/^socket:\[\(.*\)\]$/:0000 0A( +[^ ]+){5} +\1 /p' |
+  # shellcheck disable=SC2012 # BusyBox's readlink takes only one file.
+  ls -l "/proc/$(cat "$folder/$1.pid" 2>/dev/null)"/root/proc/[0-9]*/fd/ 2>/dev/null |
+    sed -n 's/.* socket:\[\([0-9]*\)\]$/:0000 0A( +[^ ]+){5} +\1 /p' |
     grep -Eqsf - /proc/self/net/tcp /proc/self/net/tcp6
 }
 
 # `await_rival NAME` waits until the service has got a port or has ended, because the open port may be another's.
 await_rival() {
   tries=0
-  until [ -e "$folder/$1.exit" ] || [ "$tries" -ge "$tries_max" ] || listens_itself "$1"; do
+  until [ -e "$folder/$1.exit" ] || listens_itself "$1"; do
+    if [ "$tries" -ge "$tries_max" ]; then
+      echo "quorate: a service has no port yet, so its name may lead to another; see QUORATE_OWN_ADDRESS" >&2
+      return
+    fi
     sleep 0.1
     tries=$((tries + 1))
   done

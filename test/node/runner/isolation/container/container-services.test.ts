@@ -73,6 +73,11 @@ it.each<[string, (name: string, ports: string[]) => object, boolean]>([
     (_, [own]) => ({ env: { PEER_URLS: `http://db${own}:2380,http://db-${own}:2380` } }),
     true,
   ],
+  [
+    'the order of their options',
+    (name) => ({ command: [`--name=${name}`].toSpliced(name === 'a' ? 0 : 1, 0, '--peer-urls=http://0.0.0.0:2380') }),
+    true,
+  ],
   ['variables with swapped ports', (_, [own, other]) => ({ env: { PORT: own, PEER_PORT: other } }), false],
   [
     'a script with swapped ports',
