@@ -12,7 +12,8 @@ const SECOND_WRITER = `The bucket has a journal that this cluster did not write,
 A copy of the members' disks has probably been started. Stop it for good. Then, in the cluster that stays, run:
   quorate storage verify --take-over`;
 
-const MOVING = 'The move has not ended, so the previous bucket is still needed: see quorate storage show.';
+const MOVING = `The move has not ended, so the previous bucket is still needed: see quorate storage show.
+Wait for its end before you use --accept-loss, which would give up what cannot be copied now.`;
 
 const AWAITS_CONTENT = `The rebuilt catalog lacks content, so nothing is deleted in the bucket.
 Bring the missing objects back if you can, and verify again. To go on without them, run:

@@ -118,7 +118,8 @@ export class BucketService {
       const origin = bucket?.origin ?? clusterId;
       const warnings = await tryBucket(target, origin);
       // After a recovery, the record still has the id that an adoption has fenced.
-      if (await isFenced(limited(target), { origin, clusterId: bucket?.clusterId ?? clusterId })) {
+      for (const id of new Set([clusterId, bucket?.clusterId ?? clusterId])) {
+        if (!(await isFenced(limited(target), { origin, clusterId: id }))) continue;
         const next = 'to take it back, restore a backup of this cluster with --adopt-bucket';
         throw new Rejection('conflict', `a restored cluster has adopted ${target.name}: ${next}`);
       }
@@ -169,8 +170,10 @@ export class BucketService {
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
       throw lacking('it is from before the last move; check AWS_ENDPOINT_URL, or add --move to move there');
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
-    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true)
+    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
+      if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
       return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
+    }
     const { segments, checkpoint } = journalOf(state, bucket, bucket.position);
     const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
     if (last !== undefined && !(await hasJournalObject(limited(target), bucket.origin, last.id)))

@@ -164,6 +164,15 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(objects);
   });
 
+  it('holds a copy at another endpoint if the present bucket does not answer', async () => {
+    const { buckets, set } = setUp();
+    await set();
+    for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
+    buckets.first.isDown = true;
+    await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT } });
+    expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
+  });
+
   it('goes back in spite of that hold, and takes it along', async () => {
     const { buckets, set } = setUp();
     await set();
