@@ -47,15 +47,24 @@ export async function awaitMachines(
     if (awaited.length === 0 || performance.now() >= deadline) {
       const layout = layOut(known, request);
       for (const pool of new Set([...everAwaited, ...awaited, ...poolsOfAbsent(known, runners, request)]))
-        if (!layout.pools.includes(pool))
-          onEvent({ kind: 'notice', text: `no test runs in the pool ${pool}, because none of its machines is ready` });
+        if (!layout.pools.includes(pool)) onEvent(leftOutNotice(pool));
       return layout;
     }
     for (const pool of awaited.filter((one) => !everAwaited.has(one))) {
       everAwaited.add(pool);
-      const whose = pool === '' ? 'suitable worker' : `worker of the pool ${pool}`;
-      onEvent({ kind: 'notice', text: `waiting for up to five minutes, because the last ${whose} has just stopped` });
+      onEvent(restartNotice(pool));
     }
     await sleep(checkMs, { signal });
   }
+}
+
+type Notice = Parameters<SiteRequest['onEvent']>[0];
+
+export function restartNotice(pool: string): Notice {
+  const whose = pool === '' ? 'suitable worker' : `worker of the pool ${pool}`;
+  return { kind: 'notice', text: `waiting for at most five minutes, because the last ${whose} has just stopped` };
+}
+
+export function leftOutNotice(pool: string): Notice {
+  return { kind: 'notice', text: `no test runs in the pool ${pool}, because none of its machines is ready` };
 }

@@ -17,11 +17,19 @@ import { awaitedGroup, watchWaits } from '../../../../node/client/watch-waits.ts
 import { inheritedFrom } from '../project/enclosing-job.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
-import { awaitMachines } from './await-machines.ts';
+import { awaitMachines, leftOutNotice, restartNotice } from './await-machines.ts';
 import { type JobTemplate, prepareInputs } from './cluster-inputs.ts';
 import type { CopyWorkspace } from './copy-workspace.ts';
 import { type Inspect, jobWorkspace } from './job-workspace.ts';
-import { type WorkerLayout, layOutApks, machineName, testPoolOf, processorsOf, type WorkerSet } from './lay-out.ts';
+import {
+  type WorkerLayout,
+  layOutApks,
+  poolsOfDevices,
+  machineName,
+  testPoolOf,
+  processorsOf,
+  type WorkerSet,
+} from './lay-out.ts';
 import { workerVariables } from './run-step.ts';
 import { SharedDevices } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
@@ -162,9 +170,10 @@ async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest
 async function awaitDevices(client: QuorateClient, worker: JobTemplate, request: SiteRequest): Promise<WorkerLayout> {
   const { workers, signal, onEvent } = request;
   const deadline = performance.now() + patienceOf(request);
+  const awaited = new Set<string>();
   for (;;) {
     let withheld: string | undefined;
-    const { platforms } = await capacityOf(client, worker, request).catch((error: unknown) => {
+    const capacity = await capacityOf(client, worker, request).catch((error: unknown): JobCapacityView => {
       const lacksDevice =
         error instanceof ApiError &&
         error.code === 'infeasible' &&
@@ -173,8 +182,19 @@ async function awaitDevices(client: QuorateClient, worker: JobTemplate, request:
       if (error.message.includes(DEVICES_WITHHELD)) withheld = DEVICES_WITHHELD;
       return { platforms: [] };
     });
+    const { platforms, restarting = [] } = capacity;
     const layout = layOutApks(platforms, request);
-    if (layout !== null) return layout;
+    if (layout !== null) {
+      const [absent] = poolsOfDevices(restarting, request).filter((pool) => !layout.pools.includes(pool));
+      if (absent !== undefined) awaited.add(absent);
+      if (absent === undefined || performance.now() >= deadline) {
+        for (const pool of awaited.difference(new Set(layout.pools))) onEvent(leftOutNotice(pool));
+        return layout;
+      }
+      onEvent(restartNotice(absent));
+      await sleep(DEVICE_CHECK_MS, { signal });
+      continue;
+    }
     const reason =
       platforms.length === 0
         ? (withheld ??

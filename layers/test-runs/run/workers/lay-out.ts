@@ -130,6 +130,22 @@ export function layOutApks(
   return { pools, sets: [{ pool: poolBy.length > 0 ? null : '', constraints: [], workers: count }] };
 }
 
+/** Returns the pools of APKs that these machines have a suitable device for. */
+export function poolsOfDevices(
+  machines: readonly Pick<Host, 'labels'>[],
+  { poolBy, usesSerial, workers }: LayoutRequest,
+): readonly string[] {
+  const { device: kind } = workers;
+  if (kind === undefined || poolBy.length === 0) return [];
+  const requirements = requirementsOf(workers);
+  return machines
+    .flatMap(({ labels }) =>
+      (chosenDevices(labels, requirements, kind) ?? devicesOf(labels, kind)).map((own) => ({ ...labels, ...own })),
+    )
+    .filter(({ serial }) => usesSerial?.(serial) !== false)
+    .map((labels) => testPoolOf(labels, poolBy));
+}
+
 function needsAllDevices(): UsageError {
   return new UsageError(
     '--workers cannot be used with pools or serials of devices, where each device gets a worker',

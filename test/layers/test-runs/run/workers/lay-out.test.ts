@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addableMachines, layOut } from '../../../../../layers/test-runs/run/workers/lay-out.ts';
+import { addableMachines, layOut, poolsOfDevices } from '../../../../../layers/test-runs/run/workers/lay-out.ts';
 import type { RunnerView } from '../../../../../src/api/views/views.ts';
 
 const runner = (cpu: number, labels: object, state = 'ready') =>
@@ -71,4 +71,14 @@ it('refuses a number of workers for pools of devices', () => {
 
 it('refuses pools by a label that no runner has', () => {
   expect(() => layOut(RUNNERS, { poolBy: ['gpu'], workers: {} })).toThrow('the labels gpu');
+});
+
+it('knows the pools of APKs that a restarting worker has devices for', () => {
+  const labels = { 'device/android/0': 'os-version=34,serial=a', 'device/android/1': 'os-version=30,serial=b' };
+  const request = {
+    poolBy: ['os-version'],
+    workers: { device: 'android' },
+    usesSerial: (serial?: string) => serial === 'a',
+  };
+  expect(poolsOfDevices([runner(2, labels)], request)).toEqual(['34']);
 });
