@@ -220,7 +220,7 @@ export class Space {
     let room = this.#missingOnDisk(needed());
     for (let round = 0; room.missing > 0 && round < DISK_EVICTIONS; round += 1) {
       const bytes = room.missing + (round === 0 ? 0 : this.#options.limits.diskMarginBytes);
-      const freed = await evict({ bytes, least: bytes, isOnDisk: true });
+      const freed = await evict({ bytes, least: room.missing, isOnDisk: true });
       room = this.#missingOnDisk(needed());
       if (freed === 0) break;
     }

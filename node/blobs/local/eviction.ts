@@ -71,16 +71,18 @@ export class Eviction {
     await this.#surveyor.stop();
   }
 
-  /** Returns whether some content may give way, but less than this many bytes. */
-  async fallsShortOf(bytes: number): Promise<boolean> {
+  /** Returns whether some content may give way, but too little to end a shortage. */
+  async fallsShortOf({ least, isOnDisk }: Shortage): Promise<boolean> {
     if (this.#dependencies.now() < this.#pausedUntil) return false;
     await this.releaseCrowding();
+    const offeredBy = ({ holdings, paddingBytes }: Survey): number =>
+      sumOfBytes(holdings) + (isOnDisk ? paddingBytes : 0);
     const earlier = await this.#surveyor.available();
-    if (earlier === null || sumOfBytes(earlier.holdings) >= bytes) return false;
+    if (earlier === null || offeredBy(earlier) >= least) return false;
     // An earlier survey may lack what can give way by now.
     const survey = this.#surveyor.isQuick ? earlier : await this.#surveyor.renewed();
-    const offered = sumOfBytes(survey?.holdings ?? []);
-    return offered > 0 && offered < bytes;
+    const offered = survey === null ? 0 : offeredBy(survey);
+    return offered > 0 && offered < least;
   }
 
   /**

@@ -52,9 +52,6 @@ export interface StoreHooks {
   readonly onPackFault: (fault: Fault) => void;
 }
 
-/** The most that a blob takes on the disk beyond its size. */
-const BLOCK_BYTES = 4096;
-
 /** The hooks of a single node, on which no blob needs a copy elsewhere. */
 const STANDALONE_HOOKS: StoreHooks = {
   needed: { mark: async () => true, has: () => false, forgetStale: () => false, parts: () => [], crowding: () => [] },
@@ -171,7 +168,7 @@ export class LocalStore {
     const eviction = this.#hooks.cache() ?? this.eviction;
     // Without a bucket an eviction loses content, so none is made for a write that would be refused anyway.
     const isInVain = async (least: number): Promise<boolean> =>
-      eviction === this.eviction && least > 0 && (await this.eviction.fallsShortOf(least));
+      eviction === this.eviction && least > 0 && (await this.eviction.fallsShortOf({ ...shortage, least }));
     if (shortage.isOnDisk !== true) {
       if (await isInVain(shortage.least)) return 0;
       const freed = await eviction.free(shortage);
@@ -188,7 +185,7 @@ export class LocalStore {
     if (gained < shortage.bytes) gained += await this.#hooks.freeIdle(shortage.bytes - gained, total);
     const bytes = shortage.bytes - gained;
     if (bytes <= 0) return gained;
-    if (await isInVain(bytes - this.index.blobs * BLOCK_BYTES - this.#limits.diskMarginBytes)) return gained;
+    if (await isInVain(shortage.least - gained)) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
     return gained + freed;

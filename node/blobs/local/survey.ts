@@ -7,6 +7,8 @@ import { keepingOf } from './stored-keeping.ts';
 import type { BlobIndex, BlobUse } from './blob-index.ts';
 import type { RecentBlobs } from './recent-blobs.ts';
 
+const BLOCK_BYTES = 4096;
+
 export interface SurveyDependencies {
   readonly index: Pick<BlobIndex, 'leastUsed' | 'blobs' | 'bytes'>;
   readonly needed: Pick<NeededBlobs, 'mark' | 'has' | 'forgetStale' | 'parts'>;
@@ -32,6 +34,8 @@ export interface Survey {
   /** An eviction adds a holding when it finds that a project's names of some kind are all recent. */
   readonly holdings: SurveyedHolding[];
   readonly usage: SpaceUsage;
+  /** What the files of the blobs in the holdings occupy beyond their sizes, because a file takes whole blocks. */
+  readonly paddingBytes: number;
   /** The number of bytes that were evicted since the survey. */
   evictedBytes: number;
   /** Whether names were deleted since the survey. Their blobs are in none of the holdings. */
@@ -121,6 +125,7 @@ export class Surveyor {
     const start = { capacityBytes: capacityBytes(), bytes: index.bytes, countedAt: now() };
     const holdings = new Map<string, SurveyedHolding>();
     let neededBytes = 0;
+    let paddingBytes = 0;
     let counted = 0;
     let after: BlobUse | null = null;
     do {
@@ -138,6 +143,8 @@ export class Surveyor {
           from: blob.lastUse,
         }));
         holding.bytes += blob.size;
+        if (blob.packed === undefined && !blob.inline)
+          paddingBytes += Math.ceil(blob.size / BLOCK_BYTES) * BLOCK_BYTES - blob.size;
         counted += 1;
       }
       after = page.last;
@@ -146,7 +153,13 @@ export class Surveyor {
     const parts = partsOnThisNode(ofCluster, neededBytes);
     const ofNames = [...parts.flatMap(usualHoldingsOf), ...ofCluster.flatMap(lastHoldingsOf)];
     const usage = { ...start, parts: usageOf([...holdings.values()], parts) };
-    return { holdings: [...holdings.values(), ...ofNames], usage, evictedBytes: 0, hasReleasedNames: false };
+    return {
+      holdings: [...holdings.values(), ...ofNames],
+      usage,
+      paddingBytes,
+      evictedBytes: 0,
+      hasReleasedNames: false,
+    };
   }
 }
 

@@ -119,10 +119,10 @@ test.each([
 ])('a disk $disk', async ({ gained, evicted, fits }) => {
   let free = BLOB_LIMITS.reservedBytes;
   const evictions: number[] = [];
-  const evict: SpaceDependencies['evict'] = async ({ least }) => {
+  const evict: SpaceDependencies['evict'] = async ({ bytes }) => {
     free += gained[evictions.length] ?? 0;
-    evictions.push(least);
-    return least;
+    evictions.push(bytes);
+    return bytes;
   };
   const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => ({ free, total: 100 * GIB }) };
   const dependencies = { disk, folder: '/', used: () => 0, evict, expectShare: async () => {} };
@@ -135,9 +135,9 @@ test.each([
 test('a disk on which an eviction takes more room than the shortfall is freed by a margin', async () => {
   const indexWrites = 100_000;
   let free = BLOB_LIMITS.reservedBytes;
-  const evict: SpaceDependencies['evict'] = async ({ least }) => {
-    free += least - indexWrites;
-    return least;
+  const evict: SpaceDependencies['evict'] = async ({ bytes }) => {
+    free += bytes - indexWrites;
+    return bytes;
   };
   const disk = { ...systemDisk(new Semaphore(1)), roomNow: () => ({ free, total: 100 * GIB }) };
   const dependencies = { disk, folder: '/', used: () => 0, evict, expectShare: async () => {} };
