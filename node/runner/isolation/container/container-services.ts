@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { isDockerDaemon } from '../../../../src/content/images/docker-daemon.ts';
-import { aliasesOf } from '../../../../src/jobs/isolation.ts';
+import { aliasesOf, refusesOwnAddress } from '../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { readTextOrEmpty } from '../../../platform/fs/files.ts';
 import type { ContainerImage } from '../../protocol/ports.ts';
@@ -155,18 +155,21 @@ export function lastOutputOf(services: readonly ServiceContainer[], folder: stri
 
 const PORT_ADVICE = 'quorate: if another service had taken its port, give it the variable QUORATE_OWN_ADDRESS=true\n';
 
-/** Returns the lines about each service that has failed since its job began. */
+/** Returns the lines about each service that has failed since its job began, or that no name has led to. */
 export function failuresOf(services: readonly ServiceContainer[], folder: string): string {
   const lines = services.map((service) => {
     const { container, kind } = service;
     const { name, hostname } = container;
-    const code = Number(readTextOrEmpty(`${folder}/${name}.exit`));
-    const isReported = code === 0 || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`);
-    if (isReported) return '';
+    const code = readTextOrEmpty(`${folder}/${name}.exit`).trim();
+    const hasFailed = code !== '' && (code !== '0' || hasRival(service, services));
+    if (!hasFailed || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`)) return '';
     const advice = neighboursOf(service, services).length > 0 && kind === 'ordinary' ? PORT_ADVICE : '';
     return `quorate: the service ${hostname} ended with exit code ${code} before the job did\n${advice}`;
   });
-  return lines.join('');
+  const nameless = services
+    .filter((service) => service.address !== null && namesLeadingTo(service, services).length === 0)
+    .map(({ container }) => `quorate: ${container.hostname} led to an earlier service; give the later one an alias\n`);
+  return [...lines, ...nameless].join('');
 }
 
 function readLastLines(path: string, count: number): string {
@@ -194,6 +197,7 @@ function neighboursOf(service: ServiceContainer, services: readonly ServiceConta
 
 /** Returns whether a neighbour is awaited on a port of this service. One of them probably listens on another. */
 function hasRival(service: ServiceContainer, services: readonly ServiceContainer[]): boolean {
+  if (refusesOwnAddress(service.container)) return false;
   const taken = neighboursOf(service, services).flatMap(awaitedPorts);
   return awaitedPorts(service).some((port) => taken.includes(port));
 }

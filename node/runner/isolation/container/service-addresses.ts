@@ -28,7 +28,7 @@ const PORT_SETTINGS = [
   /(?:^|[\s=,/*+\]]|0\.0\.0\.0|127\.0\.0\.1|localhost):(\d+)(?![\w.])/g,
 ];
 /** A number that is no part of an address or a name, such as `db-01`. */
-const NUMBER = /(?<![\w.-])\d{2,5}(?![\w.])/g;
+const NUMBER = /(?<![\w.]|\w-)\d{2,5}(?![\w.])/g;
 const OPTION = /^--?[\w.-]+/;
 const OF_GITLAB = /^(?:CI|GITLAB)_/;
 

@@ -21,6 +21,8 @@ shift 8
 
 # How long the job waits for a service that does not open its port, in tenths of a second.
 tries_max=300
+# After how long the log says that the job waits for a rival.
+tries_unnoticed=50
 
 fail() {
   echo "$1" >"$folder/failure"
@@ -73,16 +75,17 @@ listens_itself() {
     grep -Eqsf - /proc/self/net/tcp /proc/self/net/tcp6
 }
 
-# `await_rival NAME` waits until the service has got a port or has ended, because the open port may be another's.
-await_rival() {
+# Waits until each rival has got a port or has ended, because the port that is open may be another's.
+await_rivals() {
   tries=0
-  until [ -e "$folder/$1.exit" ] || listens_itself "$1"; do
-    if [ "$tries" -ge "$tries_max" ]; then
-      echo "quorate: a service has no port yet, so its name may lead to another; see QUORATE_OWN_ADDRESS" >&2
-      return
-    fi
-    sleep 0.1
-    tries=$((tries + 1))
+  for rival in $rivals; do
+    until [ -e "$folder/$rival.exit" ] || listens_itself "$rival"; do
+      [ "$tries" -lt "$tries_max" ] || return 0
+      [ "$tries" != "$tries_unnoticed" ] ||
+        echo "quorate: waiting for a service to open a port; if it has none, give it QUORATE_OWN_ADDRESS=false" >&2
+      sleep 0.1
+      tries=$((tries + 1))
+    done
   done
 }
 
@@ -125,12 +128,13 @@ for service in $services; do
     {
       run_service "$name"
       code=$?
-      [ "$code" = 0 ] || withdraw_names "$name"
+      # A wrapper may hide that a rival has failed. Any other service may have ended because its work is done.
+      case "$code: $rivals " in *" $name "* | [!0]*) withdraw_names "$name" ;; esac
       echo "$code" >"$folder/$name.exit"
     } </dev/null >"$folder/$name.log" 2>&1 &
   )
 done
 
 for service in $services; do await_service "$service"; done
-for rival in $rivals; do await_rival "$rival"; done
+await_rivals
 exec "$@"

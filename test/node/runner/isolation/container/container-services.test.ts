@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import {
+  failuresOf,
   hostsFileOf,
   lastOutputOf,
   servicesOf,
@@ -56,6 +57,7 @@ it.each<[string, Specs[number], boolean]>([
   ['another address to listen at', { image: 'db:1', command: ['runserver', '0.0.0.0:81'] }, false],
   ['another port in a variable', { image: 'db:1', env: { PGPORT: '5433' } }, false],
   ['another port in its command', { image: 'db:1', command: ['postgres', '-p', '5433'] }, false],
+  ['another port as a default', { image: 'db:1', command: ['-c', 'db --port ${P:-81}'] }, false],
   ['another awaited port', { image: 'db:1', env: { HEALTHCHECK_TCP_PORT: '1' } }, false],
   ['a request', { image: 'web', env: { HEALTHCHECK_TCP_PORT: '1', QUORATE_OWN_ADDRESS: 'true' } }, true],
   ['a refusal', { image: 'db:1', env: { QUORATE_OWN_ADDRESS: 'false' } }, false],
@@ -105,4 +107,18 @@ it('the last output of a service does not begin inside wrapped base64', async ()
   const { path } = await projectFolder({ 'service-1.log': `${'c2VjcmV0\n'.repeat(99)}cw==\nit failed\n` });
   const services = withImages([{ image: 'db' }]);
   expect(lastOutputOf(services, path)).toBe('quorate: the service db wrote this last output:\nit failed\n');
+});
+
+it('the log names a service that no name leads to', () => {
+  const services = withImages([{ image: 'db:15', alias: 'old' }, { image: 'db:16' }]);
+  expect(failuresOf(services, '/none')).toBe('quorate: db led to an earlier service; give the later one an alias\n');
+});
+
+it.each([
+  [{ PORT: '81' }, true],
+  [{ PORT: '81', QUORATE_OWN_ADDRESS: 'false' }, false],
+])('the log names a service with %o that may have lost its port and ends with 0: %s', async (env, isNamed) => {
+  const { path } = await projectFolder({ 'service-2.exit': '0\n' });
+  const services = withImages([{ image: 'db' }, { image: 'db', alias: 'two', env }]);
+  expect(failuresOf(services, path).includes('two ended with exit code 0')).toBe(isNamed);
 });
