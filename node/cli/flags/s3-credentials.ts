@@ -29,8 +29,13 @@ export async function credentialsToStore(
   context: Pick<ActionContext, 'env' | 'print'>,
   { address, memberCredentials, level }: CredentialsRequest,
 ): Promise<StoredCredentials | undefined> {
-  if (memberCredentials === true) return undefined;
   const { env } = context;
+  if (memberCredentials === true) {
+    const note =
+      'quorate: warning: with --member-credentials, the members use their own endpoint, not that of your shell';
+    if (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']) await context.print({ note });
+    return undefined;
+  }
   const key = s3CredentialsIn(env);
   if (key === null || key.sessionToken !== undefined)
     throw new UsageError(

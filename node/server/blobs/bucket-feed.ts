@@ -15,7 +15,7 @@ const UNREADABLE = 'this member cannot decrypt the credentials of the bucket: ru
 
 export interface BucketFeedDependencies {
   readonly blobs: Pick<BucketControl, 'setBucket'>;
-  readonly credentials: Pick<BucketCredentials, 'open'>;
+  readonly credentials: Pick<BucketCredentials, 'open' | 'noteInUse'>;
 }
 
 /** Reports the record of the bucket to the blob thread. That record changes with each segment of the journal. */
@@ -61,6 +61,7 @@ export class BucketFeed implements Duty {
     this.#reportedPrevious = previous;
     warnings.set('bucketFailing', this.#env === null ? UNREADABLE : null, 'credentials');
     const env = this.#env ?? NO_ACCESS;
+    credentials.noteInUse({ address, env });
     await blobs.setBucket({
       address,
       env,

@@ -59,9 +59,8 @@ interface Outcome extends Restored {
 
 export const restore: Action<typeof RESTORE> = async (context, { target }, options) => {
   const dataDir = resolveDataDir(context, options);
-  const outcome = (await isBackupFile(target, options))
-    ? await restoreFile(context, target, dataDir, options)
-    : await restoreComplete(context, target, dataDir, options);
+  const run = (await isBackupFile(target, options)) ? restoreFile : restoreComplete;
+  const outcome = await run(context, target, dataDir, options).catch(throwUsageErrorAsItIs);
   const { head, nodeId, clusterId, level, backup, others, summary, lost, detached } = outcome;
   const raised = `The level rises from ${head.level} to ${level}, so nodes of earlier versions cannot join.`;
   const text = `Restored cluster ${head.clusterId} as of ${head.madeAt} as the new cluster ${clusterId}.
@@ -112,6 +111,11 @@ async function restoreOptions(context: ActionContext, options: Options): Promise
     };
   if (space === undefined && memberCredentials !== true) return common;
   throw new UsageError('--space and --member-credentials are only for --storage and --adopt-bucket');
+}
+
+/** The flags of an adoption are checked during the restore, which reports unknown errors as failures of the disk. */
+function throwUsageErrorAsItIs(error: unknown): never {
+  throw error instanceof Error && error.cause instanceof UsageError ? error.cause : error;
 }
 
 /** Opens the original's bucket. The user is shown its settings, because they may have changed since the backup. */

@@ -23,9 +23,8 @@ import {
 } from '../../../blobs/bucket/inspect-prefix.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
-import { locateS3 } from '../../../platform/object-storage/s3-location.ts';
 import type { StorageTarget } from '../../../platform/object-storage/target.ts';
-import type { BucketCredentials } from '../../blobs/bucket-credentials.ts';
+import { type BucketCredentials, endpointIfAny, endpointOf } from '../../blobs/bucket-credentials.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 import { addressToStore } from './address-to-store.ts';
@@ -72,6 +71,7 @@ export class BucketService {
     const { replica } = this.#member;
     const { credentials, spaceBytes } = request;
     await replica.barrier();
+    await this.#dependencies.credentials.expectSameEndpoint();
     const address = await this.#addressFor(request);
     const access = { address, env: this.#dependencies.credentials.environmentFor(credentials) };
     const { change, warnings } = await this.#prepare(access, request.move);
@@ -82,11 +82,12 @@ export class BucketService {
     return warnings.length === 0 ? view : { ...view, warnings: [...warnings] };
   }
 
-  /** @throws Rejection `wrongState` if the cluster has no bucket; as `barrier` */
+  /** @throws Rejection `wrongState` if the cluster has no bucket; as `barrier` and `expectSameEndpoint` */
   async expectBucket(): Promise<void> {
     const { replica } = this.#member;
     await replica.barrier();
     if (bucketOf(replica.state) === null) throw new Rejection('wrongState', 'the cluster has no bucket');
+    await this.#dependencies.credentials.expectSameEndpoint();
   }
 
   /** @throws as `BucketControl.verifyBucket` */
@@ -126,7 +127,7 @@ export class BucketService {
       let change: Change = { kind: 'setBucket' };
       if (bucket !== null && !(await this.#leadsTo(bucket, access)))
         change = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);
-      else if (bucket !== null && move) await expectContent(target);
+      else if (bucket !== null && move && previousBucketOf(state) === null) throw nothingToMove(target);
       await claimPrefix(limited(target), { origin, clusterId });
       return { change, warnings };
     } catch (error) {
@@ -215,20 +216,15 @@ export class BucketService {
   async #hasEndpointOf({ address, sealed }: BucketRecord, access: BucketAccess): Promise<boolean> {
     const env = this.#dependencies.credentials.open(sealed);
     if (env === null) return false;
-    // The stored settings may no longer lead anywhere, as when a profile has lost its endpoint.
-    const stored = await endpointOf({ address, env }).catch(() => undefined);
-    return stored === (await endpointOf(access));
+    return (await endpointIfAny({ address, env })) === (await endpointOf(access));
   }
 }
 
-/**
- * Checks a move to the present bucket, which is in order if it repeats an earlier request.
- * @throws Rejection `conflict` if the prefix is empty, as when the members' profile has got another endpoint
- */
-async function expectContent(target: StorageTarget): Promise<void> {
-  if ((await readOwner(limited(target))) !== null) return;
-  const next = "if you have changed the members' endpoint, change it back, and move with a key and AWS_ENDPOINT_URL";
-  throw new Rejection('conflict', `the present settings already lead to ${target.name}, which is empty: ${next}`);
+/** Returns the refusal of a move to the present bucket, after which an operator would delete the only copy. */
+function nothingToMove({ name }: StorageTarget): Rejection {
+  const next =
+    'for another service, use a key and AWS_ENDPOINT_URL, without AWS_ENDPOINT_URL_S3 or --member-credentials';
+  return new Rejection('conflict', `the cluster already uses ${name} at this endpoint, so nothing is moved: ${next}`);
 }
 
 function limited(target: StorageTarget): StorageTarget {
@@ -241,10 +237,6 @@ function isLate(error: unknown): boolean {
 
 function isOfBucket(error: unknown): boolean {
   return isLate(error) || error instanceof Rejection || error instanceof Fault;
-}
-
-async function endpointOf({ address, env }: BucketAccess): Promise<string | null> {
-  return (await locateS3(env, parseS3Address(address) ?? {})).endpoint;
 }
 
 /**

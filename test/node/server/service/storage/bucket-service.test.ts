@@ -10,6 +10,7 @@ import { LOCAL, R1, type TestReplica } from '../../../../src/builders.ts';
 import { ADDRESS, replicaAtLevel } from '../../../../support/bucket/bucket-state.ts';
 import { MemoryBucket, type RequestHook } from '../../../../support/bucket/memory-target.ts';
 import { testMember } from '../../../../support/test-member.ts';
+import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 const KEY = { accessKeyId: 'id', secretAccessKey: 'the-secret', endpoint: 'http://127.0.0.1:1' };
 const OTHER_ENDPOINT = 'http://127.0.0.1:2';
@@ -139,6 +140,21 @@ describe('setting the bucket', () => {
     expect(await set({ ...other, move: true })).toMatchObject({ address: other.address, movingFrom: ADDRESS });
     await expect(set({ address: 's3://third', move: true })).rejects.toThrow('still moving');
     expect(await set({ move: true })).toMatchObject({ address: ADDRESS, movingFrom: other.address });
+  });
+
+  it('refuses a move to the present bucket, unless that move is running', async () => {
+    const { set } = setUp();
+    await set();
+    await expect(set({ move: true })).rejects.toThrow('nothing is moved');
+  });
+
+  it('refuses to go on after the profile of the member has got another endpoint', async () => {
+    const { path, write } = await projectFolder({ config: '[default]\nendpoint_url = http://127.0.0.1:1\n' });
+    const { credentials, set } = setUp();
+    credentials.noteInUse({ address: `${ADDRESS}?endpoint=profile`, env: { AWS_CONFIG_FILE: `${path}/config` } });
+    await set();
+    write({ config: `[default]\nendpoint_url = ${OTHER_ENDPOINT}\n` });
+    await expect(set()).rejects.toThrow('names another endpoint');
   });
 
   it('does not move away from a hold', async () => {
