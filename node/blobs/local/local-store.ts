@@ -2,6 +2,7 @@ import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { type Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
+import { settleFreeSpace } from '../../platform/fs/settle-free-space.ts';
 import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
 import { type BlobRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
@@ -188,6 +189,9 @@ export class LocalStore {
     if (await isInVain(shortage.least - gained)) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
+    // The caller would otherwise evict as much again.
+    if (this.disk.roomNow(this.layout.folder).free - free < (gained + freed) / 2)
+      await settleFreeSpace(this.layout.folder);
     return gained + freed;
   }
 

@@ -16,6 +16,8 @@ export interface IdleContent {
 export interface MachineDiskDependencies {
   /** @throws a system error */
   readonly room: () => DiskRoom;
+  /** Waits until `room` counts what was deleted as free. It never rejects. */
+  readonly settle?: () => Promise<void>;
   /** Returns the kinds of idle content in the order in which they give way. */
   readonly idle: () => readonly IdleContent[];
   readonly logger: Logger;
@@ -89,8 +91,11 @@ export class MachineDisk {
   async freeForStore(bytes: number, diskBytes: number): Promise<number> {
     const before = this.#roomOrNull();
     if (before?.total !== diskBytes) return 0;
+    const gained = (): number => Math.max(0, (this.#roomOrNull()?.free ?? 0) - before.free);
     await this.#free(bytes);
-    return Math.max(0, (this.#roomOrNull()?.free ?? 0) - before.free);
+    // The store evicts blobs for whatever still seems to be lacking.
+    if (gained() < bytes) await this.#dependencies.settle?.();
+    return gained();
   }
 
   /** Removes all idle content, for a write of unknown size that has failed. */
