@@ -208,6 +208,13 @@ function namesLeadingTo(service: ServiceContainer, services: readonly ServiceCon
   return service.hostNames.filter((name) => name !== 'localhost' && !ofEarlier.includes(name));
 }
 
+/** A service with names of its own leaves those that it shares to the others. */
+function namesToWithdraw(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
+  const names = namesLeadingTo(service, services);
+  const own = names.filter((name) => services.every((other) => other === service || !other.hostNames.includes(name)));
+  return own.length > 0 ? own : names;
+}
+
 const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
 
 /**
@@ -231,7 +238,7 @@ export function startServices(
     .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
   const neighbours = services
     .filter((service) => neighboursOf(service, services).length > 0)
-    .map((service) => ({ name: service.container.name, hosts: namesLeadingTo(service, services) }))
+    .map((service) => ({ name: service.container.name, hosts: namesToWithdraw(service, services) }))
     .filter(({ hosts }) => hosts.length > 0)
     .map(({ name, hosts }) => `${name}:${hosts.map((host) => host.replaceAll('.', '\\.')).join('|')}`);
   const rivals = services.filter((service) => hasRival(service, services)).map(({ container }) => container.name);

@@ -42,7 +42,8 @@ export function chooseAddresses(services: readonly ServicePorts[]): readonly (st
     const needsOwn = wantsOwnAddress(service) || sharing.some((other) => collide(service, other));
     // The containers of a Docker daemon find the job and the API in the daemon's own network.
     if (needsOwn && !service.isPrivileged && !refusesOwnAddress(service)) return `${SUBNET}.${FIRST_SERVICE + at}`;
-    sharing.push(service);
+    // A service that refuses its own address does not use the port that it declares.
+    if (!refusesOwnAddress(service)) sharing.push(service);
     return null;
   });
 }

@@ -94,6 +94,11 @@ it.each<[string, (name: string, ports: string[]) => object, boolean]>([
   expect(withImages(specs).map(({ address }) => address)).toEqual([null, hasAddress ? '198.19.255.3' : null]);
 });
 
+it('a service that refuses its own address leaves the port to a later one', () => {
+  const services = withImages([{ image: 'db', env: { QUORATE_OWN_ADDRESS: 'false' } }, { image: 'db' }]);
+  expect(services.map(({ address }) => address)).toEqual([null, null]);
+});
+
 it('each container has the addresses at which it reaches the others', () => {
   const services = withImages([{ image: 'db' }, { image: 'db', alias: 'copy' }]);
   const localhost = '127.0.0.1 localhost\n::1 localhost\n';
