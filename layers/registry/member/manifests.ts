@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { Rejection } from '../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type ContentName, nameKey, type NameReference } from '../../../src/content/content-name.ts';
@@ -153,10 +153,26 @@ async function measureBlobs(
 ): Promise<ReadonlyMap<string, number>> {
   const measure = async (digest: string): Promise<readonly [string, number]> => {
     const found = await blobs.stat(parseName(digest));
-    if (found === null) refuseMissing([digest]);
+    if (found === null || (await isLost(blobs, digest, found.size))) refuseMissing([digest]);
     return [digest, found?.size ?? 0];
   };
   return new Map(await Readable.from(digests).map(measure, { concurrency: CONCURRENT_STATS }).toArray());
+}
+
+/**
+ * Reads the last byte of a blob. A client skips the upload of a blob that the catalog lists, although the bucket may
+ * have lost its object. While the bucket fails, the catalog's word must do.
+ */
+async function isLost(blobs: RegistryContext['blobs'], digest: string, size: number): Promise<boolean> {
+  try {
+    const { stream } = await blobs.open(parseName(digest), { start: Math.max(size - 1, 0), end: size });
+    await Array.fromAsync(stream);
+    return false;
+  } catch (error) {
+    return (
+      (error instanceof Rejection && error.code === 'notFound') || (error instanceof Fault && error.code === 'corrupt')
+    );
+  }
 }
 
 function refuseMissing(digests: readonly string[]): void {

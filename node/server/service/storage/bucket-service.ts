@@ -169,7 +169,9 @@ export class BucketService {
     if (await this.#liesWithin(bucket, access, target)) return { kind: 'setBucket' };
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
-      throw lacking('it is from before the last move; check AWS_ENDPOINT_URL, or add --move to move there');
+      throw lacking(
+        'it is from before the last move; check AWS_ENDPOINT_URL. With --member-credentials, change it on all members, and restart them',
+      );
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
       if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
