@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { responseTo, readReply, type Reply } from '../../../node/server/http/serving.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES } from '../../../../src/base/features.ts';
 import { codesOf, digestOf, IMAGE, imageOf, INDEX, LAYER, serveRegistry } from './serve-registry.ts';
 
@@ -113,6 +114,17 @@ describe('manifests in the registry', () => {
     blobs.stored.delete(layer.slice('sha256:'.length));
     expect(codesOf(await putManifest('team/app', '1', imageOf('layer')))).toEqual(['MANIFEST_BLOB_UNKNOWN']);
     expect([...core.replica.state.names.values()].filter(({ space }) => space === 'image')).toEqual([]);
+  });
+
+  it.each([
+    [new Rejection('notFound', 'its object is lost'), 400],
+    [new Fault('bucketUnavailable', 'the bucket does not answer'), 201],
+  ])('whose listed layer cannot be read, because %s, get the status %d', async (error, status) => {
+    const { pushBlob, putManifest, blobs } = await serveRegistry();
+    await pushBlob('app', '{}');
+    await pushBlob('app', 'layer');
+    vi.spyOn(blobs, 'open').mockRejectedValue(error);
+    expect((await putManifest('app', '1', imageOf('layer'))).status).toBe(status);
   });
 
   it('may list foreign layers', async () => {
