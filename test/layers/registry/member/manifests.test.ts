@@ -117,7 +117,7 @@ describe('manifests in the registry', () => {
   });
 
   it.each([
-    [new Rejection('notFound', 'its object is lost'), 400],
+    [new Rejection('notFound', 'its object is lost'), 404],
     [new Fault('bucketUnavailable', 'the bucket does not answer'), 201],
   ])('whose listed layer cannot be read, because %s, get the status %d', async (error, status) => {
     const { pushBlob, putManifest, blobs } = await serveRegistry();
