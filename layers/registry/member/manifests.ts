@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { type ContentName, nameKey, type NameReference } from '../../../src/content/content-name.ts';
@@ -11,6 +11,7 @@ import { NO_RETENTION } from '../../../node/blobs/index.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
 import { type RouteAnswer, type Headers, mediaType, readBytes } from '../../../node/server/index.ts';
 import { contentAnswer, findByDigest } from './content.ts';
+import { findLostBlobs } from './lost-blobs.ts';
 import { type ManifestSummary, summarizeManifest } from './manifest.ts';
 import { RegistryError } from './registry-error.ts';
 import { parseTag } from './registry-path.ts';
@@ -68,6 +69,7 @@ export async function putManifest(
   const manifest = summarizeManifest(bytes, mediaType(request.raw));
   const content = await core.state.read('linearizable', (state) => contentOf(state, repository, manifest));
   await expectBlobs(context, content.parts);
+  refuseMissing(await findLostBlobs(blobs, [...content.files, ...content.childParts]));
   const size = bytes.length;
   const files = await measureBlobs(context, content.files);
   await blobs.put(parseName(digest), singleChunk(bytes), {
@@ -108,6 +110,8 @@ interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
   readonly files: readonly string[];
   /** The total size of the manifests that an index lists, including their blobs. */
   readonly childBytes: number;
+  /** The blobs of the manifests that an index lists. */
+  readonly childParts: readonly string[];
   /** The upload names of those of the manifest's blobs that no manifest listed before. */
   readonly uploads: readonly NameReference[];
 }
@@ -135,7 +139,8 @@ function contentOf(state: ClusterState, repository: ImageRepository, manifest: M
   };
   const childBytes = children.reduce((sum, child) => sum + (child?.bytes ?? 0), 0);
   const uploads = parts.map((part) => uploadName(repository, part)).filter((name) => state.names.has(nameKey(name)));
-  return { parts, files, childBytes, attributes: { ...attributes }, uploads };
+  const childParts = children.flatMap((child) => child?.parts ?? []);
+  return { parts, files, childBytes, childParts, attributes: { ...attributes }, uploads };
 }
 
 /** Throws unless all blobs exist. The check also keeps them at least until the manifest is named. */
@@ -153,26 +158,10 @@ async function measureBlobs(
 ): Promise<ReadonlyMap<string, number>> {
   const measure = async (digest: string): Promise<readonly [string, number]> => {
     const found = await blobs.stat(parseName(digest));
-    if (found === null || (await isLost(blobs, digest, found.size))) refuseMissing([digest]);
+    if (found === null) refuseMissing([digest]);
     return [digest, found?.size ?? 0];
   };
   return new Map(await Readable.from(digests).map(measure, { concurrency: CONCURRENT_STATS }).toArray());
-}
-
-/**
- * Reads the last byte of a blob. A client skips the upload of a blob that the catalog lists, although the bucket may
- * have lost its object. While the bucket fails, the catalog's word must do.
- */
-async function isLost(blobs: RegistryContext['blobs'], digest: string, size: number): Promise<boolean> {
-  try {
-    const { stream } = await blobs.open(parseName(digest), { start: Math.max(size - 1, 0), end: size });
-    await Array.fromAsync(stream);
-    return false;
-  } catch (error) {
-    return (
-      (error instanceof Rejection && error.code === 'notFound') || (error instanceof Fault && error.code === 'corrupt')
-    );
-  }
 }
 
 function refuseMissing(digests: readonly string[]): void {

@@ -36,6 +36,9 @@ export async function credentialsToStore(
     if (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']) await context.print({ note });
     return undefined;
   }
+  const { AWS_ENDPOINT_URL_S3: ofS3, AWS_ENDPOINT_URL: general } = env;
+  if (ofS3 && general && ofS3 !== general)
+    await context.print({ note: 'quorate: warning: AWS_ENDPOINT_URL is ignored, because AWS_ENDPOINT_URL_S3 is set' });
   const key = s3CredentialsIn(env);
   if (key === null || key.sessionToken !== undefined)
     throw new UsageError(

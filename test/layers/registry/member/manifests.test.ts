@@ -127,6 +127,13 @@ describe('manifests in the registry', () => {
     expect((await putManifest('app', '1', imageOf('layer'))).status).toBe(status);
   });
 
+  it('are refused if they list an image whose layer is lost', async () => {
+    const { pushImage, putManifest, blobs } = await serveRegistry();
+    const index = { schemaVersion: 2, mediaType: INDEX, manifests: [childOf(await pushImage('app', '1', 'layer'))] };
+    blobs.stored.delete(digestOf('layer').slice('sha256:'.length));
+    expect(codesOf(await putManifest('app', 'all', index, {}))).toEqual(['MANIFEST_BLOB_UNKNOWN']);
+  });
+
   it('may list foreign layers', async () => {
     const { pushBlob, putManifest } = await serveRegistry();
     await pushBlob('app', '{}');
