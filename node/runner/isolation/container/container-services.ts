@@ -208,11 +208,27 @@ function namesLeadingTo(service: ServiceContainer, services: readonly ServiceCon
   return service.hostNames.filter((name) => name !== 'localhost' && !ofEarlier.includes(name));
 }
 
-/** A service with names of its own leaves those that it shares to the others. */
-function namesToWithdraw(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
+/**
+ * Returns the names that a service loses by how it ends. One that ends with 0 has usually done its work, but a wrapper
+ * may hide that a rival has failed. A name that another service has too is then left to that one.
+ */
+function withdrawalsOf(service: ServiceContainer, services: readonly ServiceContainer[]): readonly string[] {
+  if (neighboursOf(service, services).length === 0) return [];
   const names = namesLeadingTo(service, services);
   const own = names.filter((name) => services.every((other) => other === service || !other.hostNames.includes(name)));
-  return own.length > 0 ? own : names;
+  const byEnd = {
+    failed: refusesOwnAddress(service.container) ? own : names,
+    succeeded: hasRival(service, services) ? own : [],
+  };
+  return Object.entries(byEnd)
+    .filter(([, hosts]) => hosts.length > 0)
+    .map(([end, hosts]) => `${service.container.name}.${end}:${hosts.join('|').replaceAll('.', '\\.')}`);
+}
+
+/** A service that refuses its own address is not awaited on a port that belongs to one which has its own. */
+function portsToAwait(service: ServiceContainer, services: readonly ServiceContainer[]): readonly number[] {
+  const elsewhere = services.filter(({ address }) => address !== null).flatMap(awaitedPorts);
+  return awaitedPorts(service).filter((port) => !refusesOwnAddress(service.container) || !elsewhere.includes(port));
 }
 
 const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
@@ -230,18 +246,14 @@ export function startServices(
   const texts = services.map((service) => {
     const { name, hostname } = service.container;
     // /proc/net/tcp shows ports as four hexadecimal digits.
-    const inHex = awaitedPorts(service).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
+    const inHex = portsToAwait(service, services).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
     return `${name}:${inHex.join('|')}:${service.onEarlyEnd}:${hostname}`;
   });
   const networks = services
     .filter(({ address }) => address !== null)
     .map(({ container, address }, at) => `${container.name}:${address}:${firstFd + at}`);
-  const neighbours = services
-    .filter((service) => neighboursOf(service, services).length > 0)
-    .map((service) => ({ name: service.container.name, hosts: namesToWithdraw(service, services) }))
-    .filter(({ hosts }) => hosts.length > 0)
-    .map(({ name, hosts }) => `${name}:${hosts.map((host) => host.replaceAll('.', '\\.')).join('|')}`);
+  const withdrawals = services.flatMap((service) => withdrawalsOf(service, services));
   const rivals = services.filter((service) => hasRival(service, services)).map(({ container }) => container.name);
-  const lists = [texts, networks, neighbours, rivals, runtime].map((words) => words.join(' '));
+  const lists = [texts, networks, withdrawals, rivals, runtime].map((words) => words.join(' '));
   return ['/bin/sh', '-c', SCRIPT, 'sh', layout.container, PRIVATE_TMPFS, JOB_ADDRESS, ...lists];
 }

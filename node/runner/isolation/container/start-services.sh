@@ -10,10 +10,9 @@ job_address=$3
 services=$4
 # `NAME:ADDRESS:DESCRIPTOR` for each service with its own network. The descriptor gives the id of a process in it.
 networks=$5
-# `NAME:HOST|HOST...` for each service that shares the job's network with another one. The hosts are patterns for the
-# names that lead to it.
-neighbours=$6
-# The names of those among them that are awaited on the same port as another one.
+# `NAME.END:HOST|HOST...` with patterns for the names that a service loses at its END, which is `failed` or `succeeded`.
+withdrawals=$6
+# The names of the services in the job's network that are awaited on the same port as another one.
 rivals=$7
 # The call of the runtime, whose words contain no blanks.
 runtime=$8
@@ -52,13 +51,13 @@ run_service() (
   exec setsid $enter $runtime run --pid-file "$folder/$1.pid" --bundle "$bundles/$1" "$1"
 )
 
-# `withdraw_names NAME` keeps the names of a failed service from leading to a neighbour, which may have taken its port.
+# `withdraw_names NAME.END` keeps the names of a service from leading to a neighbour, which may have taken its port.
 # TCP refuses a multicast address at once. The files are mounted, so they are changed in place and keep their length.
 withdraw_names() {
-  for neighbour in $neighbours; do
-    [ "${neighbour%%:*}" = "$1" ] || continue
+  for withdrawal in $withdrawals; do
+    [ "${withdrawal%%:*}" = "$1" ] || continue
     for file in "$folder"/*.hosts; do
-      flock "$folder" sed -E "/ (${neighbour#*:})\$/ {
+      flock "$folder" sed -E "/ (${withdrawal#*:})\$/ {
         s/^127\.0\.0\.1 /224.0.0.0 /
         s/^$job_address /$(printf "%-${#job_address}s" 224.0.0.0) /
         s/^::1 /### /
@@ -128,8 +127,7 @@ for service in $services; do
     {
       run_service "$name"
       code=$?
-      # A wrapper may hide that a rival has failed. Any other service may have ended because its work is done.
-      case "$code: $rivals " in *" $name "* | [!0]*) withdraw_names "$name" ;; esac
+      if [ "$code" = 0 ]; then withdraw_names "$name.succeeded"; else withdraw_names "$name.failed"; fi
       echo "$code" >"$folder/$name.exit"
     } </dev/null >"$folder/$name.log" 2>&1 &
   )

@@ -264,6 +264,19 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect([end.outcome, ...lines]).toEqual(['succeeded', 'first', 'first']);
   });
 
+  test('does not wait for a service on a port that belongs to one with its own address', async () => {
+    const services = [
+      { image: 'db', ...serving('data', 5432), env: { QUORATE_OWN_ADDRESS: 'true' } },
+      { image: 'db', alias: 'migration', command: ['sh', '-c', ':'], env: { QUORATE_OWN_ADDRESS: 'false' } },
+    ];
+    const images = { job: imageOf(system), services: services.map(() => imageOf(system, { ports: [5432] })) };
+    const { lines, stderr } = await run(
+      { command: ['sh', '-c', reading('db', 5432)], services },
+      { isolation: 'image', images },
+    );
+    expect([stderr, ...lines]).toEqual(['', 'data']);
+  });
+
   test('waits for a service that moves to another port', async () => {
     const { lines, stderr } = await runWithRival(5433, `${reading('two.test', 5433)}; ${reading('localhost', 5433)}`);
     expect([stderr, ...lines]).toEqual(['', 'second', 'second']);
