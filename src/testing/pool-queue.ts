@@ -49,6 +49,7 @@ export interface BatchSelection {
 /** Where a task has run. */
 export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
   readonly batch: number;
+  readonly workerId: string;
   readonly machine: string;
   /** The tasks of the batch if they shared a process, and otherwise null. */
   readonly neighbours: readonly Task[] | null;
@@ -131,13 +132,16 @@ export class PoolQueue {
    */
   takeBatch({ workerId, workerIds, machine, machines, deviceType, ...others }: BatchDemand): BatchSelection | null {
     const fits = (task: Task): boolean => {
-      const { suits, failedOn, uncompletedOn } = task;
+      const { suits, failedOn, failedIn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
         return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
       // A task that had no result prefers another worker, so that a broken device cannot use up all of its runs.
       if (uncompletedOn.length > 0)
         return !uncompletedOn.includes(workerId) || workerIds.every((id) => uncompletedOn.includes(id));
-      return !failedOn.has(machine) || machines.every((other) => failedOn.has(other));
+      if (!failedOn.has(machine)) return true;
+      if (!machines.every((other) => failedOn.has(other))) return false;
+      // A worker can also be broken by itself, as when its database is down.
+      return !failedIn.has(workerId) || workerIds.every((id) => failedIn.has(id));
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
@@ -183,7 +187,7 @@ export class PoolQueue {
   complete(
     task: Task,
     runs: ReadonlyMap<TaskMember, RecordedRun>,
-    { batch, machine, neighbours, repeats }: Circumstances,
+    { batch, workerId, machine, neighbours, repeats }: Circumstances,
   ): void {
     const { passes, dropsUnneeded, retries } = this.#options;
     if (task.neighbours !== null && repeats === null && this.#excusesFailure(runs)) {
@@ -203,6 +207,7 @@ export class PoolQueue {
     const hasFailed = runs.values().some(hasFailure);
     task.runs.push({ batch, hasFailed });
     if (hasFailed) task.failedOn.add(machine);
+    if (hasFailed) task.failedIn.add(workerId);
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing =
       this.#isFailing(task) || task.members.some((member) => failsInDifferentCases(member, this.#options));

@@ -302,7 +302,13 @@ export class Scheduler {
         return [member, { ...(task.passesAlone ? withNoteOnNeighbours(result) : result), batch: index }] as const;
       });
       for (const [, result] of noted) results.push(result);
-      queue.complete(task, new Map(noted), { batch: index, machine: worker.machine, neighbours, repeats });
+      queue.complete(task, new Map(noted), {
+        batch: index,
+        workerId: worker.id,
+        machine: worker.machine,
+        neighbours,
+        repeats,
+      });
     }
     const missing = tasks.filter((task) => found.get(task) === null);
     if (missing.length > 0) this.#runAgain(batch, running, missing, outcome);

@@ -32,6 +32,8 @@ export interface Task {
   readonly runs: { readonly batch: number; readonly hasFailed: boolean }[];
   /** The machines on which the task has failed. */
   readonly failedOn: Set<string>;
+  /** The workers in which the task has failed. */
+  readonly failedIn: Set<string>;
   /** The worker of each run that had no result, and was repeated. */
   readonly uncompletedOn: string[];
   /** Whether the whole suite must run, because the tests cannot be selected by their names. */
@@ -74,6 +76,7 @@ export function newTask(members: Task['members'], queued: number): Task {
     samples,
     runs: [],
     failedOn: new Set(),
+    failedIn: new Set(),
     uncompletedOn: [],
     runsWithSuite: false,
     suits: new Map(),

@@ -218,6 +218,17 @@ describe('a test that fails', () => {
     expect(scheduler.next(first, 1)?.tests).toHaveLength(1);
   });
 
+  it('is retried by another worker of the same machine, until all have failed it', () => {
+    const scheduler = new Scheduler({ tests: testsOf('a') });
+    const first = { id: '1', machine: '1', pool: '' };
+    const second = { ...first, id: '2' };
+    for (const worker of [first, second]) scheduler.join(worker);
+    scheduler.finish(scheduler.next(first, 0)!, exited('a', 'a'), 1);
+    expect(scheduler.next(first, 1)).toBeNull();
+    scheduler.finish(scheduler.next(second, 1)!, exited('a', 'a'), 2);
+    expect(scheduler.next(first, 2)?.tests).toHaveLength(1);
+  });
+
   it('is not retried in quarantine', () => {
     expect(play('ab', { isQuarantined: ({ id }) => id === 'a' }, (ids) => exited(ids, 'a'))).toMatchObject({
       log: '0ab',
