@@ -57,6 +57,17 @@ describe('with jest', needs('jest'), () => {
     expect(cases).toMatchObject([{ name: '3' }]);
   });
 
+  test('tells its global setup and teardown a `maxWorkers` that includes its number', async () => {
+    const files = {
+      ...configOf({ transform: {}, globalSetup: './hook.js', globalTeardown: './hook.js' }),
+      'hook.js': 'module.exports = ({ maxWorkers }) => console.log(`prepares ${maxWorkers}`)',
+      'a.test.js': 'test(process.env.JEST_WORKER_ID, () => {})',
+    };
+    const { output, cases } = await runAsThirdWorker(await suiteOf(files, ['jest']), 1);
+    expect(output.match(/prepares \d/g)).toEqual(['prepares 3', 'prepares 3']);
+    expect(cases).toMatchObject([{ name: '3' }]);
+  });
+
   test('has the first number on a worker with its own services', async () => {
     const files = { ...configOf({ transform: {} }), 'a.test.js': 'test(process.env.JEST_WORKER_ID, () => {})' };
     const suite = await suiteOf(files, ['env', 'QUORATE_TEST_OWN_SERVICES=1', 'jest']);

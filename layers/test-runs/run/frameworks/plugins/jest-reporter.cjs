@@ -4,7 +4,7 @@
 
 const { stripVTControlCharacters } = require('node:util');
 const batch = require('./batch.cjs');
-const { idOf, loaded, saveCoverage } = require('./jest-sequencer.cjs');
+const { enterPhase, idOf, loaded, saveCoverage } = require('./jest-sequencer.cjs');
 
 if (!batch.whole) batch.numberChildren('JEST_WORKER_ID');
 
@@ -75,6 +75,11 @@ module.exports = class {
   /** @type {Map<string, number>} */
   since = new Map();
 
+  // jest creates its reporters after the global setup, and before it decides how many processes to start.
+  constructor() {
+    enterPhase('tests');
+  }
+
   /** @param {Test} file */
   async onTestStart(file) {
     this.since.set(idOf(file), performance.now());
@@ -131,6 +136,7 @@ module.exports = class {
    * @param {AggregatedResult} total
    */
   onRunComplete(_contexts, total) {
+    enterPhase('globalHooks');
     const { failure, uncheckedKeysByFile = [], filesRemovedList = [] } = total.snapshot;
     // The reporter of the coverage comes after this one.
     if (batch.tests) process.on('exit', () => total.coverageMap && saveCoverage(total.coverageMap));

@@ -154,7 +154,17 @@ function endLateWork(/** @type {number} */ files) {
   else Object.defineProperty(ours, 'openHandlesTimeout', { get, enumerable: false });
 }
 
+/**
+ * Sets `maxWorkers` for the phase that follows. A global setup prepares a database for each number up to it, so there it
+ * must reach the number of this worker. The tests themselves run in one process.
+ * @param {'globalHooks' | 'tests'} phase
+ */
+function enterPhase(phase) {
+  if (!batch.whole) jest.ours.maxWorkers = phase === 'tests' ? 1 : batch.worker;
+}
+
 module.exports = class {
+  static enterPhase = enterPhase;
   static idOf = idOf;
   static install = install;
   static loaded = loaded;
@@ -179,6 +189,7 @@ module.exports = class {
     const order = new Map([...batch.ids].map((id, at) => [id, at]));
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
+    enterPhase('globalHooks');
     return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
   }
 
