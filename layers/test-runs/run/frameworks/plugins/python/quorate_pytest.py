@@ -7,7 +7,7 @@ import os
 import shutil
 import sys
 import tempfile
-from argparse import Namespace
+from argparse import ArgumentTypeError, Namespace
 from typing import Any
 
 import pytest
@@ -44,11 +44,22 @@ if STEP == "list" and not pytest.__version__.startswith(TESTED_VERSIONS):
     sys.exit()
 
 
+def report_of_batch() -> dict[str, str]:
+    """Returns the report that pytest-cov writes for a batch. Old versions of that plugin do not know LCOV."""
+    plugin: Any = sys.modules.get("pytest_cov.plugin")
+    try:
+        if plugin is not None:
+            plugin.validate_report("lcov")
+    except ArgumentTypeError:
+        return {"xml": LCOV + ".xml"}
+    return {"lcov": LCOV}
+
+
 def override(options: Namespace) -> None:
     """Changes the user's options of pytest and its plugins to what this step needs."""
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
     if not (IS_LAST_STEP and IS_FOLLOWED):
-        values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else {"lcov": LCOV})
+        values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else report_of_batch())
     if IS_LAST_STEP:
         # A session without tests must not replace the reports of those that have run.
         values.update(xmlpath=None, htmlpath=None, json_report=False, report_log=None)
