@@ -114,7 +114,9 @@ function findReasonInArguments(args: readonly string[]): string | undefined {
 function findReasonInPoms(poms: string): string | undefined {
   const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
   if (setting !== undefined) return `the build uses ${setting}`;
+  // A profile may be inactive. If it is active, the extension finds its goals in Maven's plan, and runs all classes.
   const [goal] = poms
+    .replace(/<profiles>.*?<\/profiles>/gs, '')
     .split(/<\/?execution>/)
     .filter((execution) => execution.includes('<phase>test</phase>'))
     .flatMap((execution) => /<goal>(?!test<|report<)([\w-]+)/.exec(execution)?.[1] ?? []);
