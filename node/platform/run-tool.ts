@@ -64,9 +64,9 @@ export async function runTool(command: readonly string[], options: ToolOptions =
 }
 
 /** Kills the process group of a child that was started with `detached`. */
-export function killGroup(pid: number): void {
+export function killGroup(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
   try {
-    process.kill(-pid, 'SIGKILL');
+    process.kill(-pid, signal);
   } catch {
     // All processes of the group have already ended.
   }

@@ -32,7 +32,7 @@ import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { runScript, type ScriptOutcome, type ScriptRequest } from './scripts/run-script.ts';
 import { readQuarantine } from './settings/quarantine.ts';
-import type { TestRunSettings } from './settings/settings.ts';
+import { hasConsent, type TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
 import type { CopyWorkspace } from './workers/copy-workspace.ts';
 import { openLocalSite } from './workers/local-site.ts';
@@ -88,6 +88,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
     split,
     patterns: settings.patterns,
     needsList: settings.filter !== undefined || quarantineFile !== undefined,
+    hasConsent: hasConsent(settings.workers),
     hasPools: (settings.poolBy ?? []).length > 0,
     env: { ...env, ...settings.workers.env },
   };

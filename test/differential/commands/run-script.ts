@@ -19,11 +19,16 @@ require('node:test')('${name}', async () => {
   require('node:assert')(${check});
 });`;
 
-/** Runs a command with two local workers. They share the folder `$SHARED`, and `log` has the lines of `$SHARED/log`. */
-export async function runScript(files: Files, command: string, flags: readonly string[] = [], variables: Files = {}) {
+/** Runs a command with two local workers. */
+export function runScript(files: Files, command: string, flags: readonly string[] = [], variables: Files = {}) {
+  return runUnasked(files, command, ['--workers', '2', '--batch-size', '1', ...flags], variables);
+}
+
+/** Runs a command on this machine. Workers share the folder `$SHARED`, and `log` has the lines of `$SHARED/log`. */
+export async function runUnasked(files: Files, command: string, flags: readonly string[] = [], variables: Files = {}) {
   const { path } = await projectFolder(files);
   const shared = (await projectFolder({ log: '' })).path;
-  const own = ['-C', path, '--local', '--no-history', '--workers', '2', '--batch-size', '1'];
+  const own = ['-C', path, '--local', '--no-history'];
   const env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '', SHARED: shared, ...variables };
   const { code, stdout, stderr } = await startHere(['test', ...own, ...flags, '--', ...command.split(' ')], env).ended;
   const report = JSON.parse(readFileSync(join(path, '.quorate-test/results.json'), 'utf8')) as RunReport;

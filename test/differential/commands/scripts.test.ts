@@ -1,12 +1,14 @@
-import { chmodSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { MASKED_VARIABLES } from '../../../src/jobs/masked-variables.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { nodeTests } from './printed-cases.ts';
-import { meeting, packageWith, runScript } from './run-script.ts';
+import { meeting, packageWith, runScript, runUnasked } from './run-script.ts';
 
 const PASSING = { 'a.test.js': nodeTests({ a: 'true' }), 'b.test.js': nodeTests({ b: 'true' }) };
 const FAILING = { ...PASSING, 'b.test.js': nodeTests({ b: 'false' }) };
@@ -50,7 +52,6 @@ describe('the script decides what the verdict of its tests means', () => {
     const check = 'node --test --test-reporter=dot && echo 1..1 && echo ok 1 own && [ ! -d leak ]';
     const run = await runScript({ 'a.test.js': `require('node:fs').mkdirSync('leak')`, run: check }, 'sh run');
     expect(run.code).toBe(1);
-    expect(run.printed).toContain('because it has failed after its tests, and passed without them');
   });
 
   test('a failure of its undivided tests is not flaky if divided ones fail too', async () => {
@@ -127,7 +128,7 @@ MODE='x y' node --test *.spec.js; ${note('after')}`,
     vi.unstubAllEnvs();
     expect(run.cases).toEqual(BOTH);
     expect(run.log).toEqual(['up', 'down']);
-    expect(run.printed).toContain('because others would use docker too');
+    expect(run.printed).toContain('because other workers would use docker too');
   });
 
   test('leave the tests to the first one if their script fails', async () => {
@@ -192,55 +193,54 @@ describe('files', () => {
     'b.test.js': meeting('b', `!fs.appendFileSync('out.log', env.QUORATE_TEST_WORKER === '1' ? '' : 'leak')`),
   };
 
-  test.each(['! grep leak out.log', 'mv out.log moved; ! grep leak moved; rm moved'])(
-    'a script that reads what several batches wrote runs again whole: %s',
-    async (check) => {
-      const run = await runScript({ ...LOGGING, run: `node --test; ${note('after')}; ${check}` }, 'sh run');
-      expect(run.printed).toContain('runs again as one test on one worker, because it reads out.log');
-      expect(run.log).toEqual(['after', 'after']);
-    },
-  );
-
-  test('a script that only asks for the size of such a file finds what it would alone', async () => {
-    const run = await runScript({ ...LOGGING, run: `node --test; [ -s out.log ] && ${note('filled')}` }, 'sh run');
-    expect(run.code, run.printed).toBe(0);
-    expect(run.log, run.printed).toEqual(['filled']);
+  test('a later step finds what all tests have written, and runs once', async () => {
+    const appending = (name: string) => `${writing('out.log', name)} ${nodeTests({ [name]: 'true' })}`;
+    const files = { 'a.test.js': appending('a'), 'b.test.js': appending('b') };
+    const run = await runScript({ ...files, run: `node --test; ${note('$(wc -c <out.log)')}` }, 'sh run');
+    expect(run.printed).toContain('runs again undivided, because a later step may read out.log');
+    expect(run.cases, run.printed).toEqual(BOTH);
+    expect(run.log).toEqual(['2']);
   });
 
   test('a script does not find a file that a test has deleted on another worker', async () => {
-    const check = `env.QUORATE_TEST_WORKER === '1' || !fs.rmSync('old')`;
-    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check), old: '' };
+    const check = `!fs.rmSync('old', { force: true })`;
+    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b'), old: '' };
     const run = await runScript({ ...files, run: `node --test; [ -e old ] || ${note('gone')}` }, 'sh run');
     expect(run.code, run.printed).toBe(0);
     expect(run.log, run.printed).toEqual(['gone']);
   });
 
-  test('a script runs again whole if tests miss a file of earlier tests', async () => {
-    const check = `fs.readFileSync('auth.json')`;
+  test('tests that may need a file of earlier tests are not divided', async () => {
+    const reading = (name: string) => nodeTests({ [name]: `require('node:fs').existsSync('auth.json')` });
     const files = {
       'login.js': writing('auth.json', '{}'),
-      'a.test.js': meeting('a', check),
-      'b.test.js': meeting('b', check),
+      'a.test.js': reading('a'),
+      'b.test.js': reading('b'),
       run: 'node --test login.js && node --test',
     };
     const run = await runScript(files, 'sh run', ['--retries', '0']);
     expect(run.code, run.printed).toBe(0);
-    expect(run.printed).toContain('its tests may need auth.json');
+    expect(run.printed).toContain('it may need auth.json, which earlier tests write');
   });
 
-  test('a script that fails for the lack of such a file runs again whole', async () => {
-    const files = { 'a.test.js': writing('a.out', 'a'), 'b.test.js': writing('a.out', 'b') };
-    const check = `[ "$(find a.out -size +0)" ] && [ -e "$SHARED/tried" ] || ! : >"$SHARED/tried"`;
-    const run = await runScript({ ...files, run: `node --test; ${check}` }, 'sh run', ['--retries', '0']);
-    expect(run.code, run.printed).toBe(0);
-    expect(run.printed).toContain('may need files that its tests write');
+  test('the tests of a script without other steps run once, whatever they write', async () => {
+    const run = await runScript({ ...LOGGING, run: 'node --test' }, 'sh run');
+    expect(run.cases, run.printed).toEqual(BOTH);
+    expect(run.printed).not.toContain('again');
   });
 
-  test('a script that leaves such files alone runs once, also with further tests', async () => {
-    const run = await runScript({ ...LOGGING, run: `node --test && node --test && ${note('after')}` }, 'sh run');
-    expect(run.code, run.printed).toBe(0);
-    expect(run.cases.length, run.printed).toBe(4);
-    expect(run.log, run.printed).toEqual(['after']);
+  test('pytest does not repeat only the failures of one worker', needs('pytest'), async () => {
+    const failsOn = (name: string): string => `import os, time
+def test_${name}():
+    folder, worker = os.environ["SHARED"], os.environ["QUORATE_TEST_WORKER"]
+    is_first = not os.path.exists(folder + "/" + worker)
+    if is_first: open(folder + "/" + worker, "w").write("${name}")
+    while not all(os.path.exists(folder + one) for one in ("/1", "/2")): time.sleep(0.02)
+    assert not is_first and open(folder + "/2").read() != "${name}"`;
+    const files = { 'test_a.py': failsOn('a'), 'test_b.py': failsOn('b') };
+    const script = `${PYTHON} -m pytest || ${PYTHON} -m pytest --last-failed`;
+    const run = await runScript({ ...files, run: script }, 'sh run', ['--retries', '0']);
+    expect(run.code, run.printed).toBe(1);
   });
 
   test('a retry finds what the script has built, but not what the failed test has left', async () => {
@@ -250,7 +250,78 @@ fs.writeFileSync('baseline', ''); fs.writeFileSync('built', 'damaged');
 require('node:test')('a', () => require('node:assert')(had));`;
     const run = await runScript({ 'a.test.js': body, run: 'echo fresh >built; node --test' }, 'sh run');
     expect(run.code).toBe(1);
-    expect(run.log).toEqual(['fresh', 'fresh', 'fresh']);
+    expect(run.log).toEqual(['fresh', 'fresh', 'fresh', 'fresh']);
+  });
+});
+
+describe('without a number of workers', () => {
+  test('a script with other steps runs each once, and its tests in their place', async () => {
+    const run = await runUnasked({ ...PASSING, run: `${note('before')}; node --test; ${note('after')}` }, 'sh run');
+    expect(run.printed).toContain('`node --test` is not divided, because the script has other steps; --workers N');
+    expect(run.cases, run.printed).toEqual(BOTH);
+    expect(run.log).toEqual(['before', 'after']);
+  });
+
+  test('a retry repeats the tests, but not the script', async () => {
+    const flaky = nodeTests({ b: `!require('node:fs').mkdirSync(env.SHARED + '/tried', { recursive: true })` });
+    const script = `${note('before')}; node --test && ${note('after')}`;
+    const run = await runUnasked({ ...PASSING, 'b.test.js': flaky, run: script }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b flaky']);
+    expect(run.log).toEqual(['before', 'after']);
+  });
+
+  test('filters and the quarantine apply', async () => {
+    const files = { ...FAILING, 'c.test.js': nodeTests({ c: 'false' }), run: `node --test && ${note('after')}` };
+    const known = join((await projectFolder({ known: 'b.test.js#b' })).path, 'known');
+    const run = await runUnasked(files, 'sh run', ['--quarantine', known, '--exclude', '^c']);
+    expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b quarantined']);
+    expect(run.log, run.printed).toEqual(['after']);
+  });
+
+  test('the script gets the exit code of its framework', needs('pytest'), async () => {
+    const files = { 'test_a.py': 'import missing', run: `${PYTHON} -m pytest; ${note('$?')}` };
+    expect((await runUnasked(files, 'sh run', ['--retries', '0'])).log).toEqual(['2']);
+  });
+
+  test('a run without tests ends as such', needs('pytest'), async () => {
+    expect((await runUnasked({ run: `true; ${PYTHON} -m pytest` }, 'sh run')).code).toBe(5);
+  });
+
+  test('a script that only starts the framework is divided', async () => {
+    const run = await runUnasked({ ...PASSING, ...packageWith('node --test') }, 'npm test');
+    expect(run.printed).toContain('node: 2 files to run');
+  });
+});
+
+describe('what a script puts around its framework', () => {
+  test('a trap runs after an interrupt', async () => {
+    const shared = (await projectFolder({})).path;
+    const { path } = await projectFolder({
+      'a.test.js': `${writing(`${shared}/began`, '')} setInterval(() => {}, 1000);`,
+      run: `trap 'echo cleaning; : >${shared}/cleaned' INT; node --test`,
+    });
+    const env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '' };
+    const run = startHere(['test', '-C', path, '--local', '--no-history', '--', 'sh', 'run'], env);
+    await waitUntil('the test has begun', () => existsSync(`${shared}/began`) || null);
+    run.interrupt();
+    expect((await run.ended).code).toBe(130);
+    expect(existsSync(`${shared}/cleaned`)).toBe(true);
+  });
+
+  test('a limit holds on every worker', async () => {
+    const check = `require('node:child_process').execSync('ulimit -n') == 200`;
+    const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check) };
+    const run = await runScript({ ...files, run: 'ulimit -n 200; node --test' }, 'sh run');
+    expect(run.cases, run.printed).toEqual(BOTH);
+  });
+
+  test.runIf(process.platform === 'linux').each([
+    ['setpriv --no-new-privs', 'it has other rights'],
+    ['timeout 600', 'it runs under timeout'],
+  ])('%s keeps the tests in the process that it starts', async (wrapper, reason) => {
+    const run = await runUnasked({ ...PASSING, run: `${wrapper} node --test` }, 'sh run');
+    expect(run.code, run.printed).toBe(0);
+    expect(run.printed).toContain(reason);
   });
 });
 

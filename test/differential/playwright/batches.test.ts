@@ -45,6 +45,20 @@ describe('with Playwright', needs('playwright'), () => {
     expect((await suite.run()).summary).toEqual(['failed a.spec.js#a', 'skipped a.spec.js#c']);
   });
 
+  test.each([
+    [false, 1],
+    [true, 2],
+  ])('with `workers: 1` and consent %s, two files are %d units', async (hasConsent, units) => {
+    const source = `${IMPORT} test('a', () => {});`;
+    const files = {
+      'playwright.config.js': 'module.exports = { workers: 1 }',
+      'a.spec.js': source,
+      'b.spec.js': source,
+    };
+    const tests = await (await suiteOf(files, ['playwright', 'test'], { hasConsent })).list();
+    expect(new Set(tests.map(({ id, unit = id }) => unit)).size).toBe(units);
+  });
+
   test('fails a flaky test on request, with its attachments and the number of the worker', async () => {
     const source = `${IMPORT} test.beforeEach(async ({}, info) => {
       await info.attach('numbers', { body: [process.env.TEST_PARALLEL_INDEX, info.workerIndex].join() });

@@ -52,6 +52,13 @@ describe('with RSpec', needs('rspec'), () => {
     ends: 'passed',
   });
 
+  compareWithFramework('a suite that runs whole', {
+    ...common,
+    files: { ...FILES, 'spec/record_spec.rb': 'module ActiveRecord; end' },
+    command: ['rspec'],
+    ends: 'failed',
+  });
+
   compareWithFramework('an error after a group', {
     ...common,
     files: { 'spec/a_spec.rb': 'RSpec.describe("a") { after(:context) { raise }; it("works") { } }' },

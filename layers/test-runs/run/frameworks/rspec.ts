@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Framework, FrameworkRequest } from './common/framework.ts';
 import { findProgram, shellWords } from './common/invocation.ts';
-import { NotDivided } from './common/not-divided.ts';
+import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
 import { readStepLines } from './common/step-files.ts';
 
@@ -12,6 +12,10 @@ const PLUGIN = { 'quorate_rspec.rb': readFileSync(new URL('./plugins/quorate_rsp
  */
 const REQUIRE_PLUGIN = `export QUORATE_TEST_SPEC_OPTS="$SPEC_OPTS"
 export SPEC_OPTS="$SPEC_OPTS --require '$QUORATE_TEST_IN/quorate_rspec.rb'"`;
+
+const OBSERVER: Observer = {
+  step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: { ...PLUGIN, whole } }),
+};
 
 /**
  * Returns the framework for RSpec, or null for any other command. RSpec is divided into files, whatever `split`
@@ -24,15 +28,16 @@ export async function detectRSpec({ command, name, split }: FrameworkRequest): P
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
   return {
     name: 'rspec',
+    observer: OBSERVER,
     startupMs: 500,
     sharesProcess: true,
     list: { script, files: PLUGIN },
     async readList(result) {
       const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
-      if (reason !== undefined) throw new NotDivided(reason);
+      if (reason !== undefined) throw new NotDivided(reason, OBSERVER);
       // RSpec runs nothing if it cannot load a file, and its own output says why.
       return await readList(result).catch(() => {
-        throw new NotDivided('RSpec did not list its files');
+        throw new NotDivided('RSpec did not list its files', OBSERVER);
       });
     },
     run: (tests) => ({ script, files: { ...PLUGIN, batch: tests.map(({ id }) => id).join('\n') } }),

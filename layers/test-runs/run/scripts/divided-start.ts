@@ -1,29 +1,21 @@
-import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
 import { isToolCachePath } from '../files/returned-files.ts';
-import type { Framework } from '../frameworks/common/framework.ts';
+import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
+import type { Framework, StartedFramework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
-import { failedAttempts } from '../results/describe-case.ts';
 import type { TestRunListener } from '../results/run-report.ts';
-import {
-  type Site,
-  StepFailed,
-  type StepFiles,
-  withMethods,
-  WorkerLost,
-  type Workspace,
-} from '../workers/workspace.ts';
+import { isInScope } from '../workers/listing.ts';
+import { type Site, StepFailed, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { HeldScript } from './held-script.ts';
 import { type Label, labelled, withBothLabels } from './labels.ts';
-import type { FileState } from './partial-files.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
-/**
- * The raw data of coverage tools. These files are watched even if `isToolCachePath` holds, as a later step may read
- * them.
- */
+/** The raw data of coverage tools. Unlike other files for which `isToolCachePath` holds, later steps read it. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
+
+/** The files from which pytest learns which tests to repeat. Without them, it runs all. */
+const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
 
 /**
  * The error for a start without tests. The framework then runs by itself, because it must say whether having no tests
@@ -38,17 +30,22 @@ export class NoTests extends NotDivided {
 export interface DividedStartOptions {
   /** The start as the first worker has reported it. */
   readonly start: FrameworkStart;
-  readonly framework: Framework;
+  readonly frameworks: StartedFramework;
+  /**
+   * Where the tests run. `inPlace` means in one process on the first worker, so that the script finds what they leave.
+   */
+  readonly placement: 'divided' | 'inPlace';
   readonly label: Label;
   /** The folder of the start, relative to that of the script. */
   readonly folder: string;
 }
 
-/** A file that tests have changed. */
+/** A file that the steps of a start have changed. */
 interface Change {
   /** The script whose worker has the complete file, or null if no worker has. */
   readonly owner: HeldScript | null;
-  readonly state: FileState;
+  /** Whether the file is a report of all batches, and not what a test has left. */
+  readonly isReport: boolean;
 }
 
 /** The tests of one start of a framework. They run like those of a command that names the framework directly. */
@@ -56,8 +53,12 @@ export class DividedStart {
   readonly start: FrameworkStart;
   readonly framework: Framework;
   readonly label: Label;
+  readonly isInPlace: boolean;
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
+  /** The script in whose place the latest step has run, and that step's exit code if it has failed. */
+  lastScript: HeldScript | null = null;
+  exitCodeOfFailure = 1;
   /** The scheduler of the tests, which is null until they are listed. */
   scheduler: Scheduler | null = null;
   /** How many workers can have a share of the tests. */
@@ -68,14 +69,22 @@ export class DividedStart {
   readonly #options: DividedStartOptions;
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
+  /** The workspaces of the scripts, which stay open so that their changes can be undone. */
+  readonly #entered = new Map<HeldScript, Workspace>();
 
   constructor(options: DividedStartOptions) {
     this.#options = options;
     this.start = options.start;
-    this.framework = options.framework;
+    this.framework = options.frameworks.divided;
+    this.isInPlace = options.placement === 'inPlace';
     this.label = options.label;
-    this.scope = mayRunBesideOthers(options.start) ? (options.start.folder ?? '.') : '.';
-    this.needsFirstWorker = options.start.engine !== null;
+    this.scope = scopeOf(options.start);
+    this.needsFirstWorker = this.isInPlace;
+  }
+
+  /** Returns the same tests, to be run again in their place. */
+  inPlace(start: FrameworkStart): DividedStart {
+    return new DividedStart({ ...this.#options, start, placement: 'inPlace' });
   }
 
   /**
@@ -86,7 +95,7 @@ export class DividedStart {
    */
   async run(context: DispatchContext, site: Site, signal: AbortSignal): Promise<Scheduler> {
     const { settings, quarantine, coverage } = context;
-    const { label, folder } = this.#options;
+    const { frameworks, label, folder } = this.#options;
     const onEvent: TestRunListener = (event) => {
       if (event.kind === 'listed') this.units = new Set(event.tests.map(({ id, unit }) => unit ?? id)).size;
       if (event.kind === 'batchEnded' && event.failures.length > 0) this.hasFailure = true;
@@ -104,8 +113,11 @@ export class DividedStart {
         context.onScheduled(scheduler);
       },
     };
-    for (const text of this.framework.notices ?? []) context.onEvent({ kind: 'notice', text });
-    const framework = labelled(expectingTests(this.framework, settings.allowEmpty === true), label, folder);
+    // Only listed tests can be filtered or quarantined. Otherwise the unchanged command is the most exact.
+    const isWhole = this.isInPlace && settings.filter === undefined && settings.quarantineFile === undefined;
+    const chosen = isWhole ? frameworks.whole : expectingTests(this.framework, settings.allowEmpty === true);
+    for (const text of chosen.notices ?? []) context.onEvent({ kind: 'notice', text });
+    const framework = labelled(this.isInPlace ? asOneUnit(chosen) : chosen, label, folder);
     try {
       return await dispatchTests(own, framework, site, signal);
     } catch (error) {
@@ -117,56 +129,66 @@ export class DividedStart {
 
   /** Wraps the workspace of a script, so that the files that its steps change are recorded. */
   follow(workspace: Workspace, script: HeldScript): Workspace {
+    this.#entered.set(script, workspace);
     return withMethods(workspace, {
       run: async (step, folder, control) => {
         const ran = await workspace.run(step, folder, control);
-        const { files } = ran;
-        if (files === undefined) return ran;
-        for (const path of [...files.written, ...files.deleted]) {
-          const earlier = this.#changes.get(path);
-          this.#changes.set(path, { owner: earlier ? null : script, state: stateOf(path, files, earlier?.state) });
+        const { written = [], deleted = [] } = ran.files ?? {};
+        this.lastScript = script;
+        this.exitCodeOfFailure = ran.exitCode || this.exitCodeOfFailure;
+        for (const path of [...written, ...deleted]) {
+          const isFirst = !this.#changes.has(path);
+          this.#changes.set(path, { owner: isFirst ? script : null, isReport: isFirst && step.writesReports === true });
         }
         return ran;
       },
       reset: async (signal) => {
         await workspace.reset(signal);
-        for (const [path, { owner, state }] of this.#changes)
-          if (owner === script) this.#changes.set(path, { owner: null, state });
+        for (const [path, change] of this.#changes)
+          if (change.owner === script) this.#changes.set(path, { ...change, owner: null });
       },
+      [Symbol.asyncDispose]: async () => undefined,
     });
   }
 
-  /** Returns the files that this script would find in another state if the framework had run by itself. */
-  filesPartialFor(script: HeldScript): ReadonlyMap<string, FileState> {
-    const partial = this.#changes
-      .entries()
-      .filter(([path, { owner }]) => owner !== script && (!isToolCachePath(path) || RAW_COVERAGE.test(path)));
-    return new Map(partial.map(([path, { state }]) => [path, state]));
+  /** Restores the files of a script as they were before these tests. If that fails, so does the script. */
+  async undo(script: HeldScript, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#entered.get(script)?.reset(signal);
+    } catch (error) {
+      if (!(error instanceof WorkerLost)) throw error;
+    }
   }
 
-  /**
-   * Returns a file that the tests of an earlier start have written and that a failure of these tests names. These tests
-   * may have missed that file, because each worker has only some of the earlier start's files.
-   */
-  findMissedFile(earlier: DividedStart): string | undefined {
-    const failed = this.scheduler?.report().cases.filter(({ verdict }) => verdict === 'failed') ?? [];
-    const texts = failed.flatMap((one) => failedAttempts(one)).map(({ message, output }) => [message, output].join());
-    const root = posix.join('/', this.start.folder ?? '.');
-    return earlier.#changes
-      .keys()
-      .filter((path) => !isToolCachePath(path) && !this.#changes.has(path))
-      .find((path) => texts.some((text) => text.includes(posix.relative(root, `/${path}`))));
+  /** Closes the workspaces, after which nothing can be undone. */
+  async release(): Promise<void> {
+    const entered = [...this.#entered.values()];
+    this.#entered.clear();
+    await Promise.all(entered.map(async (workspace) => await workspace[Symbol.asyncDispose]()));
+  }
+
+  /** Returns a file that this script would find in another state if the framework had run by itself. */
+  findPartialFile(script: HeldScript): string | undefined {
+    const matters = (path: string): boolean => !isToolCachePath(path) || RAW_COVERAGE.test(path);
+    return this.#changes.entries().find(([path, { owner }]) => owner !== script && matters(path))?.[0];
+  }
+
+  /** Returns a file that these tests have left in a folder. Later tests may need it, and not every worker has it. */
+  findLeftFile(scope: string): string | undefined {
+    const isLeft = ([path, { isReport }]: readonly [string, Change]): boolean =>
+      !isReport && !isToolCachePath(path) && isInScope(path, scope);
+    return this.#changes.entries().find(isLeft)?.[0];
+  }
+
+  /** Returns the framework's records of failed tests. After divided tests, each worker has only a part of them. */
+  recordsOfFailures(): readonly string[] {
+    return this.isInPlace ? [] : [...this.#changes.keys()].filter((path) => LAST_FAILED.test(path));
   }
 }
 
-/**
- * Returns the state of a file after a step has changed it.
- * @param earlier what the earlier steps have left, on any worker
- */
-function stateOf(path: string, { listing }: StepFiles, earlier: FileState = 'deleted'): FileState {
-  const size = listing.get(path)?.size;
-  if (size === undefined || earlier === 'filled') return earlier;
-  return size > 0 ? 'filled' : 'empty';
+/** Returns the folder in which changed files are attributed to the tests of a start. */
+export function scopeOf(start: FrameworkStart): string {
+  return mayRunBesideOthers(start) ? (start.folder ?? '.') : '.';
 }
 
 function expectingTests(framework: Framework, allowsEmpty: boolean): Framework {

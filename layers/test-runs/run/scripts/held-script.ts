@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { TestStep } from '../frameworks/common/framework.ts';
+import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
+import { commandsForPaths } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { type StartAnswer, answering, enteringStart, printingRequests, withHooks } from './hooks.ts';
-import { PartialFiles } from './partial-files.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 /** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
 export class HeldScript {
-  readonly partialFiles: PartialFiles;
   readonly #copy: CopyWorkspace;
   readonly #onStart: (start: FrameworkStart) => void;
   readonly #starts = `starts/${randomUUID()}`;
@@ -22,7 +22,6 @@ export class HeldScript {
   constructor(copy: CopyWorkspace, onStart: (start: FrameworkStart) => void) {
     this.#copy = copy;
     this.#onStart = onStart;
-    this.partialFiles = new PartialFiles((script) => copy.runScript(script), `${this.#starts}/links`);
   }
 
   get held(): ReadonlyMap<string, FrameworkStart> {
@@ -84,6 +83,14 @@ export class HeldScript {
   }
 
   /**
+   * Removes files of the project.
+   * @throws WorkerLost
+   */
+  async remove(paths: readonly string[]): Promise<void> {
+    if (paths.length > 0) await this.#copy.runScript(commandsForPaths('rm -f', PROJECT, paths).join('\n'));
+  }
+
+  /**
    * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its
    * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
    * @param scope the folder in which the workspace follows and restores files
@@ -93,7 +100,6 @@ export class HeldScript {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
     };
-    await this.partialFiles.pause(scope).catch(failScriptIfLost);
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
     const translate = ({ script, files = {}, ...step }: TestStep): TestStep => ({

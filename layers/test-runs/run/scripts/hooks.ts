@@ -5,7 +5,7 @@ import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
 
 // The worker's side of running a script. A hook notices each start of a framework, and calls ask.sh. ask.sh saves the
-// folder and the variables of the start, sends a request to the client, and waits for an exit code.
+// folder, the variables and the limits of the start, sends a request to the client, and waits for an exit code.
 //
 // Node and Python load their hooks through the observers of a whole command. Other frameworks have a shim in PATH.
 //
@@ -15,6 +15,7 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./hooks.sh', import.meta.url),
 
 const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),
+  'context.sh': readFileSync(new URL('../frameworks/plugins/context.sh', import.meta.url), 'utf8'),
   'shim.sh': readFileSync(new URL('../frameworks/plugins/shim.sh', import.meta.url), 'utf8'),
   'script-start.cjs': readFileSync(new URL('../frameworks/plugins/script-start.cjs', import.meta.url), 'utf8'),
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),
@@ -31,7 +32,7 @@ const SHIMS = [
 const RUN = 200;
 
 /** What a held process does: it runs its tests itself, or ends with this exit code. */
-export type StartAnswer = 'run' | 0 | 1;
+export type StartAnswer = 'run' | number;
 
 /**
  * Adds the hooks to a step.
@@ -49,11 +50,12 @@ export function printingRequests(starts: string): string {
 
 /** Returns a script that answers a request. The script does not block if the process is gone. */
 export function answering(starts: string, id: string, answer: StartAnswer): string {
-  return `echo ${answer === 'run' ? RUN : answer} 1<>${starts}/${quote(id)}/answer`;
+  const code = answer === RUN ? 1 : answer;
+  return `echo ${code === 'run' ? RUN : code} 1<>${starts}/${quote(id)}/answer`;
 }
 
 /**
- * Returns the first lines of a step that runs in the folder of a start, with its variables and no others.
+ * Returns the first lines of a step that runs in the folder of a start, with its limits, and with only its variables.
  * @param folder the start's folder, relative to the root of the project
  */
 export function enteringStart(starts: string, id: string, folder: string): string {

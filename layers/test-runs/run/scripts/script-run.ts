@@ -1,13 +1,14 @@
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type DispatchContext, warnOfUnsplitCommand, createSteps } from '../dispatch/dispatch-tests.ts';
 import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-command.ts';
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
+import { hasConsent } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
-import { DividedStart, NoTests } from './divided-start.ts';
+import { DividedStart, NoTests, scopeOf } from './divided-start.ts';
 import { HeldScript } from './held-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
@@ -41,6 +42,10 @@ interface Decision {
 type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
+/** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
+const TEARDOWN_MS = 4000;
+/** The exit code of Python's frameworks if they find no tests. */
+const EXIT_WITHOUT_TESTS = 5;
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 
@@ -48,6 +53,9 @@ const NEEDS_ONE_WORKER =
  * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
  * start of a framework in it is held while its tests are divided, and then ends with their verdict. So the script
  * decides what that verdict means.
+ *
+ * Dividing repeats the earlier steps on other workers, and hides the tests' effects from the later ones. So if the script
+ * has other steps, its tests run in their place on the first worker, unless the user has asked for workers or services.
  */
 export class ScriptRun implements AsyncDisposable {
   /** Resolves when the script has turned out to run whole. */
@@ -143,7 +151,9 @@ export class ScriptRun implements AsyncDisposable {
       this.#answer(script, start).catch((error: unknown) => script.fail(error));
     });
     this.#workers.first = script;
-    const ran = await script.run(step, folder, control).finally(() => (this.#workers.first = null));
+    const ran = await script
+      .run(step, folder, { ...control, graceMs: TEARDOWN_MS })
+      .finally(() => (this.#workers.first = null));
     await this.stopTests();
     // Starts that this attempt has not reached are dropped. They come from an earlier attempt, such as that of a lost
     // worker, whose keys differ if an argument contains the time.
@@ -153,14 +163,6 @@ export class ScriptRun implements AsyncDisposable {
       return ran;
     }
     const ending = await this.#endingOf(ran);
-    const reason = await this.#reasonToRunAgainWhole(script, ending);
-    if (reason !== null) {
-      this.#notify(`\`${this.#options.script.id}\` runs again as one test on one worker, because ${reason}`);
-      this.#divided.clear();
-      await Promise.all([this.#stopDividing(), copy.reset(control.signal), emptyFolder(folder)]);
-      control.pauseLimits?.(false);
-      return await copy.run(step, folder, control);
-    }
     this.#hasPassed = ending === 'passed';
     if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
     // Only undivided tests are worth another attempt. The other steps count like a final check, which is not retried.
@@ -177,30 +179,9 @@ export class ScriptRun implements AsyncDisposable {
     if (exitCode === null) return 'stopped';
     if (exitCode === 0) return 'passed';
     const decisions = await Promise.all(this.#decisions.values());
-    return decisions.some(({ answer }) => answer === 1) ? 'failedByTests' : 'failedItself';
-  }
-
-  /** Returns why the exit code of a script may differ from the one that it would have had undivided, or null. */
-  async #reasonToRunAgainWhole({ partialFiles }: HeldScript, ending: AttemptEnd): Promise<string | null> {
-    if (ending === 'stopped') return null;
-    const read = await partialFiles.findRead();
-    if (read !== null) return `it reads ${read}, of which each batch has written only its own part`;
-    const unwatched = await partialFiles.findUnwatched();
-    if (unwatched !== null)
-      return `it may read ${unwatched}, which several batches have written, and its file system records no reads (noatime)`;
-    switch (ending) {
-      case 'passed':
-        // A retry gets the earlier verdicts, so it lacks the effects of the tests, which may have caused the failure.
-        return this.#hasFailedItself ? 'it has failed after its tests, and passed without them' : null;
-      case 'failedItself':
-        return partialFiles.exist ? 'it has failed, and may need files that its tests write' : null;
-      case 'failedByTests': {
-        const [missed] = this.divided.flatMap((later, at, all) =>
-          all.slice(0, at).flatMap((earlier) => later.findMissedFile(earlier) ?? []),
-        );
-        return missed === undefined ? null : `its tests may need ${missed}, which earlier tests write`;
-      }
-    }
+    return decisions.some(({ answer, divided }) => typeof answer === 'number' && answer !== 0 && divided !== undefined)
+      ? 'failedByTests'
+      : 'failedItself';
   }
 
   /** Returns whether the script has also run tests itself. Only further attempts retry or repeat those. */
@@ -216,10 +197,6 @@ export class ScriptRun implements AsyncDisposable {
     const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
     if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
-    await this.#stopDividing();
-  }
-
-  async #stopDividing(): Promise<void> {
     warnOfUnsplitCommand(this.#options.context, 'it');
     this.#state = 'whole';
     await this.#workers[Symbol.asyncDispose]();
@@ -227,45 +204,117 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   async #answer(script: HeldScript, start: FrameworkStart): Promise<void> {
-    const decision = this.#decisions.get(start.key) ?? this.#decide(start, this.#stopTests.signal);
-    this.#decisions.set(start.key, decision);
-    this.#workers.update();
-    const { answer, divided } = await decision;
+    const { signal } = this.#stopTests;
+    let decision = await this.#record(start, this.#decisions.get(start.key) ?? this.#decide(start, signal));
+    const first = decision.divided;
+    if (typeof decision.answer === 'number' && first !== undefined && script.held.has(start.key)) {
+      if (this.#mustRepeat(first, script))
+        decision = await this.#record(start, this.#repeat(first, { script, start }, signal));
+      else await script.remove(first.recordsOfFailures());
+    }
+    const { answer, divided } = decision;
     if (answer === null) return;
     this.#workers.noteAnswer(start.key, answer);
-    if (divided !== undefined && script.held.has(start.key))
-      await script.partialFiles.watch(answer === 'run' ? new Map() : divided.filesPartialFor(script), divided.scope);
+    if (script.held.has(start.key)) await Promise.all([first?.release(), divided?.release()]);
     script.answer(start, answer);
   }
 
+  #record({ key }: FrameworkStart, decision: Promise<Decision>): Promise<Decision> {
+    this.#decisions.set(key, decision);
+    this.#workers.update();
+    return decision;
+  }
+
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
-    const { context, script, cwd } = this.#options;
+    const { script } = this.#options;
     if (start.folder === null) return { answer: 'run' };
-    const folder = posix.relative(`/${cwd}`, `/${start.folder}`) || '.';
-    const text = describeStart(start, (word) => context.secrets.mask(word));
-    let divided: DividedStart | undefined;
-    try {
-      const framework = await script.detect({ command: start.command, folder, env: start.env });
-      if (framework === null) return { answer: 'run' };
-      if (start.output === 'redirected') throw new NotDivided('the script may read its output');
-      if (this.#divided.size >= LIMITS.testStarts)
-        throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
-      if (start.engine !== null)
-        this.#notify(`one worker runs \`${text}\`, because others would use ${start.engine} too; move that to --setup`);
+    const folder = this.#folderOf(start);
+    const text = this.#textOf(start);
+    return await this.#unlessRefused(start, signal, async () => {
+      const frameworks = await script.detect({ command: start.command, folder, env: start.env }, text);
+      if (frameworks === null) return { answer: 'run' };
+      this.#expectHoldable(start);
+      const placement = this.#placementOf(start);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
-      divided = new DividedStart({ start, framework, label, folder });
-      return { answer: await this.#divide(divided, signal), divided };
+      const { context } = this.#options;
+      return await this.#divide(new DividedStart({ start, frameworks, placement, label, folder }), context, signal);
+    });
+  }
+
+  /** Lets the framework run its tests itself if `run` throws NotDivided. */
+  async #unlessRefused(start: FrameworkStart, signal: AbortSignal, run: () => Promise<Decision>): Promise<Decision> {
+    try {
+      return await run();
     } catch (error) {
       if (signal.aborted) return { answer: null };
       if (!(error instanceof NotDivided)) throw error;
-      const location = folder === '.' ? '' : ` in ${folder}`;
-      this.#notify(`\`${text}\`${location} runs as one test on one worker, because ${error.message}`);
-      return { answer: 'run', notDivided: error, ...(divided && { divided }) };
+      this.#notify(`${this.#nameOf(start)} runs as one test on one worker, because ${error.message}`);
+      return { answer: 'run', notDivided: error };
     }
   }
 
-  async #divide(divided: DividedStart, signal: AbortSignal): Promise<StartAnswer | null> {
+  /** @throws NotDivided if the tests must run in the very process that the script has started */
+  #expectHoldable({ output, wrapper }: FrameworkStart): void {
+    const { filter, quarantineFile, workers } = this.#options.context.settings;
+    if (output === 'redirected') throw new NotDivided('the script may read its output');
+    if (wrapper === 'attributes') throw new NotDivided('it has other rights, namespaces or limits than its script');
+    // The time limit also ends a process that is held, so it need not stand in the way of what the user has asked for.
+    const isWanted = hasConsent(workers) || filter !== undefined || quarantineFile !== undefined;
+    if (wrapper !== null && !(wrapper === 'timeout' && isWanted)) throw new NotDivided(`it runs under ${wrapper}`);
+    if (this.#divided.size >= LIMITS.testStarts)
+      throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
+  }
+
+  #placementOf(start: FrameworkStart): 'divided' | 'inPlace' {
+    const { script, slots } = this.#options;
+    if (!script.hasOtherSteps) return 'divided';
+    const reason = this.#reasonToStay(start);
+    if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
+    return reason !== null || slots.length === 1 ? 'inPlace' : 'divided';
+  }
+
+  #reasonToStay(start: FrameworkStart): string | null {
+    if (!hasConsent(this.#options.context.settings.workers))
+      return 'the script has other steps; --workers N divides it, and runs the earlier steps on each worker';
+    if (start.engine !== null) return `other workers would use ${start.engine} too; move that to --setup`;
+    const [left] = this.divided.flatMap((earlier) => earlier.findLeftFile(scopeOf(start)) ?? []);
+    return left === undefined || this.#options.slots.length === 1
+      ? null
+      : `it may need ${left}, which earlier tests write`;
+  }
+
+  /** Returns whether the later steps of this script would lack something that the tests have left. */
+  #mustRepeat(divided: DividedStart, script: HeldScript): boolean {
+    if (!this.#options.script.hasOtherSteps) return false;
+    if (divided.isInPlace) return divided.lastScript !== script;
+    // The effects of the tests may be what has failed the earlier attempt.
+    if (this.#hasFailedItself) return true;
+    const partial = divided.findPartialFile(script);
+    if (partial === undefined) return false;
+    const reason = `a later step may read ${partial}, of which no worker has the whole`;
+    const next = 'to avoid that, let the tests write nothing into the project, or pass only their command';
+    this.#notify(`${this.#nameOf(divided.start)} runs again undivided, because ${reason}; ${next}`);
+    return true;
+  }
+
+  /** Runs the tests of a start again in their place. These results replace the earlier ones. */
+  #repeat(
+    earlier: DividedStart,
+    { script, start }: { readonly script: HeldScript; readonly start: FrameworkStart },
+    signal: AbortSignal,
+  ): Promise<Decision> {
     const { context } = this.#options;
+    const { settings } = context;
+    // Tests that have failed have had their retries.
+    const retries = earlier.scheduler?.conclusion() === 'failed' && { retries: 0 };
+    const own = { ...context, settings: { ...settings, strategies: { ...settings.strategies, ...retries } } };
+    return this.#unlessRefused(start, signal, async () => {
+      await earlier.undo(script, signal);
+      return await this.#divide(earlier.inPlace(start), own, signal);
+    });
+  }
+
+  async #divide(divided: DividedStart, context: DispatchContext, signal: AbortSignal): Promise<Decision> {
     const onScheduled: DispatchContext['onScheduled'] = (scheduler) => {
       context.onScheduled(scheduler);
       this.#workers.update();
@@ -273,19 +322,33 @@ export class ScriptRun implements AsyncDisposable {
     this.#divided.set(divided.start.key, divided);
     try {
       const scheduler = await divided.run({ ...context, onScheduled }, this.#workers.open(divided), signal);
-      if (signal.aborted) return null;
-      return scheduler.conclusion() === 'passed' ? 0 : 1;
+      if (signal.aborted) return { answer: null };
+      if (scheduler.conclusion() === 'passed') return { answer: 0, divided };
+      const answer = divided.exitCodeOfFailure;
+      if (answer !== EXIT_WITHOUT_TESTS || scheduler.report().cases.some(({ outside }) => !outside))
+        return { answer, divided };
+      this.#divided.delete(divided.start.key);
+      return { answer, notDivided: new NoTests() };
     } finally {
       this.#workers.close(divided);
     }
   }
 
+  /** Returns the folder of a start, relative to that of the script. */
+  #folderOf({ folder }: FrameworkStart): string {
+    return posix.relative(`/${this.#options.cwd}`, `/${folder ?? '.'}`) || '.';
+  }
+
+  #textOf(start: FrameworkStart): string {
+    return describeStart(start, (word) => this.#options.context.secrets.mask(word));
+  }
+
+  #nameOf(start: FrameworkStart): string {
+    const folder = this.#folderOf(start);
+    return `\`${this.#textOf(start)}\`${folder === '.' ? '' : ` in ${folder}`}`;
+  }
+
   #notify(text: string): void {
     this.#options.context.onEvent({ kind: 'notice', text });
   }
-}
-
-async function emptyFolder(folder: string): Promise<void> {
-  await rm(folder, { recursive: true, force: true });
-  await mkdir(folder);
 }

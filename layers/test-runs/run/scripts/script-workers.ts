@@ -115,7 +115,7 @@ export class ScriptWorkers implements AsyncDisposable {
   }
 
   /**
-   * Calls the assistants that the open starts need, and moves them on. An assistant passes a divided start only on its
+   * Calls the assistants that the open starts need, and moves them on. An assistant passes a start only on its
    * way to an open one. So it runs no step that the first worker has not run, and never those after the last tests.
    */
   update(): void {
@@ -129,7 +129,7 @@ export class ScriptWorkers implements AsyncDisposable {
       const isBehind = index < demand && shared.some(({ start }) => !script.held.has(start.key));
       for (const start of script.held.values()) {
         const answer = this.#answers.get(start.key);
-        if (answer === 'run' || (answer !== undefined && isBehind)) script.answer(start, answer);
+        if (answer !== undefined && isBehind) script.answer(start, answer);
       }
     }
     this.#changed.notify();

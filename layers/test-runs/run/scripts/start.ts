@@ -5,8 +5,8 @@ import { PROJECT } from '../project/project-files.ts';
 /** The placeholders in the command of a start for the paths that differ between workers. */
 const WORK_FOLDER = '/quorate-work-folder';
 const INTERPRETERS = '/quorate-interpreters';
-/** The number of fields before the words of a request: the number of those words, and five further fields. */
-const HEADER_FIELDS = 6;
+/** The number of fields before the words of a request: the number of those words, and six further fields. */
+const HEADER_FIELDS = 7;
 /** A program that a package has installed, and that its interpreter gets as the first argument. */
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
@@ -37,6 +37,11 @@ export interface FrameworkStart {
   readonly output: 'shown' | 'labelled' | 'redirected';
   /** A program such as `docker` that the script has used, and whose effects are not confined to the worker. */
   readonly engine: string | null;
+  /**
+   * What the script has put around the process: `timeout`, `valgrind`, or `attributes` such as its user, namespaces or
+   * tracer.
+   */
+  readonly wrapper: string | null;
   /** Replaces the placeholders in a text that contains words of `command` with the paths of this worker. */
   onWorker(text: string): string;
 }
@@ -65,7 +70,7 @@ export async function* readStarts(
 }
 
 function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
-  const [, id = '', cwd = '', output, engine = '', variables = '', name = '', program = '', ...args] = fields;
+  const [, id = '', cwd = '', output, engine, wrapper, variables = '', name = '', program = '', ...args] = fields;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
   // `onWorker` inserts the paths into text that is already quoted, so they must have no quotes or backslashes.
   const canRestore = !/['"\\]/.test(work + program);
@@ -81,6 +86,7 @@ function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 
     env: Object.fromEntries(assignments),
     output: output === 'shown' || output === 'labelled' ? output : 'redirected',
     engine: engine || null,
+    wrapper: wrapper || null,
     onWorker: (text) => text.split(`${INTERPRETERS}/${name}`).join(program).split(WORK_FOLDER).join(work),
   };
 }

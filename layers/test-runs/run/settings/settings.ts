@@ -92,6 +92,11 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
   readonly setup?: string | undefined;
 }
 
+/** Returns whether the user has asked for workers or services, and so accepts what dividing changes. */
+export function hasConsent({ count, services = [] }: WorkerSettings): boolean {
+  return count !== undefined || services.length > 0;
+}
+
 /**
  * A script that installs the dependencies once for all workers. If it does nothing else, its result is cached until a
  * lock file changes.

@@ -1,6 +1,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { addAbortListener } from 'node:events';
 import { Readable, type Writable } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { errorCode } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quote } from '../../../../src/base/text.ts';
@@ -36,8 +38,8 @@ export interface StepFolders {
 export interface Shell {
   /** Yields the output of the shell, and then returns its exit code, or null if it was stopped. */
   readonly output: AsyncGenerator<Uint8Array, number | null>;
-  /** Kills all processes of the shell. */
-  stop(): void;
+  /** Kills all processes of the shell. See `StepControl.graceMs`. */
+  stop(graceMs?: number): void;
 }
 
 /**
@@ -68,9 +70,9 @@ export function stepScript({ script, files = {} }: TestStep, folders: StepFolder
 /** Waits for the end of a shell, and stops it when the signal aborts. */
 export async function supervise(
   shell: Shell,
-  { signal, onOutput }: StepControl,
+  { signal, graceMs, onOutput }: StepControl,
 ): Promise<Pick<FinishedStep, 'exitCode' | 'output'>> {
-  using _abort = addAbortListener(signal, () => shell.stop());
+  using _abort = addAbortListener(signal, () => shell.stop(graceMs));
   const decoder = new TextDecoder();
   let output = '';
   for (;;) {
@@ -94,10 +96,19 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
   Readable.from(script).pipe(child.stdin.on('error', () => undefined));
   child.on('error', (error) => child.stdout.destroy(error));
   const exited = Promise.withResolvers<number | null>();
+  const signalAll = (signal?: NodeJS.Signals): void => {
+    if (child.pid !== undefined) killGroup(child.pid, signal);
+  };
+  /** Resolves when an interrupted step has closed its output, or has had its time. */
+  let cleanedUp: Promise<unknown> | null = null;
   child.on('exit', (code, signal) => {
-    if (child.pid !== undefined) killGroup(child.pid);
-    setTimeout(() => child.stdout.destroy(), LINGER_MS).unref();
-    exited.resolve(code ?? (isStopped ? null : exitCodeOfSignal(signal)));
+    const end = (exitCode: number | null): void => {
+      signalAll();
+      setTimeout(() => child.stdout.destroy(), LINGER_MS).unref();
+      exited.resolve(exitCode);
+    };
+    if (cleanedUp === null) end(code ?? (isStopped ? null : exitCodeOfSignal(signal)));
+    else void cleanedUp.then(() => end(null));
   });
   // If reading standard error fails, the output and the exit code still say how the shell has ended.
   const drained = (async () => {
@@ -114,9 +125,15 @@ export function startShell(cwd: string, env: NodeJS.ProcessEnv, script: string |
   }
   return {
     output: output(),
-    stop() {
+    stop(graceMs) {
       isStopped = true;
-      if (child.pid !== undefined) killGroup(child.pid);
+      if (graceMs === undefined) return signalAll();
+      signalAll('SIGINT');
+      // An error of the output reaches its reader.
+      cleanedUp = withTimeout(
+        finished(child.stdout).catch(() => undefined),
+        graceMs,
+      ).then(() => signalAll());
     },
   };
 }

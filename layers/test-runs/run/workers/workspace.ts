@@ -111,6 +111,8 @@ export function withMethods(workspace: Workspace, methods: Partial<Workspace>): 
 export interface StepControl {
   /** Stops the step. What it has written so far is still returned. */
   readonly signal: AbortSignal;
+  /** If set, a step on this machine is stopped as by Ctrl-C, and has this long to clean up. */
+  readonly graceMs?: number;
   readonly onOutput?: (chunk: Uint8Array) => void;
   /**
    * Called when the step opens the FIFO of `Framework.select`, with a function that fills it. Without this callback,

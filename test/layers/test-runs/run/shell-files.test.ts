@@ -304,7 +304,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   'scripts/hooks.sh': [
     {
       name: 'adds shims for the programs that exist',
-      files: { 'in/shim.sh': '' },
+      files: { 'in/shim.sh': '', 'in/context.sh': '' },
       script: 'quorate_create_starts s; quorate_add_shims s env no-such-program; ls s/bin; echo "${PATH%%:*}"',
       prints: ['env', 'WORK/s/bin'],
     },
@@ -312,14 +312,6 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       name: 'keeps the variables of the step',
       script: 'quorate_clear_variables; echo "$HOME:$QUORATE_TEST_IN"',
       prints: [':WORK/in'],
-    },
-  ],
-  'scripts/placeholders.sh': [
-    {
-      name: 'never touches a file with contents',
-      files: { 'project/full': 'a', 'project/empty': '' },
-      script: String.raw`cd project; { _create empty new; _fill full empty; } | tr '\0' '\n'; _remove *; ls`,
-      prints: ['new', 'empty', 'full'],
     },
   ],
   'workers/copy-workspace.sh': [

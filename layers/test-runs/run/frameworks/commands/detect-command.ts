@@ -8,7 +8,7 @@ import { noticingNewEnvironment } from './new-environment.ts';
 import { detectNox } from './nox.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
-import { orWhole, undivided } from './whole-command.ts';
+import { asWhole, orWhole, undivided } from './whole-command.ts';
 
 /**
  * The variables that describe a machine. Their values on a worker would mislead the programs that detection starts on
@@ -31,11 +31,13 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   const direct = request.name === null && runsScripts(request.command) ? null : await orWhole(detectAny)(request);
   const framework = direct ?? detectCtest(request, (reason) => undivided(request, reason));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
-  const detectStart: Script['detect'] = ({ command, folder, env }) => {
+  const detectStart: Script['detect'] = async ({ command, folder, env }, id) => {
     const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
     const ofUser = Object.entries(request.env ?? {}).filter(([name]) => OF_MACHINE.test(name));
     const place = { folder: resolve(request.folder, folder), env: Object.fromEntries([...ofWorker, ...ofUser]) };
-    return detectAny({ ...request, ...place, command, name: null, isFollowed: true });
+    const started = { ...request, ...place, command, name: null, isFollowed: true };
+    const divided = await detectAny(started);
+    return divided && { divided, whole: asWhole(divided, started, id) };
   };
   return scriptFramework(request, detectStart);
 }

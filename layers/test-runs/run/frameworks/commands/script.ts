@@ -1,18 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
-import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
+import { MAKEFILES, onlyStartsFramework, scriptsOfPackage } from './only-starts-framework.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
-const MAKEFILES = ['GNUmakefile', 'makefile', 'Makefile'];
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
-
-const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
@@ -23,7 +19,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const named = findLaunchers(command, folder);
   const framework: Framework = {
     ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
-    script: { id, detect },
+    script: { id, detect, hasOtherSteps: !onlyStartsFramework(command, folder) },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
@@ -38,7 +34,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
 function sourcesOf({ command, folder }: FrameworkRequest): readonly string[] {
   if (findProgram(command, /^g?make$/) !== null) return [textOfFiles(folder, MAKEFILES)];
   if (findProgram(command, /^(p?npm|yarn)$/) === null) return [];
-  const scripts = Manifest.safeParse(parseJsonOrNull(textOfFiles(folder, ['package.json']))).data?.scripts ?? {};
+  const scripts = scriptsOfPackage(folder);
   const texts = new Set([command.join(' ')]);
   // The loop also visits the scripts that it adds.
   for (const text of texts) {

@@ -1,6 +1,7 @@
 import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
 import type { PythonLauncher } from '../../project/launched-environment.ts';
 import type { PulledFolder } from '../../settings/android-settings.ts';
+import type { Observer } from './not-divided.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
 
 /**
@@ -106,6 +107,8 @@ export interface Framework {
    * ../../scripts).
    */
   readonly script?: Script;
+  /** Reports the cases if the command runs whole. If it is absent, the observers of any command do that. */
+  readonly observer?: Observer;
   /** The steps of a framework that runs its tests on the device of each worker. */
   readonly device?: {
     /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
@@ -200,12 +203,25 @@ export interface PulledArchive extends Pick<PulledFolder, 'path' | 'groupedBy'> 
 export interface Script {
   /** The id of the one test that stands for the whole command. */
   readonly id: string;
+  /** Whether the script may do anything besides starting one framework. */
+  readonly hasOtherSteps: boolean;
   /**
    * Returns the framework of a process that the script has started, or null if the process is no framework.
    * @param start the process, whose folder is relative to that of the script
+   * @param id the id of the process's command if it runs whole
    * @throws NotDivided if the framework cannot divide the process's command
    */
-  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>): Promise<Framework | null>;
+  detect(
+    start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>,
+    id: string,
+  ): Promise<StartedFramework | null>;
+}
+
+/** The two ways to run a framework that a script has started. */
+export interface StartedFramework {
+  readonly divided: Framework;
+  /** The unchanged command as one test. */
+  readonly whole: Framework;
 }
 
 /** What a framework knows only after it has listed the tests. */
@@ -239,6 +255,8 @@ export interface FrameworkRequest {
   readonly split: 'file' | 'test' | null;
   /** Whether the user may filter or quarantine tests, which a command that runs whole does not allow. */
   readonly needsList?: boolean;
+  /** Whether the user has asked to divide even tests that their framework is set to run serially. */
+  readonly hasConsent?: boolean;
   /** Whether all tests may run in several test pools, whose coverage is merged. */
   readonly hasPools?: boolean;
   /**

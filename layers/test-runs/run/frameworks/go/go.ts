@@ -63,6 +63,7 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
   let isCold = false;
   return {
     name: 'go',
+    observer,
     startupMs: 400,
     usesCache: true,
     ...(split === 'test' && { sharesProcess: true }),

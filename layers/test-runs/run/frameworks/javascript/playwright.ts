@@ -46,6 +46,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
       split: request.split,
       options: {
         updatesFiles,
+        hasConsent: request.hasConsent,
         reporters: reporters?.split(','),
         // A script of the user starts only the tests, so it cannot run `merge-reports`.
         canMerge: !found.isWrapped,

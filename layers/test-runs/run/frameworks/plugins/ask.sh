@@ -38,6 +38,34 @@ else
   _output=redirected
 fi
 
+# Prints what the script has put around this process that tests would escape if they were started from outside.
+find_wrapper() {
+  [ "$(/bin/sh "$_inputs/context.sh")" = "$(cat "$_starts/context")" ] || { echo attributes && return; }
+  _process=$PPID _found=
+  read -r _step <"$_starts/step.pid"
+  while [ "$_process" -gt 1 ] && [ "$_process" != "$_step" ] && read -r _name <"/proc/$_process/comm"; do
+    case $_name in
+      memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind && return ;;
+      timeout) _found=timeout ;;
+    esac
+    _process=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status")
+  done 2>/dev/null
+  echo "$_found"
+}
+
+# Prints the commands that set the limits of this process. A hard limit comes twice, because it may rise or fall.
+print_limits() {
+  echo '{'
+  for _resource in c d f l m n p s t u v; do
+    for _kind in H S H; do
+      printf 'ulimit -%s -%s ' "$_kind" "$_resource"
+      # shellcheck disable=SC3045 # A shell that lacks an option cannot have used it.
+      ulimit "-$_kind" "-$_resource" 2>/dev/null || echo unlimited
+    done
+  done
+  echo '} 2>/dev/null'
+}
+
 # Prints the first argument without all occurrences of the second.
 without() {
   while [ "${1#*"$2"}" != "$1" ]; do set -- "${1%%"$2"*}${1#*"$2"}" "$2"; done
@@ -57,7 +85,8 @@ while [ -e "$_starts/$_id" ]; do _id=$_id-; done
 _own=$_starts/$_id
 mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
-{ echo "umask $(umask)" && export -p; } >"$_own/variables" || exit 200
-printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$(cat "$_starts/engine" 2>/dev/null)" "$(env)" "$@" >"$_own/request" || exit 200
+{ echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
+_engine=$(cat "$_starts/engine" 2>/dev/null)
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_engine" "$(find_wrapper)" "$(env)" "$@" >"$_own/request" || exit 200
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
 exit "$_code"

@@ -10,6 +10,7 @@ const { serversOf } = require('./playwright-servers.cjs');
 const SEPARATOR = ' › ';
 /** A first guess of the start of a batch with servers or setup projects. */
 const COSTLY_START_MS = 5000;
+const ONE_WORKER = '`workers: 1`';
 const FILE_REPORTER = /^(blob|html|json|junit)$/;
 /**
  * The built-in reporters, which can run on the merged blobs. Other reporters may affect the tests, so they stay in the
@@ -90,9 +91,7 @@ function supportOf(name, config) {
 function limitsOfRun(config, written) {
   // The configuration has the value of the flag, or else a default that depends on the machine.
   const isAsked = process.argv.some((word) => /^(-j|--workers)/.test(word)) || String(written.workers) === '1';
-  return [isAsked && config.workers === 1 && '`workers: 1`', config.globalTimeout > 0 && '`globalTimeout`'].filter(
-    Boolean,
-  );
+  return [isAsked && config.workers === 1 && ONE_WORKER, config.globalTimeout > 0 && '`globalTimeout`'].filter(Boolean);
 }
 
 /**
@@ -122,7 +121,9 @@ async function list(config, root) {
   // The limit of a project protects something that its tests share, such as an account.
   const isLimited = ({ title }) => String(written.projects?.find(({ name = '' }) => name === title)?.workers) === '1';
   const serialSetting = (project) =>
-    batch.unknownReporter(reporters) || (isLimited(project) && "a project's `workers: 1`");
+    batch.unknownReporter(reporters) ||
+    (isLimited(project) && "a project's `workers: 1`") ||
+    (!options.hasConsent && limits.includes(ONE_WORKER) && ONE_WORKER);
   const isSerial = (project) => !batch.split && (isOneBatch || serialSetting(project));
 
   const owners = {};

@@ -1,11 +1,13 @@
 # frozen_string_literal: true
 
-# Lets RSpec load its files as usual, and then lists them or runs those of one batch. It writes the events of
-# ../common/plugin-events.ts and the remarks of ../../dispatch/remarks.ts.
+# Lets RSpec load its files as usual, and then lists them, runs those of one batch, or observes all. It writes the
+# events of ../common/plugin-events.ts and the remarks of ../../dispatch/remarks.ts.
 module QuorateRSpec
   IN = ENV.fetch('QUORATE_TEST_IN')
   OUT = ENV.fetch('QUORATE_TEST_OUT')
   PROJECT = File.join(Dir.pwd, '')
+  # The id of the command if it runs whole.
+  WHOLE = File.join(IN, 'whole').then { |path| File.read(path, encoding: 'UTF-8') if File.exist?(path) }
   SPLITS = ENV.delete('QUORATE_TEST_SPLIT') == 'yes'
   # Tests may replace the clock and the file system, but not what these objects hold.
   CLOCK = Process.method(:clock_gettime)
@@ -148,6 +150,20 @@ module QuorateRSpec
     end
   end
 
+  # Reports each example of a command that runs whole.
+  class Observer < Listener
+    NOTIFICATIONS = %i[example_passed example_pending example_failed].freeze
+
+    private
+
+    def add(example, outcome)
+      @file = QuorateRSpec.file_of(example.example_group)
+      @output = ''
+      super
+      QuorateRSpec.emit('end', test: WHOLE, ms: @cases.last[:ms], cases: [@cases.pop])
+    end
+  end
+
   LISTENER = Listener.new
 
   # Copies what an example writes to a standard stream.
@@ -161,6 +177,11 @@ module QuorateRSpec
   # Takes over once RSpec has loaded all files and applied its filters.
   module Runner
     def run_specs(groups)
+      if WHOLE
+        RSpec.configuration.reporter.register_listener(Observer.new, *Observer::NOTIFICATIONS)
+        return super
+      end
+
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
       batch = File.join(IN, 'batch')

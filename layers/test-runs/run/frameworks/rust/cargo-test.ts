@@ -11,6 +11,8 @@ import { joinResults, withDetails } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
 import { readCargoText, readLibtestOutput } from './libtest-output.ts';
 
+const ONE_THREAD = /(?:--test-threads|RUST_TEST_THREADS)[ =]1\b/;
+const SERIAL_NOTICE = 'the tests run on one worker, because they are limited to one thread; --workers N divides them';
 const SELECT_PROGRAM = shellCode(readFileSync(new URL('./select-program.sh', import.meta.url), 'utf8'));
 /** The script that Cargo starts before each test program and instead of rustdoc. It runs only selected programs. */
 const SELECT = `${SELECT_PROGRAM}\n${withLogFiles('"$@"', '${_line%%:*}')}`;
@@ -58,9 +60,12 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
       ),
     },
   });
+  const settings = `${command.join(' ')} RUST_TEST_THREADS=${request.env?.['RUST_TEST_THREADS'] ?? ''}`;
+  const isSerial = ONE_THREAD.test(settings) && request.hasConsent !== true && split === null;
   let programs: ReadonlyMap<string, Program> = new Map();
   return {
     name: 'cargo',
+    observer,
     // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,
@@ -69,14 +74,15 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
       notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],
     }),
     list: select([]),
-    configured: () => ({ allowsEmpty: true }),
+    configured: () => ({ allowsEmpty: true, ...(isSerial && programs.size > 1 && { notices: [SERIAL_NOTICE] }) }),
     async readList(result) {
       if (/^error: (?:could not compile|failed to)/m.test(result.output) && result.exitCode !== 0)
         throw new Rejection('invalidRequest', `compiling failed with exit code ${result.exitCode}`);
       const found = result.exitCode === 0 ? await programsIn(readStepLines(result, 'cargo.log')) : null;
       if (found === null) throw new NotDivided('Cargo does not list its programs, as with a `runner`', observer);
       programs = found;
-      return Array.from(programs.keys(), (id) => ({ id, suite: id, name: null, group: id }));
+      const unit = isSerial && { unit: 'all programs' };
+      return Array.from(programs.keys(), (id) => ({ id, suite: id, name: null, group: id, ...unit }));
     },
     run: select,
     async readResults(tests, result) {

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { onlyStartsFramework } from '../../../../../../layers/test-runs/run/frameworks/commands/only-starts-framework.ts';
+import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
+
+const npm = (test: string, others = {}) => ({ 'package.json': JSON.stringify({ scripts: { test, ...others } }) });
+
+it.each<[string, Record<string, string>, boolean]>([
+  ['npm test', npm('jest --coverage'), true],
+  ['npm test -- -t cart', npm(`cross-env TZ=UTC vitest run --exclude 'a|b'`), true],
+  ['pnpm run test', npm('npm run unit', { unit: 'c8 --all mocha' }), true],
+  ['yarn test', npm('node --import tsx --test'), true],
+  ['npm test', npm('node --experimental-vm-modules node_modules/jest/bin/jest.js'), true],
+  ['npm test', npm('tsc && jest'), false],
+  ['npm test', npm('jest "$(./prepare)"'), false],
+  ['npm test', npm('jest', { posttest: 'codecov' }), false],
+  ['npm test', npm('node scripts/test.js jest'), false],
+  ['npm test', npm('npm test'), false],
+  ['npm test --workspaces', npm('jest'), false],
+  ['pnpm -r test', npm('jest'), false],
+  [
+    'make test',
+    { Makefile: '.PHONY: test\nPY ?= python3\ntest: ## Run\n\t@echo tests\n\t$(PY) -m pytest \\\n\t $(ARGS)\n' },
+    true,
+  ],
+  ['make test', { Makefile: 'all:\r\n\tcc a.c\r\ntest:\r\n\tgo test ./...\r\n\r\nlint:\r\n\tvet' }, true],
+  ['make test ARGS=;rm', { Makefile: 'test:\n\tpytest $(ARGS)\n' }, false],
+  ['make test', { Makefile: 'test: build\n\tpytest\n' }, false],
+  ['make test', { Makefile: 'test:\n\tpytest\ntest: build\n' }, false],
+  ['make test', { Makefile: 'test:\n\tpytest\n\n# Then\n\t./publish\n' }, false],
+  ['make test', { Makefile: 'test:\n\tpytest\nifdef CI\n\t./publish\nendif\n' }, false],
+  ['make test', { Makefile: 'include more.mk\ntest:\n\tpytest\n' }, false],
+  ['make lint test', { Makefile: 'test:\n\tpytest\n' }, false],
+  ['./ci.sh', { 'ci.sh': '#!/bin/sh\nset -e\n. .venv/bin/activate\nexport A=b\nexec uv run pytest "$@"\n' }, true],
+  ['./ci.sh', { 'ci.sh': '#!/bin/sh\npytest\necho done >>log\n' }, false],
+  ['./ci.sh', { 'ci.sh': '#!/bin/sh\n./with-database pytest\n' }, false],
+  ['sh ci.sh', { 'ci.sh': 'trap cleanup EXIT\npytest\n' }, false],
+])('%s with %j: %s', async (command, files, expected) => {
+  const { path } = await projectFolder(files);
+  expect(onlyStartsFramework(command.split(' '), path)).toBe(expected);
+});
