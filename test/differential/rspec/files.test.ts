@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
-import { FAILED_OUTSIDE, runWithQuarantine } from '../run-with-quarantine.ts';
+import { EXCUSED, FAILED_OUTSIDE, runWithQuarantine } from '../run-with-quarantine.ts';
 
 const FILES = {
   '.rspec': '--require spec_helper',
@@ -73,6 +73,11 @@ describe('with RSpec', needs('rspec'), () => {
     const output = await runWithQuarantine('rspec', files, '*known');
     expect(output).toMatch(FAILED_OUTSIDE);
     expect(output).toContain('leak');
+  });
+
+  test('the quarantine applies to a suite that is not divided', async () => {
+    const files = { 'spec/a_spec.rb': 'module ActiveRecord; end; RSpec.describe("a") { it("known") { raise } }' };
+    expect(await runWithQuarantine('rspec', files, '*known')).toMatch(EXCUSED);
   });
 
   test('reports the output of examples, and selectors that RSpec accepts', async () => {

@@ -13,6 +13,9 @@ const PLUGIN = { 'quorate_rspec.rb': readFileSync(new URL('./plugins/quorate_rsp
 const REQUIRE_PLUGIN = `export QUORATE_TEST_SPEC_OPTS="$SPEC_OPTS"
 export SPEC_OPTS="$SPEC_OPTS --require '$QUORATE_TEST_IN/quorate_rspec.rb'"`;
 
+/** The end of those reasons of the plugin that only need all files to be together. */
+const DIVISIBLE = '--split file divides it';
+
 const OBSERVER: Observer = {
   step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: { ...PLUGIN, whole } }),
 };
@@ -21,11 +24,12 @@ const OBSERVER: Observer = {
  * Returns the framework for RSpec, or null for any other command. RSpec is divided into files, whatever `split`
  * requests. Each batch loads all files, so that filters see all examples.
  */
-export async function detectRSpec({ command, name, split }: FrameworkRequest): Promise<Framework | null> {
+export async function detectRSpec({ command, name, split, needsList }: FrameworkRequest): Promise<Framework | null> {
   const withoutBundler = command.filter((_, at) => !isBundleExec(command, at) && !isBundleExec(command, at - 1));
   if (name !== 'rspec' && findProgram(withoutBundler, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
+  let notices: readonly string[] = [];
   return {
     name: 'rspec',
     observer: OBSERVER,
@@ -34,12 +38,17 @@ export async function detectRSpec({ command, name, split }: FrameworkRequest): P
     list: { script, files: PLUGIN },
     async readList(result) {
       const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
-      if (reason !== undefined) throw new NotDivided(reason, OBSERVER);
+      // Filters and the quarantine need the list, so these files stay in one process instead of running whole.
+      const isOneUnit = needsList === true && reason?.endsWith(DIVISIBLE) === true;
+      if (reason !== undefined && !isOneUnit) throw new NotDivided(reason, OBSERVER);
+      if (isOneUnit) notices = [`all tests run in one process, because ${reason}`];
       // RSpec runs nothing if it cannot load a file, and its own output says why.
-      return await readList(result).catch(() => {
+      const tests = await readList(result).catch(() => {
         throw new NotDivided('RSpec did not list its files', OBSERVER);
       });
+      return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
+    configured: () => ({ notices }),
     run: (tests) => ({ script, files: { ...PLUGIN, batch: tests.map(({ id }) => id).join('\n') } }),
     readResults,
   };

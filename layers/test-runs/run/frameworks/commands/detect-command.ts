@@ -2,10 +2,12 @@ import { resolve } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { findProgram } from '../common/invocation.ts';
 import { detectCtest } from '../cpp/ctest.ts';
+import { detectGoogleTest } from '../cpp/googletest.ts';
 import { detectCoverageTool } from './coverage-tool.ts';
 import { findLaunchers } from './find-launchers.ts';
 import { noticingNewEnvironment } from './new-environment.ts';
 import { detectNox } from './nox.ts';
+import { findEquivalentCommand } from './only-starts-framework.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
 import { asWhole, orWhole, undivided } from './whole-command.ts';
@@ -29,7 +31,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
     return found && noticingNewEnvironment(found);
   };
   const direct = request.name === null && runsScripts(request.command) ? null : await orWhole(detectAny)(request);
-  const framework = direct ?? detectCtest(request, (reason) => undivided(request, reason));
+  const framework =
+    direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
   const detectStart: Script['detect'] = async ({ command, folder, env }, id) => {
     const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
@@ -40,6 +43,12 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
     return divided && { divided, whole: asWhole(divided, started, id) };
   };
   return scriptFramework(request, detectStart);
+}
+
+/** A program of GoogleTest has no hook that could hold it. So it replaces a script that does nothing but start it. */
+async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Framework | null> {
+  const command = request.name === null ? findEquivalentCommand(request.command, request.folder) : null;
+  return command?.[0]?.startsWith('./') ? await orWhole(detectGoogleTest)({ ...request, command }) : null;
 }
 
 /**

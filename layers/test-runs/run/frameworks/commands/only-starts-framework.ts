@@ -1,5 +1,6 @@
 // A script that does nothing but start a framework can be divided unasked: no step would run on each worker, and none
 // would see what the tests have left. Whatever is not understood here counts as a further step.
+import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
@@ -22,25 +23,61 @@ const FRAMEWORKS = [
   /^(?:node|tsx) (?:-\S+ (?:[^-\s]\S* )?)*(?:--test|\S*node_modules\/\S*(?:jest|vitest|mocha)\S*) /,
 ];
 /** The lines of a script that change nothing outside of its shell. */
-const NO_STEP = /^(?:$|#|echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S*\/activate$)/;
+const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S*\/activate$)/;
+const USES_SHELL = /^(?:export |\w+=|\. |source )|[$*?[~\\'"]/;
+/** A larger file is a program, which is not read. */
+const SCRIPT_BYTES_MAX = 1024 * 1024;
 
 /** Returns the scripts of the package in a folder. */
 export function scriptsOfPackage(folder: string): Readonly<Record<string, unknown>> {
   return Manifest.safeParse(parseJsonOrNull(readTextOrEmpty(resolve(folder, 'package.json')))).data?.scripts ?? {};
 }
 
+/** The one command that a script runs. */
+interface OnlyStep {
+  readonly words: readonly string[];
+  /** Whether the script may give the command other variables than it gets itself, or expand its words. */
+  readonly usesShell: boolean;
+}
+
 /** Returns whether a command starts one framework and does nothing else, if need be through several scripts. */
-export function onlyStartsFramework(command: readonly string[], folder: string, depth = 0): boolean {
-  const joined = `${command.map((word) => word.replace(/\s/g, '_')).join(' ')} `;
-  const [program = '', ...args] = joined.replace(LAUNCHERS, '').trim().split(' ');
-  const name = basename(program);
-  if (FRAMEWORKS.some((pattern) => pattern.test(`${[name, ...args].join(' ')} `))) return true;
-  const lines = depth < DEPTH_MAX ? linesOfScript(program, args, folder) : null;
-  if (lines?.every((line) => line.startsWith('#') || SIMPLE_COMMAND.test(line)) !== true) return false;
-  const [step, ...others] = lines.filter((line) => !NO_STEP.test(line));
-  if (step === undefined || others.length > 0) return false;
-  const words = (step.match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
-  return onlyStartsFramework(words, folder, depth + 1);
+export function onlyStartsFramework(command: readonly string[], folder: string): boolean {
+  const step = findOnlyStep({ words: command, usesShell: false }, folder, 0);
+  return step !== null && isFramework(step.words);
+}
+
+/** Returns the words of the one program that a script starts, if starting that directly would do the same. */
+export function findEquivalentCommand(command: readonly string[], folder: string): readonly string[] | null {
+  const step = findOnlyStep({ words: command, usesShell: false }, folder, 0);
+  return step === null || step.usesShell ? null : step.words;
+}
+
+/** Follows a command through scripts to one that is no known script. Returns null if any of them has several steps. */
+function findOnlyStep({ words, usesShell }: OnlyStep, folder: string, depth: number): OnlyStep | null {
+  const own = withoutLaunchers(words);
+  const [program = '', ...args] = own;
+  const lines = isFramework(words) ? null : linesOfScript(program, args, folder);
+  if (lines === null) return { words, usesShell };
+  const code = lines.filter((line) => !/^(?:$|#)/.test(line));
+  const [step, ...others] = code.filter((line) => !NO_STEP.test(line));
+  if (step === undefined || others.length > 0 || depth >= DEPTH_MAX) return null;
+  if (!code.every((line) => SIMPLE_COMMAND.test(line))) return null;
+  const next = {
+    words: (step.match(WORD) ?? []).map((word) => word.replace(/['"]/g, '')),
+    usesShell: usesShell || words.length > 2 || own.length < words.length || code.some((line) => USES_SHELL.test(line)),
+  };
+  return findOnlyStep(next, folder, depth + 1);
+}
+
+function isFramework(words: readonly string[]): boolean {
+  const [program = '', ...args] = withoutLaunchers(words);
+  return FRAMEWORKS.some((pattern) => pattern.test(`${[basename(program), ...args].join(' ')} `));
+}
+
+/** Also replaces the blanks within words, so that patterns can rely on those between them. */
+function withoutLaunchers(words: readonly string[]): readonly string[] {
+  const joined = `${words.map((word) => word.replace(/\s/g, '_')).join(' ')} `;
+  return joined.replace(LAUNCHERS, '').trim().split(' ');
 }
 
 /** Returns the lines of shell code that a command runs, or null if they are not known. */
@@ -49,7 +86,9 @@ function linesOfScript(program: string, args: readonly string[], folder: string)
   if (/^g?make$/.test(basename(program))) return linesOfTarget(args, folder);
   const isShell = /^(?:ba|da)?sh$/.test(basename(program));
   if (!isShell && !program.includes('/')) return null;
-  const text = readTextOrEmpty(resolve(folder, isShell ? (args[0] ?? '') : program));
+  const path = resolve(folder, isShell ? (args[0] ?? '') : program);
+  if (!existsSync(path) || statSync(path).size > SCRIPT_BYTES_MAX) return null;
+  const text = readTextOrEmpty(path);
   return isShell || /^#!.*\b(?:ba|da)?sh\b/.test(text) ? linesOf(text) : null;
 }
 
@@ -78,7 +117,11 @@ function linesOfTarget(args: readonly string[], folder: string): readonly string
     line.replace(/\$[({](\w+)[)}]/g, (all, name: string) =>
       depth < DEPTH_MAX ? expand(values.get(name) ?? '', depth + 1) : all,
     );
-  return linesOf(rule[3] ?? '').map((line) => expand(line.replace(/^[@-]+/, ''), 0).trim());
+  const recipe = linesOf(rule[3] ?? '').map((line) => expand(line.replace(/^@+/, ''), 0).trim());
+  // Any variable of the file may reach the recipe's environment. One line stands for them all.
+  return /^(?:export|\.EXPORT_ALL|[\w ]+:.*=)|^(?:LD_\w+|PATH|SHELL) *[:?+]?=/m.test(text)
+    ? ['export ANY=', ...recipe]
+    : recipe;
 }
 
 function linesOf(text: string): readonly string[] {

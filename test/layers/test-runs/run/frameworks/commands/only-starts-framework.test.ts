@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest';
-import { onlyStartsFramework } from '../../../../../../layers/test-runs/run/frameworks/commands/only-starts-framework.ts';
+import {
+  findEquivalentCommand,
+  onlyStartsFramework,
+} from '../../../../../../layers/test-runs/run/frameworks/commands/only-starts-framework.ts';
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 
 const npm = (test: string, others = {}) => ({ 'package.json': JSON.stringify({ scripts: { test, ...others } }) });
@@ -37,4 +40,14 @@ it.each<[string, Record<string, string>, boolean]>([
 ])('%s with %j: %s', async (command, files, expected) => {
   const { path } = await projectFolder(files);
   expect(onlyStartsFramework(command.split(' '), path)).toBe(expected);
+});
+
+it.each([
+  ['.PHONY: test\ntest:\n\t./unit_tests --fast\n', ['./unit_tests', '--fast']],
+  ['export MODE = strict\ntest:\n\t./unit_tests\n', null],
+  ['test:\n\tMODE=strict ./unit_tests\n', null],
+  ['test:\n\t./unit_tests data/*\n', null],
+])('the program that %j stands for is %j', async (Makefile, expected) => {
+  const { path } = await projectFolder({ Makefile });
+  expect(findEquivalentCommand(['make', 'test'], path)).toEqual(expected);
 });
