@@ -223,8 +223,17 @@ describe('files', () => {
     expect(run.printed).toContain('it may need auth.json, which earlier tests write');
   });
 
-  test('the tests of a script without other steps run once, whatever they write', async () => {
-    const run = await runScript({ ...LOGGING, run: 'node --test' }, 'sh run');
+  test('running again for the sake of a later step excuses no failure', async () => {
+    const once = `!require('node:fs').mkdirSync(env.SHARED + '/tried', { recursive: true })`;
+    const files = { ...PASSING, 'b.test.js': `${writing('out.log', 'b')} ${nodeTests({ b: once })}` };
+    const both = { ...files, 'a.test.js': `${writing('out.log', 'a')} ${PASSING['a.test.js']}` };
+    const run = await runScript({ ...both, run: `node --test && ${note('deployed')}` }, 'sh run', ['--retries', '0']);
+    expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b failed']);
+    expect(run.log).toEqual([]);
+  });
+
+  test('the tests at the end of a script run once, whatever they write', async () => {
+    const run = await runScript({ ...LOGGING, run: 'true && node --test' }, 'sh run');
     expect(run.cases, run.printed).toEqual(BOTH);
     expect(run.printed).not.toContain('again');
   });
@@ -250,6 +259,7 @@ fs.writeFileSync('baseline', ''); fs.writeFileSync('built', 'damaged');
 require('node:test')('a', () => require('node:assert')(had));`;
     const run = await runScript({ 'a.test.js': body, run: 'echo fresh >built; node --test' }, 'sh run');
     expect(run.code).toBe(1);
+    // The last run is for the sake of later steps.
     expect(run.log).toEqual(['fresh', 'fresh', 'fresh', 'fresh']);
   });
 });
@@ -315,13 +325,10 @@ describe('what a script puts around its framework', () => {
     expect(run.cases, run.printed).toEqual(BOTH);
   });
 
-  test.runIf(process.platform === 'linux').each([
-    ['setpriv --no-new-privs', 'it has other rights'],
-    ['timeout 600', 'it runs under timeout'],
-  ])('%s keeps the tests in the process that it starts', async (wrapper, reason) => {
-    const run = await runUnasked({ ...PASSING, run: `${wrapper} node --test` }, 'sh run');
+  test.runIf(process.platform === 'linux')('other rights keep the tests in the process that has them', async () => {
+    const run = await runScript({ ...PASSING, run: 'setpriv --no-new-privs node --test' }, 'sh run');
     expect(run.code, run.printed).toBe(0);
-    expect(run.printed).toContain(reason);
+    expect(run.printed).toContain('it has other rights');
   });
 });
 

@@ -118,10 +118,10 @@ require('node:test')('waits', async () => {
     };
   }
 
-  it('and runs again whole if it reads a file that several workers have written', async () => {
+  it('and runs its tests again undivided if a step may read a file that several workers have written', async () => {
     const run = await startScript('node --test && [ $(wc -l <out.log) = 3 ]');
     const { code, stderr } = await run.finish();
-    expect(stderr).toContain('runs again as one test on one worker, because it reads out.log');
+    expect(stderr).toContain('runs again undivided, because a later step may read out.log');
     expect(code).toBe(0);
   });
 

@@ -13,9 +13,6 @@ const PLUGIN = { 'quorate_rspec.rb': readFileSync(new URL('./plugins/quorate_rsp
 const REQUIRE_PLUGIN = `export QUORATE_TEST_SPEC_OPTS="$SPEC_OPTS"
 export SPEC_OPTS="$SPEC_OPTS --require '$QUORATE_TEST_IN/quorate_rspec.rb'"`;
 
-/** The end of those reasons of the plugin that only need all files to be together. */
-const DIVISIBLE = '--split file divides it';
-
 const OBSERVER: Observer = {
   step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: { ...PLUGIN, whole } }),
 };
@@ -32,14 +29,13 @@ export async function detectRSpec({ command, name, split, needsList }: Framework
   let notices: readonly string[] = [];
   return {
     name: 'rspec',
-    observer: OBSERVER,
     startupMs: 500,
     sharesProcess: true,
     list: { script, files: PLUGIN },
     async readList(result) {
-      const [reason] = await Array.fromAsync(readStepLines(result, 'notes'));
+      const [reason, remedy] = await Array.fromAsync(readStepLines(result, 'notes'));
       // Filters and the quarantine need the list, so these files stay in one process instead of running whole.
-      const isOneUnit = needsList === true && reason?.endsWith(DIVISIBLE) === true;
+      const isOneUnit = needsList === true && remedy === 'together';
       if (reason !== undefined && !isOneUnit) throw new NotDivided(reason, OBSERVER);
       if (isOneUnit) notices = [`all tests run in one process, because ${reason}`];
       // RSpec runs nothing if it cannot load a file, and its own output says why.

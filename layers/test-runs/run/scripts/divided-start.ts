@@ -2,7 +2,7 @@ import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
 import { isToolCachePath } from '../files/returned-files.ts';
 import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
-import type { Framework, StartedFramework } from '../frameworks/common/framework.ts';
+import type { Framework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { isInScope } from '../workers/listing.ts';
@@ -30,9 +30,9 @@ export class NoTests extends NotDivided {
 export interface DividedStartOptions {
   /** The start as the first worker has reported it. */
   readonly start: FrameworkStart;
-  readonly frameworks: StartedFramework;
+  readonly framework: Framework;
   /**
-   * Where the tests run. `inPlace` means in one process on the first worker, so that the script finds what they leave.
+   * Where the tests run. `inPlace` means in one batch on the first worker, so that the script finds what they leave.
    */
   readonly placement: 'divided' | 'inPlace';
   readonly label: Label;
@@ -56,8 +56,9 @@ export class DividedStart {
   readonly isInPlace: boolean;
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
-  /** The script in whose place the latest step has run, and that step's exit code if it has failed. */
+  /** The script in whose place the latest step has run. */
   lastScript: HeldScript | null = null;
+  /** The exit code of the latest step that has failed. */
   exitCodeOfFailure = 1;
   /** The scheduler of the tests, which is null until they are listed. */
   scheduler: Scheduler | null = null;
@@ -75,7 +76,7 @@ export class DividedStart {
   constructor(options: DividedStartOptions) {
     this.#options = options;
     this.start = options.start;
-    this.framework = options.frameworks.divided;
+    this.framework = options.framework;
     this.isInPlace = options.placement === 'inPlace';
     this.label = options.label;
     this.scope = scopeOf(options.start);
@@ -95,7 +96,7 @@ export class DividedStart {
    */
   async run(context: DispatchContext, site: Site, signal: AbortSignal): Promise<Scheduler> {
     const { settings, quarantine, coverage } = context;
-    const { frameworks, label, folder } = this.#options;
+    const { label, folder } = this.#options;
     const onEvent: TestRunListener = (event) => {
       if (event.kind === 'listed') this.units = new Set(event.tests.map(({ id, unit }) => unit ?? id)).size;
       if (event.kind === 'batchEnded' && event.failures.length > 0) this.hasFailure = true;
@@ -113,10 +114,8 @@ export class DividedStart {
         context.onScheduled(scheduler);
       },
     };
-    // Only listed tests can be filtered or quarantined. Otherwise the unchanged command is the most exact.
-    const isWhole = this.isInPlace && settings.filter === undefined && settings.quarantineFile === undefined;
-    const chosen = isWhole ? frameworks.whole : expectingTests(this.framework, settings.allowEmpty === true);
-    for (const text of chosen.notices ?? []) context.onEvent({ kind: 'notice', text });
+    for (const text of this.framework.notices ?? []) context.onEvent({ kind: 'notice', text });
+    const chosen = expectingTests(this.framework, settings.allowEmpty === true);
     const framework = labelled(this.isInPlace ? asOneUnit(chosen) : chosen, label, folder);
     try {
       return await dispatchTests(own, framework, site, signal);

@@ -20,7 +20,6 @@ quorate_add_shims() {
     cp "$QUORATE_TEST_IN/shim.sh" . || exit
     chmod +x shim.sh || exit
     /bin/sh "$QUORATE_TEST_IN/context.sh" >context
-    echo $$ >step.pid
     shift
     for _name; do
       if command -v "$_name" >"programs/$_name"; then ln shim.sh "bin/$_name" || exit; fi

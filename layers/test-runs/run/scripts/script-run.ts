@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -44,8 +45,6 @@ type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
 /** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
 const TEARDOWN_MS = 4000;
-/** The exit code of Python's frameworks if they find no tests. */
-const EXIT_WITHOUT_TESTS = 5;
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 
@@ -137,7 +136,8 @@ export class ScriptRun implements AsyncDisposable {
     await this.#workers[Symbol.asyncDispose]();
   }
 
-  async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
+  async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, given: StepControl): Promise<FinishedStep> {
+    const control = { ...given, graceMs: TEARDOWN_MS };
     if (this.#state === 'whole') return await copy.run(step, folder, control);
     if (this.#state === 'settled') {
       // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions. So this
@@ -151,9 +151,9 @@ export class ScriptRun implements AsyncDisposable {
       this.#answer(script, start).catch((error: unknown) => script.fail(error));
     });
     this.#workers.first = script;
-    const ran = await script
-      .run(step, folder, { ...control, graceMs: TEARDOWN_MS })
-      .finally(() => (this.#workers.first = null));
+    // The tests must not go on while a stopped script takes down their servers.
+    using _stop = addAbortListener(control.signal, () => this.#stopTests.abort());
+    const ran = await script.run(step, folder, control).finally(() => (this.#workers.first = null));
     await this.stopTests();
     // Starts that this attempt has not reached are dropped. They come from an earlier attempt, such as that of a lost
     // worker, whose keys differ if an argument contains the time.
@@ -179,7 +179,7 @@ export class ScriptRun implements AsyncDisposable {
     if (exitCode === null) return 'stopped';
     if (exitCode === 0) return 'passed';
     const decisions = await Promise.all(this.#decisions.values());
-    return decisions.some(({ answer, divided }) => typeof answer === 'number' && answer !== 0 && divided !== undefined)
+    return decisions.some(({ answer }) => typeof answer === 'number' && answer !== 0)
       ? 'failedByTests'
       : 'failedItself';
   }
@@ -206,17 +206,16 @@ export class ScriptRun implements AsyncDisposable {
   async #answer(script: HeldScript, start: FrameworkStart): Promise<void> {
     const { signal } = this.#stopTests;
     let decision = await this.#record(start, this.#decisions.get(start.key) ?? this.#decide(start, signal));
-    const first = decision.divided;
-    if (typeof decision.answer === 'number' && first !== undefined && script.held.has(start.key)) {
-      if (this.#mustRepeat(first, script))
-        decision = await this.#record(start, this.#repeat(first, { script, start }, signal));
-      else await script.remove(first.recordsOfFailures());
+    const { divided } = decision;
+    if (divided !== undefined && script.held.has(start.key)) {
+      if (this.#mustRepeat(divided, script))
+        decision = await this.#record(start, this.#repeat({ ...decision, divided }, { script, start }, signal));
+      else await script.remove(divided.recordsOfFailures());
+      await divided.release();
     }
-    const { answer, divided } = decision;
-    if (answer === null) return;
-    this.#workers.noteAnswer(start.key, answer);
-    if (script.held.has(start.key)) await Promise.all([first?.release(), divided?.release()]);
-    script.answer(start, answer);
+    if (decision.answer === null) return;
+    this.#workers.noteAnswer(start.key, decision.answer);
+    script.answer(start, decision.answer);
   }
 
   #record({ key }: FrameworkStart, decision: Promise<Decision>): Promise<Decision> {
@@ -231,13 +230,13 @@ export class ScriptRun implements AsyncDisposable {
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
-      const frameworks = await script.detect({ command: start.command, folder, env: start.env }, text);
-      if (frameworks === null) return { answer: 'run' };
+      const framework = await script.detect({ command: start.command, folder, env: start.env });
+      if (framework === null) return { answer: 'run' };
       this.#expectHoldable(start);
       const placement = this.#placementOf(start);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
-      return await this.#divide(new DividedStart({ start, frameworks, placement, label, folder }), context, signal);
+      return await this.#divide(new DividedStart({ start, framework, placement, label, folder }), context, signal);
     });
   }
 
@@ -255,12 +254,9 @@ export class ScriptRun implements AsyncDisposable {
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */
   #expectHoldable({ output, wrapper }: FrameworkStart): void {
-    const { filter, quarantineFile, workers } = this.#options.context.settings;
     if (output === 'redirected') throw new NotDivided('the script may read its output');
     if (wrapper === 'attributes') throw new NotDivided('it has other rights, namespaces or limits than its script');
-    // The time limit also ends a process that is held, so it need not stand in the way of what the user has asked for.
-    const isWanted = hasConsent(workers) || filter !== undefined || quarantineFile !== undefined;
-    if (wrapper !== null && !(wrapper === 'timeout' && isWanted)) throw new NotDivided(`it runs under ${wrapper}`);
+    if (wrapper !== null) throw new NotDivided(`it runs under ${wrapper}`);
     if (this.#divided.size >= LIMITS.testStarts)
       throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
   }
@@ -285,7 +281,8 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Returns whether the later steps of this script would lack something that the tests have left. */
   #mustRepeat(divided: DividedStart, script: HeldScript): boolean {
-    if (!this.#options.script.hasOtherSteps) return false;
+    const { hasOtherSteps, lastStart } = this.#options.script;
+    if (!hasOtherSteps || this.#nameOf(divided.start) === `\`${lastStart}\``) return false;
     if (divided.isInPlace) return divided.lastScript !== script;
     // The effects of the tests may be what has failed the earlier attempt.
     if (this.#hasFailedItself) return true;
@@ -297,21 +294,32 @@ export class ScriptRun implements AsyncDisposable {
     return true;
   }
 
-  /** Runs the tests of a start again in their place. These results replace the earlier ones. */
-  #repeat(
-    earlier: DividedStart,
+  /**
+   * Runs the tests of a start again in their place, for the sake of what they leave. The earlier results stand, unless
+   * they have passed and these fail.
+   */
+  async #repeat(
+    earlier: Decision & { readonly divided: DividedStart },
     { script, start }: { readonly script: HeldScript; readonly start: FrameworkStart },
     signal: AbortSignal,
   ): Promise<Decision> {
     const { context } = this.#options;
-    const { settings } = context;
-    // Tests that have failed have had their retries.
-    const retries = earlier.scheduler?.conclusion() === 'failed' && { retries: 0 };
-    const own = { ...context, settings: { ...settings, strategies: { ...settings.strategies, ...retries } } };
-    return this.#unlessRefused(start, signal, async () => {
-      await earlier.undo(script, signal);
-      return await this.#divide(earlier.inPlace(start), own, signal);
+    const { repetition: _, ...strategies } = context.settings.strategies;
+    const own: DispatchContext = {
+      ...context,
+      // Tests that have failed have had their retries.
+      settings: { ...context.settings, strategies: { ...strategies, ...(earlier.answer !== 0 && { retries: 0 }) } },
+      coverage: { add: async () => undefined, replace: async () => undefined },
+    };
+    const again = earlier.divided.inPlace(start);
+    const decision = await this.#unlessRefused(start, signal, async () => {
+      await earlier.divided.undo(script, signal);
+      return await this.#divide(again, own, signal);
     });
+    await again.release();
+    if (earlier.answer === 0 && decision.answer !== 0) return decision;
+    this.#divided.set(start.key, earlier.divided);
+    return earlier;
   }
 
   async #divide(divided: DividedStart, context: DispatchContext, signal: AbortSignal): Promise<Decision> {
@@ -323,12 +331,7 @@ export class ScriptRun implements AsyncDisposable {
     try {
       const scheduler = await divided.run({ ...context, onScheduled }, this.#workers.open(divided), signal);
       if (signal.aborted) return { answer: null };
-      if (scheduler.conclusion() === 'passed') return { answer: 0, divided };
-      const answer = divided.exitCodeOfFailure;
-      if (answer !== EXIT_WITHOUT_TESTS || scheduler.report().cases.some(({ outside }) => !outside))
-        return { answer, divided };
-      this.#divided.delete(divided.start.key);
-      return { answer, notDivided: new NoTests() };
+      return { answer: scheduler.conclusion() === 'passed' ? 0 : divided.exitCodeOfFailure, divided };
     } finally {
       this.#workers.close(divided);
     }

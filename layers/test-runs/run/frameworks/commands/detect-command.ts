@@ -7,10 +7,10 @@ import { detectCoverageTool } from './coverage-tool.ts';
 import { findLaunchers } from './find-launchers.ts';
 import { noticingNewEnvironment } from './new-environment.ts';
 import { detectNox } from './nox.ts';
-import { findEquivalentCommand } from './only-starts-framework.ts';
+import { shapeOf } from './script-steps.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
-import { asWhole, orWhole, undivided } from './whole-command.ts';
+import { orWhole, undivided } from './whole-command.ts';
 
 /**
  * The variables that describe a machine. Their values on a worker would mislead the programs that detection starts on
@@ -34,20 +34,18 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
-  const detectStart: Script['detect'] = async ({ command, folder, env }, id) => {
+  const detectStart: Script['detect'] = ({ command, folder, env }) => {
     const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
     const ofUser = Object.entries(request.env ?? {}).filter(([name]) => OF_MACHINE.test(name));
     const place = { folder: resolve(request.folder, folder), env: Object.fromEntries([...ofWorker, ...ofUser]) };
-    const started = { ...request, ...place, command, name: null, isFollowed: true };
-    const divided = await detectAny(started);
-    return divided && { divided, whole: asWhole(divided, started, id) };
+    return detectAny({ ...request, ...place, command, name: null, isFollowed: true });
   };
   return scriptFramework(request, detectStart);
 }
 
 /** A program of GoogleTest has no hook that could hold it. So it replaces a script that does nothing but start it. */
 async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Framework | null> {
-  const command = request.name === null ? findEquivalentCommand(request.command, request.folder) : null;
+  const command = request.name === null ? shapeOf(request.command, request.folder).equivalent : null;
   return command?.[0]?.startsWith('./') ? await orWhole(detectGoogleTest)({ ...request, command }) : null;
 }
 

@@ -5,7 +5,8 @@ import type { Framework, FrameworkRequest, Script } from '../common/framework.ts
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
-import { MAKEFILES, onlyStartsFramework, scriptsOfPackage } from './only-starts-framework.ts';
+import { MAKEFILES } from './makefile.ts';
+import { scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
@@ -17,9 +18,10 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const source = [id, ...sourcesOf(request)].join('\n');
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
+  const { hasOtherSteps, lastStart } = shapeOf(command, folder);
   const framework: Framework = {
     ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
-    script: { id, detect, hasOtherSteps: !onlyStartsFramework(command, folder) },
+    script: { id, detect, hasOtherSteps, lastStart },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
-import type { Configured, Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
+import type { Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { commandText, shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
@@ -83,19 +83,9 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
 
 /** Returns the framework that runs a command whole, after the command's own framework has refused to divide it. */
 export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
-  return unchanged(request, commandText(request.command), message, observer);
-}
-
-/** Returns the framework that runs the command of a framework whole, although it could be divided. */
-export function asWhole({ name, observer, updatesFiles }: Framework, request: FrameworkRequest, id: string): Framework {
-  const whole = unchanged(request, id, null, observer);
-  const configured = (): Configured => ({ ...whole.configured?.(), isOneTest: true });
-  return { ...whole, name, configured, ...(updatesFiles && { updatesFiles }) };
-}
-
-function unchanged(request: FrameworkRequest, id: string, reason: string | null, observer?: Observer): Framework {
   const { command, folder } = request;
-  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, reason, observer);
+  const id = commandText(command);
+  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, observer);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
   return { ...whole, run: () => ({ ...runWhole({ id, script }, 'output'), files }) };

@@ -1,7 +1,6 @@
 import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
 import type { PythonLauncher } from '../../project/launched-environment.ts';
 import type { PulledFolder } from '../../settings/android-settings.ts';
-import type { Observer } from './not-divided.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
 
 /**
@@ -107,8 +106,6 @@ export interface Framework {
    * ../../scripts).
    */
   readonly script?: Script;
-  /** Reports the cases if the command runs whole. If it is absent, the observers of any command do that. */
-  readonly observer?: Observer;
   /** The steps of a framework that runs its tests on the device of each worker. */
   readonly device?: {
     /** Runs once on each worker, after `--setup`. If it fails, its last line says why, and the worker ends. */
@@ -205,23 +202,14 @@ export interface Script {
   readonly id: string;
   /** Whether the script may do anything besides starting one framework. */
   readonly hasOtherSteps: boolean;
+  /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
+  readonly lastStart: string | null;
   /**
    * Returns the framework of a process that the script has started, or null if the process is no framework.
    * @param start the process, whose folder is relative to that of the script
-   * @param id the id of the process's command if it runs whole
    * @throws NotDivided if the framework cannot divide the process's command
    */
-  detect(
-    start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>,
-    id: string,
-  ): Promise<StartedFramework | null>;
-}
-
-/** The two ways to run a framework that a script has started. */
-export interface StartedFramework {
-  readonly divided: Framework;
-  /** The unchanged command as one test. */
-  readonly whole: Framework;
+  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>): Promise<Framework | null>;
 }
 
 /** What a framework knows only after it has listed the tests. */

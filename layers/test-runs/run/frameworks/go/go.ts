@@ -63,7 +63,6 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
   let isCold = false;
   return {
     name: 'go',
-    observer,
     startupMs: 400,
     usesCache: true,
     ...(split === 'test' && { sharesProcess: true }),

@@ -77,7 +77,6 @@ export function javaSuite(tool: JavaTool, { command, needsList = false, patterns
   const { script, files } = tool.step(command);
   return {
     name: tool.name,
-    observer: observerOf(tool),
     startupMs: STARTUP_MS,
     sharesProcess: true,
     usesCache: true,

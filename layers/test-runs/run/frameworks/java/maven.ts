@@ -70,7 +70,7 @@ export async function detectMaven(request: FrameworkRequest): Promise<Framework 
       const step = stepWithExtension(words);
       return isFollowed ? { ...step, files: { ...step.files, followed: '' } } : step;
     },
-    findReasonNotToDivide: (poms) => findReasonInPoms(relevant(poms)),
+    findReasonNotToDivide: (poms) => findReasonInPoms(relevant(poms), options.join(' ')),
     needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
   };
   // The flag -q is removed, because only the log shows which class is running.
@@ -111,12 +111,14 @@ function findReasonInArguments(args: readonly string[]): string | undefined {
 }
 
 /** Returns why the build files rule out batches, if they do. */
-function findReasonInPoms(poms: string): string | undefined {
+function findReasonInPoms(poms: string, options: string): string | undefined {
   const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
   if (setting !== undefined) return `the build uses ${setting}`;
-  // A profile may be inactive. If it is active, the extension finds its goals in Maven's plan, and runs all classes.
+  // Maven's settings can activate a profile too. The extension then finds its goals in the plan, and runs all classes.
+  const mayBeActive = (profile: string): boolean =>
+    profile.includes('<activation>') || options.includes(/<id>\s*([^<\s]*)/.exec(profile)?.[1] ?? '');
   const [goal] = poms
-    .replace(/<profiles>.*?<\/profiles>/gs, '')
+    .replace(/<profile>.*?<\/profile>/gs, (profile) => (mayBeActive(profile) ? profile : ''))
     .split(/<\/?execution>/)
     .filter((execution) => execution.includes('<phase>test</phase>'))
     .flatMap((execution) => /<goal>(?!test<|report<)([\w-]+)/.exec(execution)?.[1] ?? []);

@@ -1,7 +1,7 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findProgram, type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
@@ -24,15 +24,14 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
   const observed = (words: readonly string[]): string => `${SET_PATH}\n${shellWords(words)} ${addedReporters(args)}`;
   const threshold = args.find((word) => /^--test-coverage-(lines|branches|functions)/.test(word));
   const flag = args.find((word) => UNDIVIDED.test(word)) ?? (request.needsList ? undefined : threshold);
-  const observer: Observer = {
-    step: (command, whole) =>
-      withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
-  };
-  if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, observer);
+  if (flag !== undefined)
+    throw new NotDivided(`it uses ${flag}`, {
+      step: (command, whole) =>
+        withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
+    });
   const listed = shellWords(withoutFlags(args, { ...REPORTERS, ...OWN_PROCESS }));
   return {
     name: 'node',
-    observer,
     startupMs: 80,
     ...(args.includes('--test-update-snapshots') && { updatesFiles: true }),
     ...pluginSteps({

@@ -41,16 +41,9 @@ fi
 # Prints what the script has put around this process that tests would escape if they were started from outside.
 find_wrapper() {
   [ "$(/bin/sh "$_inputs/context.sh")" = "$(cat "$_starts/context")" ] || { echo attributes && return; }
-  _process=$PPID _found=
-  read -r _step <"$_starts/step.pid"
-  while [ "$_process" -gt 1 ] && [ "$_process" != "$_step" ] && read -r _name <"/proc/$_process/comm"; do
-    case $_name in
-      memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind && return ;;
-      timeout) _found=timeout ;;
-    esac
-    _process=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status")
-  done 2>/dev/null
-  echo "$_found"
+  case $(cat "/proc/$PPID/comm" 2>/dev/null) in
+    memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind ;;
+  esac
 }
 
 # Prints the commands that set the limits of this process. A hard limit comes twice, because it may rise or fall.

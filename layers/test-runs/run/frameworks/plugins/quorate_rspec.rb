@@ -54,7 +54,12 @@ module QuorateRSpec
       return 'it does not run all of its examples' if config.dry_run? || config.only_failures?
       return 'it sets the exit code of failures' if config.failure_exit_code != 1
       return 'it measures the coverage' if measures_coverage?
-      return 'it profiles the examples' if config.profile_examples
+
+      'it profiles the examples' if config.profile_examples
+    end
+
+    def reason_to_stay_together
+      config = RSpec.configuration
       return if SPLITS
 
       return 'workers may share one database; --split file divides it' if defined?(::ActiveRecord) || defined?(::Sequel)
@@ -198,7 +203,8 @@ module QuorateRSpec
     # Lists the files, and returns the exit code.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
-      File.write(File.join(OUT, 'notes'), reason) if reason
+      notes = reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together']
+      File.write(File.join(OUT, 'notes'), notes.join("\n")) if notes.first
       QuorateRSpec.emit('list', tests: files.map { |file| { id: file, suite: file, name: nil, group: file } })
       0
     end

@@ -65,7 +65,6 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   let programs: ReadonlyMap<string, Program> = new Map();
   return {
     name: 'cargo',
-    observer,
     // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,

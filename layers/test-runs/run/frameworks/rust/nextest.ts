@@ -77,7 +77,6 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
   const list = `${nextest} list -T json ${shellWords(withoutFlags(args, OF_RUN))} >"$QUORATE_TEST_OUT/list"`;
   return {
     name: 'nextest',
-    observer,
     // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,

@@ -19,10 +19,8 @@ describe('a script', () => {
   test('detects a start by its own variables', async () => {
     const { script } = (await suiteOf({}, ['make'])).framework;
     const start = { command: ['node', '--test'], folder: '.' };
-    expect((await script?.detect({ ...start, env: {} }, 'id'))?.divided.name).toBe('node');
-    await expect(script?.detect({ ...start, env: { NODE_OPTIONS: '--test-only' } }, 'id')).rejects.toThrow(
-      /NODE_OPTIONS/,
-    );
+    expect((await script?.detect({ ...start, env: {} }))?.name).toBe('node');
+    await expect(script?.detect({ ...start, env: { NODE_OPTIONS: '--test-only' } })).rejects.toThrow(/NODE_OPTIONS/);
   });
 });
 

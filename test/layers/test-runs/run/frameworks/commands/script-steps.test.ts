@@ -1,8 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  findEquivalentCommand,
-  onlyStartsFramework,
-} from '../../../../../../layers/test-runs/run/frameworks/commands/only-starts-framework.ts';
+import { shapeOf } from '../../../../../../layers/test-runs/run/frameworks/commands/script-steps.ts';
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 
 const npm = (test: string, others = {}) => ({ 'package.json': JSON.stringify({ scripts: { test, ...others } }) });
@@ -18,6 +15,14 @@ it.each<[string, Record<string, string>, boolean]>([
   ['npm test', npm('jest', { posttest: 'codecov' }), false],
   ['npm test', npm('node scripts/test.js jest'), false],
   ['npm test', npm('npm test'), false],
+  ['yarn jest --ci', npm('tsc'), true],
+  ['pnpm test --run', npm('vitest'), true],
+  ['npm test', npm('node --no-warnings scripts/ci.js --test'), false],
+  ['make test', { Makefile: 'define after\n./publish\nendef\ntest:\n\tpytest\n\t$(after)\n' }, false],
+  ['make test', { Makefile: 'test:\n\t$(MAKE) pytest\n' }, false],
+  ['make test', { Makefile: 'RUN =\nRUN += ./with-database\ntest:\n\t$(RUN) pytest\n' }, false],
+  ['sh ci.sh', { 'ci.sh': '# old \\\n./reset\npytest\n' }, false],
+  ['npm test', { ...npm('./pytest'), pytest: '#!/bin/sh\n./migrate\npython -m pytest' }, false],
   ['npm test --workspaces', npm('jest'), false],
   ['pnpm -r test', npm('jest'), false],
   [
@@ -39,7 +44,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['sh ci.sh', { 'ci.sh': 'trap cleanup EXIT\npytest\n' }, false],
 ])('%s with %j: %s', async (command, files, expected) => {
   const { path } = await projectFolder(files);
-  expect(onlyStartsFramework(command.split(' '), path)).toBe(expected);
+  expect(!shapeOf(command.split(' '), path).hasOtherSteps).toBe(expected);
 });
 
 it.each([
@@ -49,5 +54,16 @@ it.each([
   ['test:\n\t./unit_tests data/*\n', null],
 ])('the program that %j stands for is %j', async (Makefile, expected) => {
   const { path } = await projectFolder({ Makefile });
-  expect(findEquivalentCommand(['make', 'test'], path)).toEqual(expected);
+  expect(shapeOf(['make', 'test'], path).equivalent).toEqual(expected);
+});
+
+it.each([
+  ['npm run build && npx playwright test', 'playwright test'],
+  ['jest && ./publish', null],
+  ['jest && ./check && jest', null],
+  ['trap ./publish EXIT; jest', null],
+  ['./build || exit; jest', null],
+])('the script %j ends with the start %j', async (script, expected) => {
+  const { path } = await projectFolder(npm(script, { build: 'tsc' }));
+  expect(shapeOf(['npm', 'test'], path).lastStart).toBe(expected);
 });

@@ -1,0 +1,133 @@
+// Reads which commands a script runs. Dividing its tests repeats the earlier ones on each worker, and hides the tests'
+// effects from the later ones. Only plain lists of commands are understood; any other script may do anything.
+import { existsSync, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
+import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
+import { commandText } from '../common/invocation.ts';
+import { recipeOf } from './makefile.ts';
+
+const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
+
+/** How many scripts may start each other, which also ends a cycle. */
+const DEPTH_MAX = 5;
+/** A larger file is a program, which is not read. */
+const SCRIPT_BYTES_MAX = 1024 * 1024;
+/** A command without operators, redirections or substitutions of commands. */
+const SIMPLE_COMMAND = /^(?:[^;&|<>`()\n'"\\]|\\.|'[^']*'|"(?:[^"`\\$]|\\.|\$(?!\())*")*$/;
+const WORD = /(?:[^\s'"]|'[^']*'|"[^"]*")+/g;
+/** The words before a program that only choose its variables or its installation. */
+const LAUNCHERS =
+  /^(?:(?:\w+=\S*|exec|env|cross-env|npx|(?:uv|poetry|pipenv|pdm) run(?: --\S+)*|(?:bundle|p?npm|yarn) exec) )*/;
+const FRAMEWORKS = [
+  /^(?:pytest|py\.test|tox|nox|jest|vitest|_?mocha|playwright|rspec|mvn|gradle)(?:\.[cm]?js)? /,
+  /^(?:go test|cargo (?:\+\S+ )?(?:test|nextest)|(?:c8|nyc) (?:\S+ )*(?:jest|vitest|_?mocha|node (?:-\S+ )*--test)) /,
+  /^(?:python[\d.]*|coverage run) (?:-\S+ )*(?:-m (?:coverage run (?:-\S+ )*-m )?(?:pytest|unittest)|\S*manage\.py test) /,
+  /^(?:node|tsx) (?:(?:-r|--require|--import|--loader) [^-\s]\S* |-\S+ )*(?:--test|\S*node_modules\/\S*(?:jest|vitest|mocha)\S*) /,
+];
+/** The commands that change nothing outside of their shell. */
+const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S*\/activate$)/;
+/** The commands after which the text no longer says what runs, or where. */
+const CHANGES_FLOW = /^(?:trap|cd|pushd|eval|source|\.|if|for|while|until|case) /;
+const USES_SHELL = /^(?:export |\w+=|\. |source )|[$*?[~\\'"]/;
+
+/** A command of a script that is no known script itself. */
+interface Step {
+  readonly words: readonly string[];
+  /** Whether the script may give the command other variables than it gets itself, or expand its words. */
+  readonly usesShell: boolean;
+}
+
+/** What the text of a script shows about it. */
+export interface ScriptShape {
+  /** Whether the script may do anything besides starting one framework. */
+  readonly hasOtherSteps: boolean;
+  /** The command of a framework with which the script ends, as `describeStart` has it, or null. */
+  readonly lastStart: string | null;
+  /** The one program that the script starts, if starting that directly would do the same, or null. */
+  readonly equivalent: readonly string[] | null;
+}
+
+export function shapeOf(command: readonly string[], folder: string): ScriptShape {
+  const steps = stepsOf({ words: command, usesShell: false }, folder, 0) ?? [];
+  const last = steps.at(-1);
+  const texts = steps.map(({ words }) => textOf(words));
+  const isUnique = texts.indexOf(texts.at(-1) ?? '') === texts.length - 1;
+  const lastStart = last !== undefined && isFramework(last.words) && isUnique ? textOf(last.words) : null;
+  return {
+    hasOtherSteps: steps.length > 1 || lastStart === null,
+    lastStart,
+    equivalent: steps.length === 1 && last?.usesShell === false ? last.words : null,
+  };
+}
+
+/** Returns the scripts of the package in a folder. */
+export function scriptsOfPackage(folder: string): Readonly<Record<string, unknown>> {
+  return Manifest.safeParse(parseJsonOrNull(readTextOrEmpty(resolve(folder, 'package.json')))).data?.scripts ?? {};
+}
+
+/** Follows a command through the scripts that it starts. Returns null if one of them is not understood. */
+function stepsOf({ words, usesShell }: Step, folder: string, depth: number): readonly Step[] | null {
+  const own = withoutLaunchers(words);
+  const code = codeOf(own, folder);
+  if (code === null) return [{ words, usesShell }];
+  const commands = code
+    .replace(/^\s*#.*$/gm, '')
+    .replace(/\\\r?\n/g, ' ')
+    .split(/\n|&&|;/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+  if (depth >= DEPTH_MAX || !commands.every((line) => SIMPLE_COMMAND.test(line))) return null;
+  const lines = commands.filter((line) => !NO_STEP.test(line));
+  if (lines.some((line) => CHANGES_FLOW.test(line))) return null;
+  const isPlain = words.length <= 2 && own.length === words.length && !commands.some((line) => USES_SHELL.test(line));
+  const steps = lines.map((line) => {
+    const inner = (line.match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
+    return stepsOf({ words: inner, usesShell: usesShell || !isPlain }, folder, depth + 1);
+  });
+  return steps.every((some) => some !== null) ? steps.flat() : null;
+}
+
+/** Returns the shell code that a command runs, or null if the command is no known script. */
+function codeOf([program = '', ...args]: readonly string[], folder: string): string | null {
+  const name = basename(program);
+  if (/^(?:p?npm|yarn)$/.test(name)) return codeOfPackageScript(name, args, folder);
+  if (/^g?make$/.test(name)) return recipeOf(args, folder);
+  const isShell = /^(?:ba|da)?sh$/.test(name);
+  // Package managers install programs as shell scripts too.
+  if (!isShell && (!program.includes('/') || /node_modules\/\.bin\//.test(program))) return null;
+  const path = resolve(folder, isShell ? (args[0] ?? '') : program);
+  if (!existsSync(path) || statSync(path).size > SCRIPT_BYTES_MAX) return null;
+  const text = readTextOrEmpty(path);
+  return isShell || /^#!.*\b(?:ba|da)?sh\b/.test(text) ? text : null;
+}
+
+function codeOfPackageScript(manager: string, args: readonly string[], folder: string): string | null {
+  const words = args.filter((word) => !/^(?:run|run-script|--silent|--color)$/.test(word));
+  const [name = '', ...rest] = words;
+  const scripts = scriptsOfPackage(folder);
+  const own = name === 't' ? 'test' : name;
+  // Only npm reads the options after the name itself. One such as `--workspaces` runs other scripts.
+  if (manager === 'npm' && /^-(?!-$)/.test(rest[0] ?? '')) return null;
+  if (typeof scripts[own] !== 'string') return manager !== 'npm' && isFramework(words) ? commandText(words) : null;
+  return [`pre${own}`, own, `post${own}`]
+    .flatMap((one) => (typeof scripts[one] === 'string' ? scripts[one] : []))
+    .join('\n');
+}
+
+function isFramework(words: readonly string[]): boolean {
+  const [program = '', ...args] = withoutLaunchers(words);
+  return FRAMEWORKS.some((pattern) => pattern.test(`${[basename(program), ...args].join(' ')} `));
+}
+
+function textOf(words: readonly string[]): string {
+  const [program = '', ...args] = withoutLaunchers(words);
+  return commandText([basename(program).replace(/^python[\d.]+$/, 'python'), ...args]);
+}
+
+/** Also replaces the blanks within words, so that patterns can rely on those between them. */
+function withoutLaunchers(words: readonly string[]): readonly string[] {
+  const joined = `${words.map((word) => word.replace(/\s/g, '_')).join(' ')} `;
+  return joined.replace(LAUNCHERS, '').trim().split(' ');
+}
