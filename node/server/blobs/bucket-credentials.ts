@@ -69,5 +69,6 @@ export async function endpointOf({ address, env }: BucketAccess): Promise<string
 
 /** Returns undefined for settings that lead nowhere, as when a profile has lost its endpoint. */
 export function endpointIfAny(access: BucketAccess): Promise<string | null | undefined> {
+  // Every request with such settings fails, and reports the cause.
   return endpointOf(access).catch(() => undefined);
 }

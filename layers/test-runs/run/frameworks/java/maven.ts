@@ -110,8 +110,11 @@ function findReasonInArguments(args: readonly string[]): string | undefined {
   return flag && `it uses ${flag}`;
 }
 
-/** Returns why the build files rule out batches, if they do. */
-function findReasonInPoms(poms: string, options: string): string | undefined {
+/**
+ * Returns why the build files rule out batches, if they do.
+ * @param options the arguments of Maven, which may activate profiles
+ */
+function findReasonInPoms(poms: string, options = ''): string | undefined {
   const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
   if (setting !== undefined) return `the build uses ${setting}`;
   // Maven's settings can activate a profile too. The extension then finds its goals in the plan, and runs all classes.
