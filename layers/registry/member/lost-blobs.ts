@@ -11,7 +11,7 @@ const READS_AT_ONCE = 16;
 /** How long all reads of one push may take. Clients give up after 30 seconds, and a push must work in an outage. */
 const CHECK_MS = 5000;
 
-/** Returns the blobs that turn out to be lost in time. Those that the bucket does not answer for count as present. */
+/** Returns the blobs that are found to be lost within `CHECK_MS`. A blob without an answer counts as present. */
 export async function findLostBlobs(blobs: Blobs, digests: readonly string[]): Promise<readonly string[]> {
   const lost: string[] = [];
   const deadline = performance.now() + CHECK_MS;

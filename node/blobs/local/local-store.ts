@@ -189,7 +189,7 @@ export class LocalStore {
     if (await isInVain(shortage.least - gained)) return gained;
     const freed = await eviction.free({ ...shortage, bytes, least: bytes });
     await this.reclaim(0);
-    // The caller would otherwise evict as much again.
+    // If the file system does not count the freed space yet, the caller would evict as much again.
     if (this.disk.roomNow(this.layout.folder).free - free < (gained + freed) / 2)
       await settleFreeSpace(this.layout.folder);
     return gained + freed;

@@ -57,7 +57,7 @@ describe('with jest', needs('jest'), () => {
     expect(cases).toMatchObject([{ name: '3' }]);
   });
 
-  test('tells its global setup and teardown a `maxWorkers` that includes its number', async () => {
+  test('passes a `maxWorkers` of at least the worker number to the global setup and teardown', async () => {
     const files = {
       ...configOf({ transform: {}, globalSetup: './hook.js', globalTeardown: './hook.js' }),
       'hook.js': 'module.exports = ({ maxWorkers }) => console.log(`prepares ${maxWorkers}`)',

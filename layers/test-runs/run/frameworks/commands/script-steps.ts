@@ -30,7 +30,8 @@ const FRAMEWORKS = [
 const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S*\/activate$)/;
 /** The commands after which the text no longer says what runs, or where. */
 const CHANGES_FLOW = /^(?:trap|cd|pushd|eval|source|\.|if|for|while|until|case) /;
-const USES_SHELL = /^(?:export |\w+=|\. |source )|[$*?[~\\'"]/;
+/** Matches what sets variables, expands words or may replace the exit code, as a final `echo` does. */
+const USES_SHELL = /^(?:export |\w+=|\. |source |echo\b)|[#{$*?[~\\'"]/;
 
 /** A command of a script that is no known script itself. */
 interface Step {

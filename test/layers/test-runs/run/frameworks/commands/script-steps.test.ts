@@ -52,6 +52,8 @@ it.each([
   ['export MODE = strict\ntest:\n\t./unit_tests\n', null],
   ['test:\n\tMODE=strict ./unit_tests\n', null],
   ['test:\n\t./unit_tests data/*\n', null],
+  ['test:\n\t./unit_tests; echo done\n', null],
+  ['test:\n\t./unit_tests # quick\n', null],
 ])('the program that %j stands for is %j', async (Makefile, expected) => {
   const { path } = await projectFolder({ Makefile });
   expect(shapeOf(['make', 'test'], path).equivalent).toEqual(expected);
