@@ -13,7 +13,8 @@ import { detectNodeTest } from './frameworks/javascript/node-test.ts';
 import { detectPlaywright } from './frameworks/javascript/playwright.ts';
 import { detectJest, detectMocha, detectVitest } from './frameworks/javascript/tools.ts';
 import { detectDjango, detectPytest, detectUnittest } from './frameworks/python.ts';
-import { detectRSpec } from './frameworks/rspec.ts';
+import { detectRails } from './frameworks/ruby/rails.ts';
+import { detectRSpec } from './frameworks/ruby/rspec.ts';
 import { detectCargoTest } from './frameworks/rust/cargo-test.ts';
 import { detectNextest } from './frameworks/rust/nextest.ts';
 
@@ -30,6 +31,7 @@ const FRAMEWORKS: Readonly<Record<string, Detect>> = {
   playwright: detectPlaywright,
   node: detectNodeTest,
   rspec: detectRSpec,
+  rails: detectRails,
   go: detectGo,
   maven: detectMaven,
   gradle: detectGradle,

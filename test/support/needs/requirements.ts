@@ -139,6 +139,7 @@ export const REQUIREMENTS = {
   netem: { probe: IN_NETWORK('tc qdisc add dev lo root netem delay 1ms'), also: 'root, and a kernel with netem' },
   newGlibc: { probe: '[ "$(getconf GNU_LIBC_VERSION | cut -d. -f2)" -ge 39 ]', also: 'glibc 2.39 or newer' },
   nx: { probe: has('nx'), also: 'the npm package nx, with its node_modules/.bin on the PATH' },
+  rails: { probe: 'ruby -rrails -rsqlite3 -e 0', also: 'the Debian packages ruby-rails and ruby-sqlite3' },
   rspec: { probe: has('rspec'), also: 'the Debian package ruby-rspec' },
   turbo: { probe: has('turbo'), also: 'the npm package turbo' },
 } as const satisfies Record<string, Requirement>;

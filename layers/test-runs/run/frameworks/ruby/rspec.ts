@@ -1,11 +1,15 @@
 import { readFileSync } from 'node:fs';
-import type { Framework, FrameworkRequest } from './common/framework.ts';
-import { findProgram, shellWords } from './common/invocation.ts';
-import { NotDivided, type Observer } from './common/not-divided.ts';
-import { readList, readResults } from './common/plugin-events.ts';
-import { readStepLines } from './common/step-files.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import { shellWords } from '../common/invocation.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { readList, readResults } from '../common/plugin-events.ts';
+import { readStepLines } from '../common/step-files.ts';
+import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
-const PLUGIN = { 'quorate_rspec.rb': readFileSync(new URL('./plugins/quorate_rspec.rb', import.meta.url), 'utf8') };
+const PLUGIN = {
+  ...STEP_MODULE,
+  'quorate_rspec.rb': readFileSync(new URL('../plugins/ruby/quorate_rspec.rb', import.meta.url), 'utf8'),
+};
 /**
  * A script that loads the plugin through SPEC_OPTS. RSpec adds the files that this variable requires to those of its
  * other options.
@@ -22,8 +26,7 @@ const OBSERVER: Observer = {
  * requests. Each batch loads all files, so that filters see all examples.
  */
 export async function detectRSpec({ command, name, split, needsList }: FrameworkRequest): Promise<Framework | null> {
-  const withoutBundler = command.filter((_, at) => !isBundleExec(command, at) && !isBundleExec(command, at - 1));
-  if (name !== 'rspec' && findProgram(withoutBundler, /^rspec$/) === null) return null;
+  if (name !== 'rspec' && findRubyProgram(command, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
   let notices: readonly string[] = [];
@@ -45,11 +48,7 @@ export async function detectRSpec({ command, name, split, needsList }: Framework
       return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
     configured: () => ({ notices }),
-    run: (tests) => ({ script, files: { ...PLUGIN, batch: tests.map(({ id }) => id).join('\n') } }),
+    run: (tests) => ({ script, files: { ...PLUGIN, ...batchFile(tests) } }),
     readResults,
   };
-}
-
-function isBundleExec(command: readonly string[], at: number): boolean {
-  return /(^|\/)bundle$/.test(command[at] ?? '') && command[at + 1] === 'exec';
 }

@@ -1,50 +1,20 @@
 # frozen_string_literal: true
 
-# Lets RSpec load its files as usual, and then lists them, runs those of one batch, or observes all. It writes the
-# events of ../common/plugin-events.ts and the remarks of ../../dispatch/remarks.ts.
+require_relative 'quorate_step'
+
+# Lets RSpec load its files as usual, and then lists them, runs those of one batch, or observes all. It also writes the
+# remarks of ../../../dispatch/remarks.ts.
 module QuorateRSpec
-  IN = ENV.fetch('QUORATE_TEST_IN')
-  OUT = ENV.fetch('QUORATE_TEST_OUT')
-  PROJECT = File.join(Dir.pwd, '')
-  # The id of the command if it runs whole.
-  WHOLE = File.join(IN, 'whole').then { |path| File.read(path, encoding: 'UTF-8') if File.exist?(path) }
   SPLITS = ENV.delete('QUORATE_TEST_SPLIT') == 'yes'
-  # Tests may replace the clock and the file system, but not what these objects hold.
-  CLOCK = Process.method(:clock_gettime)
-  EVENTS = File.open(File.join(OUT, 'events.jsonl'), 'ab').tap { |file| file.sync = true }
-  REMARKS = File.open(File.join(OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
+  REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
 
   class << self
-    def now_ms
-      CLOCK.call(Process::CLOCK_MONOTONIC, :float_millisecond)
-    end
-
-    def emit(event, fields)
-      EVENTS.write("#{json_of(fields.merge(event: event))}\n")
-    end
-
-    # Encodes a value as JSON. Requiring the library for JSON would add methods to all objects, and could activate the
-    # wrong version of its gem.
-    def json_of(value)
-      case value
-      when Hash then "{#{value.map { |key, one| "#{json_of(key.to_s)}:#{json_of(one)}" }.join(',')}}"
-      when Array then "[#{value.map { |one| json_of(one) }.join(',')}]"
-      when String then %("#{utf8_of(value).gsub(/["\\\x00-\x1f]/) { |one| format('\\u%04x', one.ord) }}")
-      when nil then 'null'
-      else value.to_s
-      end
-    end
-
-    def utf8_of(text)
-      text.dup.force_encoding(Encoding::UTF_8).scrub
-    end
-
     # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined
     # it.
     def file_of(group)
-      File.expand_path(group.metadata[:rerun_file_path], PROJECT).delete_prefix(PROJECT)
+      QuorateStep.path_in_project(group.metadata[:rerun_file_path])
     end
 
     def reason_to_run_whole
@@ -53,7 +23,7 @@ module QuorateRSpec
       return 'it stops after a failure' if config.fail_fast
       return 'it does not run all of its examples' if config.dry_run? || config.only_failures?
       return 'it sets the exit code of failures' if config.failure_exit_code != 1
-      return 'it measures the coverage' if measures_coverage?
+      return 'it measures the coverage' if QuorateStep.measures_coverage?
 
       'it profiles the examples' if config.profile_examples
     end
@@ -70,10 +40,6 @@ module QuorateRSpec
     end
 
     private
-
-    def measures_coverage?
-      defined?(::Coverage) && (!::Coverage.respond_to?(:running?) || ::Coverage.running?)
-    end
 
     def writes_report?(config)
       config.formatters.any? { |one| one.respond_to?(:output) && one.output.is_a?(File) }
@@ -106,13 +72,13 @@ module QuorateRSpec
     def record(file)
       @file = file
       @cases = []
-      began = QuorateRSpec.now_ms
-      QuorateRSpec.emit('start', test: file)
-      yield.tap { QuorateRSpec.emit('end', test: file, ms: QuorateRSpec.now_ms - began, cases: @cases) }
+      began = QuorateStep.now_ms
+      QuorateStep.emit('start', test: file)
+      yield.tap { QuorateStep.emit('end', test: file, ms: QuorateStep.now_ms - began, cases: @cases) }
     end
 
     def example_started(notification)
-      QuorateRSpec.emit('start', test: @file, name: notification.example.full_description)
+      QuorateStep.emit('start', test: @file, name: notification.example.full_description)
       @printed = []
     end
 
@@ -132,8 +98,8 @@ module QuorateRSpec
 
     def example_failed(notification)
       example = notification.example
-      message = QuorateRSpec.utf8_of(example.exception.message.to_s).strip.gsub(/\s*\n\s*/, ' ')
-      output = [QuorateRSpec.utf8_of(notification.fully_formatted(nil)), @output].join("\n")
+      message = QuorateStep.one_line_of(example.exception.message)
+      output = [QuorateStep.utf8_of(notification.fully_formatted(nil)), @output].join("\n")
       @output = ''
       add(example, status: 'failed', message: message, output: output, selector: [example.id])
     end
@@ -141,7 +107,7 @@ module QuorateRSpec
     # Reports an error in a hook of a group or of the suite, which has no example. Otherwise it would show only in the
     # exit code, where a quarantined failure would hide it.
     def message(notification)
-      QuorateRSpec.emit('error', text: notification.message.to_s) if RSpec.world.non_example_failure
+      QuorateStep.emit('error', text: notification.message.to_s) if RSpec.world.non_example_failure
     end
 
     private
@@ -151,7 +117,7 @@ module QuorateRSpec
       @cases << outcome.merge(suite: @file, name: name, file: @file, ms: 1000 * example.execution_result.run_time.to_f)
       return if @output.empty?
 
-      REMARKS.write("#{QuorateRSpec.json_of(kind: 'output', source: "#{@file}##{name}", text: @output)}\n")
+      REMARKS.write("#{QuorateStep.json_of(kind: 'output', source: "#{@file}##{name}", text: @output)}\n")
     end
   end
 
@@ -165,7 +131,7 @@ module QuorateRSpec
       @file = QuorateRSpec.file_of(example.example_group)
       @output = ''
       super
-      QuorateRSpec.emit('end', test: WHOLE, ms: @cases.last[:ms], cases: [@cases.pop])
+      QuorateStep.emit('end', test: QuorateStep::WHOLE, ms: @cases.last[:ms], cases: [@cases.pop])
     end
   end
 
@@ -174,7 +140,7 @@ module QuorateRSpec
   # Copies what an example writes to a standard stream.
   module Stream
     def write(*texts)
-      LISTENER.printed&.concat(texts.map { |text| QuorateRSpec.utf8_of(text.to_s) })
+      LISTENER.printed&.concat(texts.map { |text| QuorateStep.utf8_of(text.to_s) })
       super
     end
   end
@@ -182,17 +148,16 @@ module QuorateRSpec
   # Takes over once RSpec has loaded all files and applied its filters.
   module Runner
     def run_specs(groups)
-      if WHOLE
+      if QuorateStep::WHOLE
         RSpec.configuration.reporter.register_listener(Observer.new, *Observer::NOTIFICATIONS)
         return super
       end
 
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
-      batch = File.join(IN, 'batch')
-      return list(files.keys) unless File.exist?(batch)
+      return list(files.keys) unless QuorateStep::BATCH
 
-      wanted = File.read(batch, encoding: 'UTF-8').split("\n") & files.keys
+      wanted = QuorateStep::BATCH & files.keys
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
       super(wanted.map { |file| FileGroups.new(file, files[file]) })
@@ -203,9 +168,7 @@ module QuorateRSpec
     # Lists the files, and returns the exit code.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
-      notes = reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together']
-      File.write(File.join(OUT, 'notes'), notes.join("\n")) if notes.first
-      QuorateRSpec.emit('list', tests: files.map { |file| { id: file, suite: file, name: nil, group: file } })
+      QuorateStep.list(files, reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together'])
       0
     end
   end

@@ -1,0 +1,196 @@
+# frozen_string_literal: true
+
+require_relative 'quorate_step'
+
+# Lets Rails load its tests as usual, and then lists their files, runs those of one batch, or observes all. Ruby loads
+# this file into each process of the command, and the first one that starts Minitest takes over.
+module QuorateRails
+  # Whether other workers run tests at the same time.
+  IS_DIVIDED = !QuorateStep.input('divides').nil? && ENV.fetch('QUORATE_TEST_WORKERS', '1') != '1'
+  # The number that Rails would give this worker. One with its own services shares no database, and needs none.
+  WORKER = (Integer(ENV.fetch('QUORATE_TEST_WORKER', '1')) - 1 unless ENV['QUORATE_TEST_OWN_SERVICES'])
+
+  class << self
+    attr_reader :reporter
+
+    # Runs when all tests are loaded, and none has started.
+    def take_over(options)
+      return unless claim
+
+      hide_plugin
+      files = files_of_classes
+      return list(files.values.uniq.sort, options) unless QuorateStep::WHOLE || QuorateStep::BATCH
+
+      files = select_batch(files) if QuorateStep::BATCH
+      Minitest.parallel_executor = WorkerExecutor.new if IS_DIVIDED
+      Minitest.reporter << (@reporter = Reporter.new(files))
+    end
+
+    private
+
+    def claim
+      Dir.mkdir(File.join(QuorateStep::IN, 'claimed'))
+      true
+    rescue Errno::EEXIST
+      false
+    end
+
+    def hide_plugin
+      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-rquorate_rails\b/, '')
+      ENV['RUBYLIB'] &&= (ENV['RUBYLIB'].split(':') - [QuorateStep::IN]).join(':')
+    end
+
+    # Returns the file of each class with tests, by the name of the class, which is all that a result says about it.
+    def files_of_classes
+      classes = Minitest::Runnable.runnables.reject { |one| one.runnable_methods.empty? }
+      classes.group_by(&:name).transform_values { |same| same.map { |one| file_of(one) }.min }
+    end
+
+    def file_of(test_class)
+      first_test = test_class.instance_method(test_class.runnable_methods.min)
+      QuorateStep.path_in_project(defining_file(test_class) || first_test.source_location.first)
+    end
+
+    # Returns the file that defines a class, or nil if it is no constant, like the classes that `describe` creates.
+    def defining_file(test_class)
+      name = Module.instance_method(:name).bind(test_class).call
+      Object.const_source_location(name)&.first if name
+    rescue NameError
+      nil
+    end
+
+    def list(files, options)
+      QuorateStep.list(files, [files.empty? ? 'it has no tests' : reason_to_stay_together(options)])
+      Minitest::Runnable.runnables.clear
+      Minitest.parallel_executor = Executor.new
+    end
+
+    def reason_to_stay_together(options)
+      return 'it stops after a failure' if options[:fail_fast]
+      # Minitest fails if a process finds no test with the name.
+      return 'it selects tests by their names' if options[:filter] || options[:include]
+      return 'it measures the coverage' if QuorateStep.measures_coverage?
+
+      'it profiles the tests' if options[:profile]
+    end
+
+    def select_batch(files)
+      selected = files.select { |_, file| QuorateStep::BATCH.include?(file) }
+      Minitest::Runnable.runnables.select! { |one| selected.key?(one.name) }
+      selected
+    end
+  end
+
+  # Replaces the processes or threads in which Rails would run tests.
+  class Executor
+    def start; end
+
+    def <<(work)
+      test_class, name, reporter = work
+      reporter.prerecord(test_class, name)
+      reporter.record(test_class.new(name).run)
+    end
+
+    def shutdown; end
+  end
+
+  # Makes this process one of the parallel workers of Rails. Its hooks create the worker's databases.
+  class WorkerExecutor < Executor
+    def start
+      return if WORKER.nil?
+
+      ActiveSupport::TestCase.parallel_worker_id = WORKER if ActiveSupport::TestCase.respond_to?(:parallel_worker_id=)
+      hooks(:before_fork_hooks).each(&:call)
+      hooks(:after_fork_hooks).each { |hook| hook.call(WORKER) }
+    end
+
+    def shutdown
+      hooks(:run_cleanup_hooks).each { |hook| hook.call(WORKER) } unless WORKER.nil?
+    end
+
+    private
+
+    def hooks(name)
+      owner = ActiveSupport::Testing::Parallelization
+      owner.respond_to?(name) ? owner.public_send(name) : []
+    end
+  end
+
+  # Turns the results of Minitest into the cases of their files.
+  class Reporter
+    attr_writer :has_run_all
+
+    def initialize(files)
+      @files = files
+      @unfinished = files.dup
+      @cases = files.values.to_h { |file| [file, []] }
+    end
+
+    def start; end
+
+    def prerecord(test_class, name)
+      return if QuorateStep::WHOLE
+
+      # Only a divided run is sure to have one class after the other.
+      finish_class(@current.name) if IS_DIVIDED && @current && @current != test_class
+      @current = test_class
+      QuorateStep.emit('start', test: @files[test_class.name], name: name.to_s) if @files.key?(test_class.name)
+    end
+
+    def record(result)
+      file = @files.fetch(result.class_name) { @files.values.first }
+      one = { suite: result.class_name.to_s, name: result.name.to_s, file: file, ms: 1000 * result.time.to_f }
+      (@cases[file] ||= []) << one.merge(outcome_of(result, file))
+      finish_file(file) if QuorateStep::WHOLE
+    end
+
+    def report
+      @cases.keys.each { |file| finish_file(file) } if @has_run_all
+    end
+
+    def passed?
+      true
+    end
+
+    private
+
+    def outcome_of(result, file)
+      return { status: 'passed' } if result.passed?
+
+      message = QuorateStep.one_line_of(result.failure.message.to_s.sub(/\n {4}\S.*/m, ''))
+      return { status: 'skipped', message: message } if result.failures.all?(Minitest::Skip)
+
+      { status: 'failed', message: message, output: result.to_s, selector: [file, '-n', result.name.to_s] }
+    end
+
+    def finish_class(name)
+      file = @unfinished.delete(name)
+      finish_file(file) if file && !@unfinished.value?(file)
+    end
+
+    def finish_file(file)
+      cases = @cases.delete(file)
+      QuorateStep.emit('end', test: QuorateStep::WHOLE || file, ms: cases.sum { |one| one[:ms] }, cases: cases)
+    end
+  end
+
+  # Extends the functions of the module Minitest.
+  module Hooks
+    def init_plugins(options)
+      super.tap { QuorateRails.take_over(options) }
+    end
+
+    # Minitest also reports after an interruption. These two functions, of versions 5 and 6, return only without one.
+    %i[__run run_all_suites].each do |name|
+      define_method(name) { |*arguments| super(*arguments).tap { QuorateRails.reporter&.has_run_all = true } }
+    end
+  end
+end
+
+# Requiring Minitest here could activate another version than Bundler would choose, so this waits for its definition.
+TracePoint.new(:class) do |point|
+  next unless Module.instance_method(:name).bind(point.self).call == 'Minitest'
+
+  point.self.singleton_class.prepend(QuorateRails::Hooks)
+  point.disable
+end.enable

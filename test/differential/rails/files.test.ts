@@ -1,0 +1,164 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { compareWithFramework } from '../compare-with-framework.ts';
+import { runWithQuarantine, UNCONFIRMED } from '../run-with-quarantine.ts';
+
+function application(helper = '', database = 'db/test.sqlite3'): Record<string, string> {
+  return {
+    'bin/rails':
+      'APP_PATH = File.expand_path("../config/application", __dir__)\nrequire "pathname"\nrequire "rails/commands"',
+    Rakefile: 'require_relative "config/application"\nRails.application.load_tasks',
+    'config.ru': '',
+    'config/application.rb': `require "rails"
+%w[active_record/railtie action_controller/railtie rails/test_unit/railtie].each { |name| require name }
+class Shop < Rails::Application
+  config.eager_load = false
+  config.active_record.maintain_test_schema = false
+  config.secret_key_base = "test"
+end`,
+    'config/environment.rb': 'require_relative "application"\nRails.application.initialize!',
+    'config/database.yml': `test: { adapter: sqlite3, database: ${database} }`,
+    'db/schema.rb':
+      'ActiveRecord::Schema.define(version: 0) { create_table(:carts, force: true) { |t| t.string :name } }',
+    'app/models/cart.rb': 'class Cart < ActiveRecord::Base; end',
+    'test/test_helper.rb': `require_relative "../config/environment"
+ActiveRecord::Migration.suppress_messages { load Rails.root.join("db/schema.rb").to_s } if ${database.startsWith('db/')}
+require "rails/test_help"
+class ActiveSupport::TestCase
+  ${helper}
+end`,
+  };
+}
+
+function testFile(name: string, body: string): string {
+  return `require "test_helper"\nclass ${name} < ActiveSupport::TestCase\n${body}\nend\n`;
+}
+
+const TESTS = {
+  'test/models/cart_test.rb':
+    testFile(
+      'CartTest',
+      `test("adds ü") { Cart.create!; assert_equal 1, Cart.count }
+test("pays") { assert_equal 1, 2 }
+test("ships") { skip "later" }`,
+    ) + testFile('ShelfTest', 'test("holds") { raise "no shelf" }'),
+  'test/models/tax_test.rb': `${testFile('TaxTest', 'test("is fixed") { assert true }')}
+require "minitest/spec"
+describe("a rate") { it("is low") { assert true } }`,
+  'test/system/browser_test.rb': testFile('BrowserTest', 'test("opens") { flunk }'),
+};
+const RAILS_TEST = ['ruby', 'bin/rails', 'test'];
+const STATUSES: Record<string, string> = { '.': 'passed', F: 'failed', E: 'failed', S: 'skipped' };
+
+const common = {
+  reference: {
+    args: ['--verbose'],
+    read: (_: string, output: string) =>
+      Array.from(output.matchAll(/^(.+#.+) = [\d.]+ s = (.)$/gm), ([, name, code]) => `${name} ${STATUSES[code!]}`),
+  },
+  nameOf: ({ suite, name, outside }: { suite: string; name: string; outside?: true }) =>
+    outside ? null : `${suite}#${name}`,
+  flags: ['--batch-size', '1', '--retries', '0'],
+  env: { LANG: 'C.UTF-8' },
+};
+
+describe('with Rails', needs('rails'), () => {
+  for (const helper of ['', 'parallelize(workers: 2)', 'parallelize(workers: 2, with: :threads)'])
+    compareWithFramework(`failures, errors and skips, after \`${helper}\``, {
+      ...common,
+      files: { ...application(helper), ...TESTS },
+      command: RAILS_TEST,
+      ends: 'failed',
+    });
+
+  compareWithFramework('a line and another file', {
+    ...common,
+    files: { ...application(), ...TESTS },
+    command: [...RAILS_TEST, 'test/models/cart_test.rb:3', 'test/models/tax_test.rb'],
+    ends: 'passed',
+  });
+
+  compareWithFramework('a name that only one file has, in the processes of Rails', {
+    ...common,
+    files: { ...application('parallelize(workers: 2)'), ...TESTS },
+    command: [...RAILS_TEST, '-n', '/fixed/'],
+    ends: 'passed',
+  });
+
+  test('each worker has a database and the hooks of its number', { timeout: 120_000 }, async () => {
+    const { path: shared } = await projectFolder({});
+    const hooks = `parallelize_setup { |worker| $worker = worker }
+parallelize_teardown { |worker| File.write("${shared}/ended-#{worker}", Cart.pluck(:name).join) }
+self.use_transactional_tests = false`;
+    // Each test waits for the other, so they run on two workers at once.
+    const meet = `test("meets") do
+  Cart.create!(name: "worker #{$worker}")
+  File.write("${shared}/began-#{$worker}", "")
+  sleep 0.05 until Dir["${shared}/began-*"].size == 2
+end`;
+    const { path } = await projectFolder({
+      ...application(hooks, join(shared, 'test')),
+      'test/a_test.rb': testFile('ATest', meet),
+      'test/b_test.rb': testFile('BTest', meet),
+    });
+    const flags = ['-C', path, '--local', '--no-history', '--workers', '2', '--batch-size', '1', '--retries', '0'];
+    const ran = await startHere(['test', ...flags, '--', ...RAILS_TEST], { PATH: process.env['PATH']! }).ended;
+    expect(ran.code, ran.stdout + ran.stderr).toBe(0);
+    expect(readdirSync(shared).filter((name) => /^test[-_]\d$/.test(name))).toHaveLength(2);
+    for (const worker of [0, 1]) expect(readFileSync(join(shared, `ended-${worker}`), 'utf8')).toBe(`worker ${worker}`);
+  });
+
+  test('without a request it runs whole, and reports its cases', async () => {
+    const suite = await suiteOf({ ...application(), ...TESTS }, [...RAILS_TEST, 'test/models/tax_test.rb']);
+    expect(suite.framework.notices).toEqual([expect.stringContaining('--workers N divides it')]);
+    expect((await suite.run()).summary.toSorted()).toEqual([
+      'passed TaxTest#test_is_fixed',
+      'passed a rate#test_0001_is low',
+    ]);
+  });
+
+  test('a filter is no request to divide', async () => {
+    const suite = await suiteOf({ ...application(), ...TESTS }, RAILS_TEST, { split: 'test', needsList: true });
+    expect(await suite.list()).toMatchObject([
+      { id: 'test/models/cart_test.rb', unit: 'all files' },
+      { id: 'test/models/tax_test.rb', unit: 'all files' },
+    ]);
+  });
+
+  test('the quarantine applies to single tests', { timeout: 120_000 }, async () => {
+    const files = { ...application(), ...TESTS, 'test/models/cart_test.rb': testFile('A', 'test("known") { flunk }') };
+    expect(await runWithQuarantine(RAILS_TEST.join(' '), files, 'A#test_known')).toMatch(UNCONFIRMED);
+  });
+
+  test('a file has no result if its process is interrupted', async () => {
+    const files = { ...application(), 'test/a_test.rb': testFile('A', 'test("stops") { raise Interrupt }') };
+    const suite = await suiteOf(files, RAILS_TEST, { hasConsent: true });
+    const { results, unfinished, output } = await suite.run();
+    expect(unfinished, output).toEqual({ test: 'test/a_test.rb', name: 'test_stops' });
+    expect(results.size).toBe(0);
+  });
+
+  test('reports selectors that Rails accepts', async () => {
+    const files = { ...application(), ...TESTS };
+    const { cases } = await (await suiteOf(files, RAILS_TEST)).run();
+    const failure = cases.find(({ name }) => name === 'test_pays')!;
+    expect(failure.message).toBe('Expected: 1 Actual: 2');
+    const selected = await (await suiteOf(files, [...RAILS_TEST, ...failure.selector!])).run();
+    expect(selected.summary[0]).toBe('failed CartTest#test_pays');
+  });
+
+  test.for([
+    ['stops after a failure', ['--fail-fast'], ''],
+    ['measures the coverage', [], 'require "coverage"; Coverage.start'],
+    ['did not list', [], 'raise'],
+  ] as const)('runs whole and says `%s`', async ([reason, args, helper]) => {
+    const suite = await suiteOf({ ...application(helper), ...TESTS }, [...RAILS_TEST, ...args], { hasConsent: true });
+    await suite.list();
+    expect(suite.framework.configured?.().notices).toEqual([expect.stringContaining(reason)]);
+  });
+});
