@@ -328,6 +328,8 @@ export const LIMITS = {
   recordedTestRuns: 400_000,
   /** How long a test run is kept with its cases, reports and attachments. A pipeline's runs last as long as it. */
   testRunTtlMs: 7 * 24 * 60 * 60 * 1000,
+  /** The results of the passed tests that `quorate test --reuse` keeps for the next try of a CI job, as JSON. */
+  testReusedBytes: 64 * 1024 * 1024,
   /** How long a test run may record nothing before it counts as lost. */
   testRunSilenceMs: 2 * 60 * 1000,
   /** The command or the problem in the record of a test run. */

@@ -73,7 +73,7 @@ function expectCommandOrApks(
 
 function workersOf(options: TestOptions): WorkerSettings {
   const { workers: count, queue, priority, queueTimeout, image, isolation, cpu, memory, include, setup } = options;
-  const { prepare: script, lockFile: lockFiles = [], prepareAgain, secret, constraint } = options;
+  const { prepare: script, lockFile: lockFiles = [], prepareAgain, secret, constraint, reuse } = options;
   const prepare =
     script === undefined ? undefined : ({ script, lockFiles, cache: prepareAgain ? 'refresh' : 'use' } as const);
   const lists = { secrets: secret?.slice(), constraints: constraint?.slice(), services: options.service };
@@ -89,6 +89,7 @@ function workersOf(options: TestOptions): WorkerSettings {
     include,
     setup,
     prepare,
+    reuse,
     ...lists,
   };
 }

@@ -51,7 +51,7 @@ export class TerminalReport implements Disposable {
   readonly #shownFailures = new Set<string>();
   readonly #shownNotices = new Set<string>();
   readonly #warnings: { readonly code: string; readonly detail: string }[] = [];
-  /** The notices that are shown again after a failure. */
+  /** The notices that are shown after a failure, even if they were shown before. */
   readonly #reminders: string[] = [];
   /** The live output of each running batch, or null if the batch repeats a command whose output was already shown. */
   readonly #outputs = new Map<Batch, BatchLiveOutput | null>();
@@ -102,6 +102,8 @@ export class TerminalReport implements Disposable {
         return this.#notify(`a worker${event.machine === null ? '' : ` on ${event.machine}`} is lost: ${event.reason}`);
       case 'coverageWritten':
         return this.#notify(describeEvent(event));
+      case 'reminder':
+        return void this.#reminders.push(event.text);
       case 'notice':
       case 'historyFailed':
       case 'coverageFailed':
@@ -289,14 +291,13 @@ export class TerminalReport implements Disposable {
   #warn(event: WarningEvent): void {
     const detail = describeEvent(event);
     this.#warnings.push({ code: event.kind, detail });
-    if (event.kind === 'notice' && event.mayExplainFailure) this.#reminders.push(detail);
     this.#notify(detail);
   }
 
   #showReminders(): void {
     for (const text of this.#reminders) {
-      this.#shownNotices.delete(text);
-      this.#notify(text);
+      if (this.#shownNotices.delete(text)) this.#notify(text);
+      else this.#warn({ kind: 'notice', text });
     }
   }
 

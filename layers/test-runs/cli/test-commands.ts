@@ -29,6 +29,10 @@ const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
   },
   '--preventive <N>': { help: 'run up to N copies of known flaky tests; one pass is enough', parse: atLeastOne },
   '--count <N>': { help: 'run each test N times; all runs must pass', parse: atLeastOne, conflicts: ['preventive'] },
+  '--reuse': {
+    help: "use Go's cached results, jest's cached transforms, and what has passed in an earlier try of this CI job",
+    conflicts: ['count', 'preventive'],
+  },
   '--failed-first': 'start with the tests that failed in their last run',
   '--batch-size <N>': { help: 'tests per batch (default: based on their durations)', parse: atLeastOne },
   '--output-timeout <DURATION>': 'stop a batch that prints nothing for this long (default: 10m)',

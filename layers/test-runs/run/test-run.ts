@@ -15,6 +15,7 @@ import { Remarks } from './dispatch/remarks.ts';
 import { ReturnedFiles } from './files/returned-files.ts';
 import { androidFramework } from './frameworks/android/android.ts';
 import type { Framework } from './frameworks/common/framework.ts';
+import { EarlierTry, passedTestsOf } from './history/earlier-try.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { shortHash } from './history/segment-store.ts';
@@ -167,7 +168,7 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
   try {
     const site = new AsyncDisposableStack();
     const observed = { ...run, dependencies: { ...dependencies, onEvent } };
-    const { results, isBaseline, allowsEmpty } = await execute(
+    const { results, isBaseline, allowsEmpty, earlierTry } = await execute(
       observed,
       { coverage, recorder, history },
       cleanup.use(site),
@@ -177,7 +178,10 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
     cleanup.adopt(site.disposeAsync(), (closed) => closed).catch(() => undefined);
     const report = maskReport({ ...results, ...(notices.size > 0 && { notices: [...notices] }) }, secrets);
     const page = await writeReports(report, targets);
-    for (const event of await coverage.write(targets.folder)) dependencies.onEvent(event);
+    const measured = await coverage.write(targets.folder);
+    for (const event of measured) dependencies.onEvent(event);
+    // The coverage needs all tests to run.
+    if (measured.length === 0) await earlierTry?.write(passedTestsOf(report));
     const end = { ...endOf(report, allowsEmpty), written: { report, folder: targets.folder } };
     const selection = isBaseline ? selectionOf(run) : undefined;
     await Promise.all([(await history)?.record(report, selection), recorder?.finish(end)]);
@@ -226,6 +230,7 @@ interface Executed {
   readonly isBaseline: boolean;
   /** Whether the run passes without tests. */
   readonly allowsEmpty: boolean;
+  readonly earlierTry: EarlierTry | null;
 }
 
 async function execute(
@@ -248,7 +253,9 @@ async function execute(
     throw error;
   };
   notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesBeforeRun(project, files)]);
-  const site = await openSite(run, { ...project, files, cleanup }).catch(explain);
+  const wanted = siteRequestOf(run, { ...project, files, cleanup });
+  const site = await openSite(run, wanted).catch(explain);
+  const earlierTry = earlierTryOf(run, wanted, site);
   const remarks = new Remarks();
   let isEmptyAsConfigured = false;
   const returned = new ReturnedFiles({
@@ -261,6 +268,7 @@ async function execute(
     quarantine: run.quarantine,
     secrets: run.secrets,
     history: (await history)?.samplesOf ?? (() => []),
+    passedEarlier: await earlierTry?.read(),
     coverage,
     files: returned,
     remarks,
@@ -302,7 +310,7 @@ async function execute(
   };
   const allowsEmpty =
     settings.allowEmpty === true || isEmptyAsConfigured || frameworks.every((one) => one.configured?.().allowsEmpty);
-  return { results, isBaseline, allowsEmpty };
+  return { results, isBaseline, allowsEmpty, earlierTry };
 }
 
 async function dispatch(
@@ -374,16 +382,27 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesReques
   };
 }
 
-function openSite(
-  run: TestRun,
-  given: ProjectFilesRequest & Pick<SiteRequest, 'files' | 'cleanup'>,
-): Promise<Site<CopyWorkspace>> {
-  const { suite, framework, targets, job, secrets } = run;
-  const { client, onEvent } = run.dependencies;
+function siteRequestOf(run: TestRun, given: ProjectFilesRequest & Pick<SiteRequest, 'files' | 'cleanup'>): SiteRequest {
+  const { suite, framework, job, secrets } = run;
   const { project, poolBy = [], usesSerial } = run.settings;
   const needsOne = framework.isOneTest === true && framework.script === undefined;
   const count = run.settings.workers.count ?? (needsOne && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
-  const request = { ...given, suite, framework, project, poolBy, usesSerial, workers, job, secrets, onEvent };
+  const { onEvent } = run.dependencies;
+  return { ...given, suite, framework, project, poolBy, usesSerial, workers, job, secrets, onEvent };
+}
+
+function openSite({ dependencies: { client }, targets }: TestRun, request: SiteRequest): Promise<Site<CopyWorkspace>> {
   return client === null ? openLocalSite(request, join(targets.folder, '.prepared')) : openClusterSite(client, request);
+}
+
+/** Returns null unless the run may leave out what has passed, because nothing but the verdict depends on those tests. */
+function earlierTryOf(run: TestRun, request: SiteRequest, { contents, pools }: Site): EarlierTry | null {
+  const { client, env } = run.dependencies;
+  const { script, updatesFiles, device } = run.framework;
+  if (client === null || contents === undefined || !EarlierTry.isInCiJob(env)) return null;
+  const isRepeated = run.settings.strategies.repetition !== undefined;
+  if (script?.hasOtherSteps || updatesFiles || device || isRepeated || request.poolBy.length + pools.length > 1)
+    return null;
+  return new EarlierTry(client, request, [selectionOf(run), run.settings.split, contents]);
 }

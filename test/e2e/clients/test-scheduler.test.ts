@@ -81,6 +81,27 @@ describe('quorate test on three nodes', () => {
     expect(await run()).toMatchObject({ code: 1, stdout: expect.stringContaining('panic: 1') });
   });
 
+  it('with --reuse, repeats only what has failed in the earlier try of a job with the same files', async () => {
+    const job = { CI_PIPELINE_ID: '1', CI_JOB_NAME: 'test', CI_JOB_ID: '1' };
+    const variables = { ...env, ...job };
+    const scripts = { a: 'printf a >>"$SHARED/runs"', b: 'printf b >>"$SHARED/runs"; [ -e "$SHARED/repaired" ]' };
+    const { run, project, shared, verdicts } = await shellSuite(scripts, variables);
+    const testsOfTry = async (changes: Partial<typeof job>): Promise<string> => {
+      Object.assign(variables, changes);
+      shared.write({ runs: '' });
+      await run('--reuse', '--no-history', '--workers', '1', '--batch-size', '1', '--retries', '0');
+      return shared.read('runs').split('').toSorted().join('');
+    };
+    expect(await testsOfTry({})).toBe('ab');
+    shared.write({ repaired: '' });
+    expect(await testsOfTry({ CI_JOB_ID: '2' })).toBe('b');
+    expect(verdicts()).toEqual({ a: 'passed', b: 'passed' });
+    expect(await testsOfTry({})).toBe('ab');
+    expect(await testsOfTry({ CI_JOB_ID: '3', CI_JOB_NAME: 'other' })).toBe('ab');
+    project.write({ source: '' });
+    expect(await testsOfTry({ CI_JOB_ID: '4' })).toBe('ab');
+  });
+
   it('shares the caches of tools among suites, and nothing between protected and other refs', async () => {
     const project = await projectFolder({
       'x/bin/virtualenv': 'touch ~/prepared',

@@ -72,7 +72,7 @@ const SEPARATE = [
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
   'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
-  'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes',
+  'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes', 'testReusedBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRemarksLength', 'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',
   'testReturnedFiles', 'testReturnedBytes', 'testMaskedFileBytes', 'testIgnoredBytes', 'testIgnoredFiles',

@@ -3,6 +3,7 @@ import { fewBatches, shortBatches } from '../../../../src/testing/batching.ts';
 import { Scheduler, type SchedulerOptions } from '../../../../src/testing/scheduler.ts';
 import { type History, qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import type { Configured, Framework } from '../frameworks/common/framework.ts';
+import { type PassedTests, reusing } from '../history/earlier-try.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import type { TestRunSettings } from '../settings/settings.ts';
@@ -16,6 +17,8 @@ export interface DispatchContext extends Pick<StepsOptions, 'files' | 'remarks' 
   readonly settings: TestRunSettings;
   readonly quarantine: Pick<SchedulerOptions, 'isQuarantined'>;
   readonly history: History;
+  /** The tests that have passed in an earlier try of the CI job, and need not run. */
+  readonly passedEarlier?: PassedTests | undefined;
   /** Returns the milliseconds since the start of the run. */
   readonly now: () => number;
   readonly onEvent: TestRunListener;
@@ -44,11 +47,17 @@ export function createSteps(context: DispatchContext, framework: Framework): Ste
  */
 export async function dispatchTests(
   context: DispatchContext,
-  framework: Framework,
+  given: Framework,
   site: Site,
   signal: AbortSignal,
 ): Promise<Scheduler> {
-  const { now, onEvent } = context;
+  const { now, onEvent, passedEarlier } = context;
+  const onReused = (tests: number): void => {
+    const text = `reusing the results of ${formatCount(tests, 'test')} that passed in an earlier try of this job`;
+    onEvent({ kind: 'notice', text });
+  };
+  // A script always runs, because it decides what the results of its frameworks mean.
+  const framework = passedEarlier?.size && !given.script ? reusing(given, passedEarlier, onReused) : given;
   const steps = createSteps(context, framework);
   const schedule = (listed: readonly Test[]): Scheduler => {
     const started = createScheduler(context, framework, { listed, site, maxFailures: steps.maxFailures });

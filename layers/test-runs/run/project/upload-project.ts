@@ -11,7 +11,7 @@ import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { sendMissing } from '../../../../node/client/upload-folder.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { DependencyStore } from './project-cache.ts';
-import { INPUT_TIME } from './relocate.ts';
+import { INPUT_TIME, TIMES_SCRIPT_FILE } from './relocate.ts';
 import { listWorkFolder, type WorkFolderRequest } from './work-folder.ts';
 
 const FILES_PER_EVENT = 256;
@@ -21,8 +21,18 @@ const PYC = { flags: 4, time: 8, size: 12, end: 16 };
 
 type Entries = readonly ScannedEntry[];
 
-/** Uploads what the cluster lacks of a work folder, and returns the digest of its root. */
-export async function uploadProject(client: QuorateClient, request: WorkFolderRequest): Promise<string> {
+/** Matches what differs between two checkouts and installations of one commit. */
+const OF_CHECKOUT = /\/\.git(?:\/|$)|\/node_modules\/\.(?:modules\.yaml|pnpm-workspace-state[^/]*)$/;
+
+export interface UploadedProject {
+  /** The digest of the work folder. */
+  readonly root: string;
+  /** Only with `--reuse`: a digest that is equal for equal sources and dependencies. */
+  readonly contents: string | undefined;
+}
+
+/** Uploads what the cluster lacks of a work folder. */
+export async function uploadProject(client: QuorateClient, request: WorkFolderRequest): Promise<UploadedProject> {
   const { files, env, signal, onEvent } = request;
   const cache = await DigestCache.open({ env, use: 'test', folder: files.root, now: Date.now() });
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'quorate-upload-'));
@@ -44,7 +54,9 @@ export async function uploadProject(client: QuorateClient, request: WorkFolderRe
   const onSent = (sent: number, missing: number): void =>
     onEvent({ kind: 'uploading', phase: 'sent', done: sent, total: missing });
   await Promise.all([cache.save(), retryRequest(() => sendMissing(client, tree, { signal, onSent }), signal)]);
-  return formatName(tree.root);
+  if (!request.workers.reuse) return { root: formatName(tree.root), contents: undefined };
+  const lasting = listed.filter(({ path }) => path !== TIMES_SCRIPT_FILE && !OF_CHECKOUT.test(path));
+  return { root: formatName(tree.root), contents: formatName((await treeOf(lasting, { known: cache })).root) };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { runTool } from '../../../../node/platform/run-tool.ts';
 import { nameSome } from '../results/describe-case.ts';
 import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { certificateExports, missingVariableNames } from './variables.ts';
@@ -12,24 +13,54 @@ const SET_BY_TOOLS = new RegExp(
   ].join('|')})$`,
 );
 
+/** Matches variables that a project need not mention, because its libraries and test tools read them. */
+const READ_BY_LIBRARIES =
+  /DATABASE|^(?:PG|MYSQL|REDIS|MONGO|RAILS_|RACK_|DJANGO_|FLASK_|SPRING_|PYTEST_|JEST_|VITEST_|PLAYWRIGHT_|DOCKER_HOST)|_(?:URL|URI|DSN|KEY|PROFILE|CREDENTIALS|OPTS|OPTIONS)$|FLAGS$/;
+/** How long the search for the names of variables may delay a run. */
+const SEARCH_MS = 2000;
+
+/** The texts that name what workers lack. Each is null if it would name nothing. */
+export interface Withheld {
+  readonly beforeRun: string | null;
+  readonly afterFailure: string | null;
+}
+
 type WithheldRequest = Pick<ProjectFilesRequest, 'site' | 'workers' | 'env'> & { readonly files: ProjectFiles };
 
 /**
- * Returns one line that names the files and the variables that the user has and workers lack. Whether a test needs any
- * of them cannot be known, so the line never affects the result.
+ * Returns a notice that names the files and the variables that the user has and workers lack, and one for a run that
+ * fails. Before the run, it names only the variables that are likely to matter. Whether a test needs any of them cannot
+ * be known, so neither affects the result.
  * @param linksLeadingOut the links whose targets are outside of the project, relative to its root
- * @returns null if workers lack nothing
  */
-export function describeWithheld(request: WithheldRequest, linksLeadingOut: readonly string[]): string | null {
+export async function describeWithheld(
+  request: WithheldRequest,
+  linksLeadingOut: readonly string[],
+): Promise<Withheld> {
   const { cwd, omitted } = request.files;
   const omittedPaths = omitted.filter(({ reason }) => reason !== 'rebuilt').map(({ path }) => path);
   // `--include` expects paths relative to the folder of the command.
   const paths = [...omittedPaths, ...linksLeadingOut].map((path) => relative(`/${cwd}`, `/${path}`));
-  const variables = withheldVariables(request);
-  const parts: string[] = [];
-  if (paths.length > 0) parts.push(`${nameSome(paths)} (add --include PATH)`);
-  if (variables.length > 0) parts.push(`your shell's ${nameSome(variables)} (add --env NAME or --secret NAME)`);
-  return parts.length === 0 ? null : `workers do not get ${parts.join(', or ')}`;
+  const describe = (variables: readonly string[]): string | null => {
+    const parts: string[] = [];
+    if (paths.length > 0) parts.push(`${nameSome(paths)} (add --include PATH)`);
+    if (variables.length > 0) parts.push(`your shell's ${nameSome(variables)} (add --env NAME or --secret NAME)`);
+    return parts.length === 0 ? null : `workers do not get ${parts.join(', or ')}`;
+  };
+  const all = withheldVariables(request);
+  const mentioned = await mentionedInProject(request, all);
+  const likely = all.filter((name) => mentioned.has(name) || READ_BY_LIBRARIES.test(name));
+  return { beforeRun: describe(likely), afterFailure: describe(all) };
+}
+
+/** Returns those of the names that the text files of the project contain, or all if git cannot search them. */
+async function mentionedInProject({ files, env }: WithheldRequest, names: readonly string[]): Promise<Set<string>> {
+  if (names.length === 0) return new Set();
+  const patterns = names.flatMap((name) => ['-e', name]);
+  const search = ['git', 'grep', '--no-index', '--exclude-standard', '--no-color', '-IFhow', ...patterns];
+  const { end, stdout } = await runTool(search, { cwd: files.root, env, timeoutMs: SEARCH_MS });
+  const hasSearched = end.kind === 'exited' && end.exitCode <= 1;
+  return new Set(hasSearched ? stdout.toString().match(/\w+/g) : names);
 }
 
 /** Returns the names of the variables that the user's shell has and workers lack. */

@@ -68,8 +68,9 @@ export async function listWorkFolder(request: WorkFolderRequest, scratch: string
   ]);
   const entries = [...sources.map(inCopy({ source: root, path: PROJECT })), ...history].concat(...shared);
   // Links that lead out of the project still work on this machine, so they are reported only for a cluster.
-  const withheld = describeWithheld(request, site === 'cluster' ? leadingOut : []);
-  if (withheld !== null) request.onEvent({ kind: 'notice', text: withheld, mayExplainFailure: true });
+  const { beforeRun, afterFailure } = await describeWithheld(request, site === 'cluster' ? leadingOut : []);
+  if (beforeRun !== null) request.onEvent({ kind: 'notice', text: beforeRun });
+  if (afterFailure !== null) request.onEvent({ kind: 'reminder', text: afterFailure });
   if (site === 'cluster') {
     await writeFile(join(scratch, 'times'), timesScript(files, request.workers));
     entries.push(describeAt(join(scratch, 'times'), TIMES_SCRIPT_FILE));

@@ -25,7 +25,7 @@ export interface ReportTargets {
   readonly checkout?: string | undefined;
 }
 
-/** The content of the JSON report, which docs/guides/tests.md describes. */
+/** The content of the JSON report, which docs/reference/test-runs.md describes. */
 export interface JsonReport extends Omit<RunReport, 'tests'> {
   readonly cases: readonly MarkedCase[];
   readonly counts: Readonly<Record<Verdict | 'total', number>>;

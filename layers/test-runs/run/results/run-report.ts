@@ -69,11 +69,10 @@ export type TestRunEvent =
   | { readonly kind: 'batchSplit' }
   /** `machine` is null if the worker never started. */
   | { readonly kind: 'workerLost'; readonly worker: string; readonly machine: string | null; readonly reason: string }
-  /**
-   * Something that the user should know, such as a difference from running the command without Quorate. With
-   * `mayExplainFailure`, it is worth showing again if the run fails.
-   */
-  | { readonly kind: 'notice'; readonly text: string; readonly mayExplainFailure?: true }
+  /** Something that the user should know, such as a difference from running the command without Quorate. */
+  | { readonly kind: 'notice'; readonly text: string }
+  /** Something that is worth showing only if the run fails, because it may be the cause. */
+  | { readonly kind: 'reminder'; readonly text: string }
   /** The run continues without the history. */
   | { readonly kind: 'historyFailed'; readonly operation: 'read' | 'write'; readonly reason: string }
   | CoverageEvent

@@ -90,6 +90,8 @@ export interface WorkerSettings extends Pick<JobSpec, JobFields> {
   readonly prepare?: PrepareScript | undefined;
   /** A shell command that each worker runs first. */
   readonly setup?: string | undefined;
+  /** Whether the run may use earlier results, and the caches that can hide a change from their tools. */
+  readonly reuse?: boolean | undefined;
 }
 
 /** Returns whether the user has asked for workers or services, and so accepts what dividing changes. */

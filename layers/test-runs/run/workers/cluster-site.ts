@@ -65,7 +65,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     : await awaitMachines({ listRunners, measure: () => capacityOf(client, wanted, request) }, request, wait);
   const versions = new ToolVersions(request);
   const compared = new Set<string>();
-  const [runners, sources] = await Promise.all([listRunners(), uploadProject(client, request)]);
+  const [runners, { root: sources, contents }] = await Promise.all([listRunners(), uploadProject(client, request)]);
   const group = await createLeasedGroup(client, request);
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
@@ -84,7 +84,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const envOf = (at: number): JobTemplate['env'] => ({
       ...common.env,
       ...(services.services && { QUORATE_TEST_OWN_SERVICES: '1' }),
-      ...workerVariables(at, Math.max(workersIn(sets), at + 1)),
+      ...workerVariables(at, Math.max(workersIn(sets), at + 1), workers.reuse),
     });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
     const rootDigest = await prepareInputs({ ...request, client, sources, template });
@@ -95,7 +95,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
       resources,
       // A worker that needs a device waits instead of being refused, because an unplugged device may come back.
       ...(workers.device !== undefined && { infeasible: 'wait' as const }),
-      ...((framework.usesCache ?? framework.isOneTest) && { caches: [toolCache(request, template)] }),
+      ...((framework.usesCache ?? framework.isOneTest ?? workers.reuse) && { caches: [toolCache(request, template)] }),
       // `--setup` may install packages, so it needs writable inputs. A job in an image gets copies in any case.
       inputs: { rootDigest, writable: (workers.setup ?? common.image) !== undefined },
     };
@@ -144,7 +144,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   };
   const parts = await Promise.all(sets.map(openSet));
   // Workers with devices are always one set, so only the first part can have `devices`.
-  return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices };
+  return { pools, slots: parts.flatMap(({ slots }) => slots), devices: parts[0]?.devices, contents };
 }
 
 /**

@@ -1,10 +1,12 @@
 import { readFileSync, statSync } from 'node:fs';
-import { mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { errorCode } from '../../../../src/base/errors.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
+import { shortHash } from '../history/segment-store.ts';
 import { findProjectFiles } from '../project/project-files.ts';
 import type { PrepareScript } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
@@ -15,6 +17,8 @@ import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { type Site, type Slot, StepFailed } from './workspace.ts';
 
 const REMOVE_FOLDER = shellCode(readFileSync(new URL('./remove-folder.sh', import.meta.url), 'utf8'));
+/** How many paths a run tries, because other runs may use the first ones, or have been killed and left them. */
+const REUSED_PATHS = 8;
 
 /**
  * Returns the site of this machine. It prepares in the user's folder itself, as the user would, and then runs tests in
@@ -24,9 +28,13 @@ const REMOVE_FOLDER = shellCode(readFileSync(new URL('./remove-folder.sh', impor
 export async function openLocalSite(request: SiteRequest, stamp: string): Promise<Site<CopyWorkspace>> {
   const { folder, workers, cleanup, signal, onEvent } = request;
   expectNoClusterSettings(request);
-  const temporary = await realpath(cleanup.adopt(await mkdtemp(join(tmpdir(), 'quorate-test-')), removeFolder));
+  const temporary = await realpath(cleanup.adopt(await createFolder(request), removeFolder));
   const length = workers.count ?? Math.max(Math.floor(availableParallelism() / (workers.cpu || 1)), 1);
-  const envOf = (at: number): NodeJS.ProcessEnv => ({ ...request.env, ...workers.env, ...workerVariables(at, length) });
+  const envOf = (at: number): NodeJS.ProcessEnv => ({
+    ...request.env,
+    ...workers.env,
+    ...workerVariables(at, length, workers.reuse),
+  });
   const inTemporary = (path: string): string => quote(join(temporary, path));
   const build = inTemporary('build');
   const runPreparation = async (script: string): Promise<void> => {
@@ -55,11 +63,14 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
   const files = isPrepared ? request.files : await findProjectFiles(request);
   if (!isPrepared) await writeFile(stamp, (await localKey({ ...request, files }, prepare)) ?? '');
   const fill = await snapshotProject({ ...request, files }, temporary);
+  const openings = new Map<number, number>();
   const slotOf = (at: number): Slot<CopyWorkspace> => ({
     pool: '',
     async open(stop, onPlaced) {
       onPlaced();
-      const work = await mkdtemp(join(temporary, `worker-${at + 1}-`));
+      openings.set(at, (openings.get(at) ?? 0) + 1);
+      const work = join(temporary, `worker-${at + 1}-${openings.get(at)}`);
+      await mkdir(work);
       await fill(work, stop);
       const host: WorkerHost = {
         machine: hostname(),
@@ -73,6 +84,24 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
     },
   });
   return { pools: [''], slots: Array.from({ length }, (_, at) => slotOf(at)) };
+}
+
+/**
+ * Creates the temporary folder of a run. With `--reuse` it has the same path as in earlier runs, because the keys of
+ * jest's cache contain the paths of the sources.
+ */
+async function createFolder({ files, workers }: SiteRequest): Promise<string> {
+  const prefix = join(tmpdir(), 'quorate-test-');
+  for (let number = 1; workers.reuse && number <= REUSED_PATHS; number += 1) {
+    const path = `${prefix}${shortHash(`${process.getuid?.()} ${files.root}`).slice(0, 8)}-${number}`;
+    try {
+      await mkdir(path, { mode: 0o700 });
+      return path;
+    } catch (error) {
+      if (errorCode(error) !== 'EEXIST') throw error;
+    }
+  }
+  return await mkdtemp(prefix);
 }
 
 /**

@@ -43,11 +43,12 @@ export interface Shell {
 }
 
 /**
- * Returns the variables that number the workers of a run.
+ * Returns the variables that number the workers of a run, and say whether it has `--reuse`.
  * @param at the position of the worker, counted from 0
  */
-export function workerVariables(at: number, workers: number): Readonly<Record<string, string>> {
-  return { QUORATE_TEST_WORKER: String(at + 1), QUORATE_TEST_WORKERS: String(workers) };
+export function workerVariables(at: number, workers: number, reuse = false): Readonly<Record<string, string>> {
+  const numbers = { QUORATE_TEST_WORKER: String(at + 1), QUORATE_TEST_WORKERS: String(workers) };
+  return reuse ? { ...numbers, QUORATE_TEST_REUSE: '1' } : numbers;
 }
 
 /**

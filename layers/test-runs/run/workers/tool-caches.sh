@@ -19,7 +19,7 @@ quorate_export_caches() {
 }
 
 # `quorate_set_up_caches FUNCTION...` creates the folders of the tools and calls the functions, once in each job. Go's
-# cached test results are marked as expired, so that tests always run.
+# cached test results are marked as expired, so that tests run unless `quorate_allow_reuse` decides otherwise.
 quorate_set_up_caches() {
   [ ! -e "$_cache.ready" ] || return 0
   mkdir -p "$_cache/go-build" home/.cargo home/.gradle home/.m2
@@ -50,6 +50,22 @@ quorate_link_cache() {
   _link "$_cache/gradle/caches" "$_cache/gradle/wrapper" "$_cache/gradle/jdks" home/.gradle
   _link "$_cache/m2/repository" "$_cache/m2/wrapper" home/.m2
   quorate_clean_repository "$_cache/m2/repository"
+}
+
+# `quorate_allow_reuse` lets a run with `--reuse` use the results of Go and the transforms of jest. Both trust the times
+# of files, so it does nothing if a source still has the time of all inputs, as those that `--prepare` has created do.
+quorate_allow_reuse() {
+  [ -n "$QUORATE_TEST_REUSE" ] || return 0
+  TZ=UTC0 touch -t 199912312359.59 "$_cache.before" && TZ=UTC0 touch -t 200001010000.00 "$_cache.inputs" || return 0
+  _untimed=$(find project \( -name .git -o -name node_modules -o -name site-packages -o -name '*venv' \) -prune -o \
+    -type f -newer "$_cache.before" ! -newer "$_cache.inputs" -print) && [ -z "$_untimed" ] || return 0
+  rm -f "$_cache/go-build/testexpire.txt"
+  # Only a sandbox or an image has the same paths in each run, and a temporary folder of its own.
+  if [ "$_work" = /quorate/work ] && _user=$(node -p 'process.getuid().toString(36)'); then
+    mkdir -p "$_cache/jest" && ln -s "$_cache/jest" "${TMPDIR:-/tmp}/jest_$_user"
+    find "$_cache/jest" -type f \( -mtime +6 -o ! -path '*/jest-transform-cache-*' \) -exec rm -f {} +
+  fi
+  : >"$_cache.reused"
 }
 
 # `quorate_clean_repository FOLDER` cleans Maven's repository: what `mvn install` has left there would stand in for the

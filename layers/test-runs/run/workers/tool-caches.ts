@@ -20,13 +20,14 @@ const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCAC
 export function useCaches({ image }: Pick<JobSpec, 'image'>, role: 'preparer' | 'worker'): string {
   const links = [
     ...(image === undefined ? [] : ['quorate_link_image']),
-    ...(role === 'worker' ? ['quorate_link_cache'] : []),
+    ...(role === 'worker' ? ['quorate_link_cache', 'quorate_allow_reuse'] : []),
   ];
   return [
     FUNCTIONS,
     `_cache=$_work/${CACHE}`,
     'quorate_export_caches',
     `quorate_set_up_caches ${links.join(' ')}`,
+    '[ -e "$_cache.reused" ] || unset QUORATE_TEST_REUSE',
     role === 'worker' ? USE_GO_MODULES : 'trap quorate_pass_on EXIT',
   ].join('\n');
 }

@@ -13,6 +13,8 @@ export interface Site<Opened extends Workspace = Workspace> {
   readonly laterSlots?: readonly Promise<readonly Slot<Opened>[]>[];
   /** The devices of the cluster. Absent if the workers need none. */
   readonly devices?: Devices | undefined;
+  /** The digest of the sources and dependencies. Only a cluster has it, and only with `--reuse`. */
+  readonly contents?: string | undefined;
 }
 
 /**

@@ -14,6 +14,7 @@ import type { TestPatterns } from '../../settings/settings.ts';
  *   Its files may be newer than the sources, so it is only for what is keyed by content (workers/tool-caches.ts).
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
+ * `$QUORATE_TEST_REUSE` is set if the step may use results that its tool has cached.
  *
  * Each worker has a copy of the project as `--prepare` left it, at another path. Existing files in `node_modules` and
  * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep
@@ -202,6 +203,8 @@ export interface Script {
   readonly id: string;
   /** Whether the script may do anything besides starting one framework. */
   readonly hasOtherSteps: boolean;
+  /** Whether the script only starts a framework of another language than Python. */
+  readonly isWithoutPython: boolean;
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**

@@ -31,6 +31,9 @@ const NOTE_COLD_CACHE = `[ "$GOCACHE" != "$_work/cache/go-build" ] || [ -d "$GOC
 /** A script that writes the `limit` event of plugin-events.ts for `-failfast`. */
 const LIMIT_FAILURES = `echo '{"event":"limit","failures":1}' >"$QUORATE_TEST_OUT/events.jsonl"`;
 
+/** With `-count`, Go never reports a cached result. */
+const DEFAULT_COUNT = '$([ -n "$QUORATE_TEST_REUSE" ] || echo -count=1)';
+
 const UNDIVIDED_FLAG = /^(?:[con]|exec|overlay|list|bench|fuzz|trace|(?:cpu|mem|block|mutex)profile)$/;
 
 /** One run of `go test`: for whole packages, or for some tests of one package. */
@@ -140,8 +143,8 @@ function scriptOf(
   index: number,
   { go, selection, seed }: { readonly go: GoCommand; readonly selection: GoSelection; readonly seed: number },
 ): string {
-  // With `-count`, Go never reports a cached result.
-  const flags = ['-json', `-count=${quote(go.flags.get('count') ?? '1')}`];
+  const count = go.flags.get('count');
+  const flags = ['-json', count === undefined ? DEFAULT_COUNT : `-count=${quote(count)}`];
   if (!isWhole) flags.push(`-run=${quote(selection.narrowTo(tests.flatMap(({ name }) => name ?? [])))}`);
   // Go follows the first alternative that matches, so parents precede their subtests.
   const omits = tests.flatMap((test) => test.omits ?? []).toSorted();

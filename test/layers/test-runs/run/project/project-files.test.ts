@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { type ScriptShape, shapeOf } from '../../../../../layers/test-runs/run/frameworks/commands/script-steps.ts';
 import { hintsFor, noticesBeforeRun } from '../../../../../layers/test-runs/run/project/differences.ts';
 import { locateProject } from '../../../../../layers/test-runs/run/project/locate-project.ts';
 import { findProjectFiles } from '../../../../../layers/test-runs/run/project/project-files.ts';
@@ -27,6 +28,7 @@ const { signal } = new AbortController();
 const PATH = '/usr/bin:/bin';
 
 interface Run {
+  readonly script?: ScriptShape;
   readonly env?: NodeJS.ProcessEnv;
   readonly name?: string;
   readonly installed?: readonly string[];
@@ -42,20 +44,31 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
   for (const [name, target] of Object.entries(links)) symlinkSync(target.replace('TOP', top), join(top, name));
   const open = async (
     cwd: string,
-    { env, name = 'generic', installed = [], command = ['sh'], workers = {} }: Run = {},
+    { env, name = 'generic', installed = [], command = ['sh'], workers = {}, script }: Run = {},
   ) => {
     const folder = join(top, cwd);
     const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
-    const request = { ...location, folder, site: 'cluster', framework: { name, installed }, workers, signal } as const;
+    const request = {
+      ...location,
+      folder,
+      site: 'cluster',
+      framework: { name, installed, ...(script && { script }) },
+      workers,
+      signal,
+    } as const;
     const found = await findProjectFiles(request);
     const notices = [...noticesBeforeRun(request, found)];
+    const reminders: string[] = [];
     const entries = await listWorkFolder(
       {
         files: found,
         env: location.env,
         workers,
         signal,
-        onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
+        onEvent(event) {
+          if (event.kind === 'notice') notices.push(event.text);
+          if (event.kind === 'reminder') reminders.push(event.text);
+        },
         site: 'cluster',
       },
       (await projectFolder({})).path,
@@ -80,7 +93,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
         .replaceAll(`${work}2`, 'WORK')
         .replaceAll(top, 'TOP');
     };
-    return { request, files: found, notices, paths: entries.map(({ path }) => path), inWorker };
+    return { request, files: found, notices, reminders, paths: entries.map(({ path }) => path), inWorker };
   };
   return { top, open, git: project.git };
 }
@@ -207,7 +220,7 @@ describe('a worker on a cluster', () => {
   });
 
   it('gets the settings of the shell and none of its secrets, and the user learns what it lacks', async () => {
-    const { open } = await machineWith({ 'r/.gitignore': '.env', 'r/.env': '' });
+    const { open } = await machineWith({ 'r/.gitignore': '.env', 'r/.env': '', 'r/t.sh': '[ -n "$SLOW" ]' });
     const ofSession = { LESS: '-R', LS_COLORS: 'di=1', SSH_AUTH_SOCK: '/a', SSL_CERT_FILE: '/etc/a' };
     const settings = { CI: '1', TZ: 'UTC', PYTEST_ADDOPTS: '-W error' };
     const secrets = {
@@ -217,14 +230,29 @@ describe('a worker on a cluster', () => {
       GOFLAGS: '-ldflags=-X=token=d',
       NODE_OPTIONS: '-r /editor.js',
     };
-    const { files, notices } = await open('r', {
-      env: { ...settings, ...secrets, ...ofSession, GIVEN: 'e', KEY: 'g' },
+    const { files, notices, reminders } = await open('r', {
+      env: { ...settings, ...secrets, ...ofSession, GIVEN: 'e', KEY: 'g', ASDF_DIR: '/a' },
       workers: { env: { GIVEN: 'f' }, secrets: ['KEY'] },
     });
     expect(files.env).toEqual({ ...settings, GIVEN: 'f' });
     expect(notices).toEqual([
       "workers do not get .env (add --include PATH), or your shell's AWS_SECRET_ACCESS_KEY, DATABASE_URL, GOFLAGS, NODE_OPTIONS, SLOW (add --env NAME or --secret NAME)",
     ]);
+    expect(reminders).toEqual([expect.stringContaining("your shell's ASDF_DIR, AWS_SECRET_ACCESS_KEY")]);
+  });
+
+  it.each([
+    [0, 'jest', 'README'],
+    [1, 'jest', 'tools/make-data.py'],
+    [1, 'mkdocs build && jest', 'README'],
+    [1, 'uv run jest', 'README'],
+    [1, 'python -m pytest', 'README'],
+  ])("gets %d of the shell's environments for the script `%s` beside %s", async (count, test, file) => {
+    const manifest = JSON.stringify({ scripts: { test } });
+    const { top, open } = await machineWith({ 'r/package.json': manifest, [`r/${file}`]: '', 'env/pyvenv.cfg': '' });
+    const script = shapeOf(['npm', 'test'], join(top, 'r'));
+    const { files } = await open('r', { env: { PATH: `${top}/env/bin:${PATH}` }, script });
+    expect(files.outside.filter(({ source }) => source === join(top, 'env'))).toHaveLength(count);
   });
 
   it('gets ignored tests, data and code, but likely secrets only on request', async () => {
