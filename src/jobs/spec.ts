@@ -252,7 +252,7 @@ export const jobSpecSchema = z.strictObject({
   outputsRetention: duration(1000, LIMITS.retentionMaxMs)
     .optional()
     .describe(
-      "A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`.",
+      "A duration, after which the job's outputs are the first to be deleted when space runs out. A bucket keeps them for 7 more days. Default and maximum: `retention`.",
     ),
 });
 z.globalRegistry.add(jobSpecSchema, { title: 'JobSpec' });

@@ -29,7 +29,7 @@ export interface CollectorDependencies {
   readonly marks: JournalMarks;
   readonly retention: Pick<BucketRetention, 'collect'>;
   readonly housekeeping: Housekeeping;
-  readonly jobs: Pick<JobRetention, 'renew' | 'renewLogs'>;
+  readonly jobs: Pick<JobRetention, 'renew' | 'renewExtended'>;
   readonly repair: Pick<ObjectRepair, 'repair'>;
   readonly move: Pick<BucketMove, 'run'>;
   /** A monotonic clock in milliseconds. */
@@ -149,7 +149,7 @@ export class BucketCollector {
     this.#began.round = clock();
     this.#isCollecting = true;
     await housekeeping.shortenJournal();
-    await jobs.renewLogs();
+    await jobs.renewExtended();
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
     // The repair comes first, because an unused object may have the last copy of a blob.

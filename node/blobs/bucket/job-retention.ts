@@ -65,21 +65,22 @@ export class JobRetention {
 
   /** Records the retention of every job's outputs and logs where the catalog has a shorter one. */
   async renew(signal?: AbortSignal): Promise<void> {
-    await this.#renew(['outputs', 'log'], signal);
+    await this.#renew(({ part }) => part === 'outputs' || part === 'log', signal);
   }
 
-  /** Renews only logs. They are archived when their attempt ends, but their retention counts from the job's end. */
-  async renewLogs(): Promise<void> {
-    await this.#renew(['log']);
+  /** Renews only logs, and the outputs of earlier attempts. Their retention counts from the job's end. */
+  async renewExtended(): Promise<void> {
+    await this.#renew(({ isExtended }) => isExtended === true);
   }
 
-  async #renew(parts: readonly OwnedContent['part'][], signal?: AbortSignal): Promise<void> {
+  async #renew(isWanted: (owned: OwnedContent) => boolean, signal?: AbortSignal): Promise<void> {
     const { log, journal, now } = this.#dependencies;
     const changes: CatalogChange[] = [];
     const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
-    for await (const { project, part, roots, keepUntil } of ownedContent(log, 'jobs')) {
+    for await (const owned of ownedContent(log, 'jobs')) {
       signal?.throwIfAborted();
-      if (!parts.includes(part) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
+      const { project, part, roots, keepUntil } = owned;
+      if (!isWanted(owned) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
       const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
       for await (const entries of this.#entriesBelow(roots)) {
         for (const entry of entries)

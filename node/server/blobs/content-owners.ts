@@ -9,6 +9,8 @@ import type { StateStore } from '../storage/ports.ts';
 
 const JOBS_PER_PAGE = 128;
 const NAMES_PER_PAGE = 1024;
+/** A job that ends sooner after an attempt does not extend its outputs. The days after a retention cover that time. */
+const EXTENSION_MIN_MS = 60 * 60 * 1000;
 
 export async function ownersAmongJobs(
   store: Pick<StateStore, 'jobs' | 'get'>,
@@ -53,7 +55,7 @@ export function ownersAmongNames(
 
 async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<readonly OwnedContent[]> {
   const owner = { kind: 'job', project: job.plan.project, name: job.id };
-  const logsUntil = isFinal(job) ? keptUntil(job) : Date.now() + job.plan.retentionMs;
+  const retainedUntil = isFinal(job) ? keptUntil(job) : Date.now() + job.plan.retentionMs;
   // The inputs of a job that has ended are not kept.
   const owned: OwnedContent[] = isFinal(job)
     ? []
@@ -61,11 +63,17 @@ async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<r
   for (const { attempt, outputs, outputsLost, endedAt } of job.past) {
     if (outputs !== undefined && outputsLost !== true) {
       const roots = [{ content: 'tree', digest: outputs.rootDigest } as const];
-      owned.push({ ...owner, part: 'outputs', roots, keepUntil: keepOutputsUntil(job, endedAt), endedAt });
+      const storedUntil = keepOutputsUntil(job, endedAt);
+      const wantedUntil = job.spec.outputsRetention === undefined && job.shared === undefined ? retainedUntil : 0;
+      const keeping =
+        wantedUntil > storedUntil + EXTENSION_MIN_MS
+          ? { keepUntil: wantedUntil, isExtended: true }
+          : { keepUntil: storedUntil };
+      owned.push({ ...owner, part: 'outputs', roots, ...keeping, endedAt });
     }
     for (const key of [logKey(job.id, attempt), copiedLogKey(job.id, attempt)]) {
       const roots = contentOf([], { table: 'log', key, value: await store.get('log', key) });
-      owned.push({ ...owner, part: 'log', roots, keepUntil: logsUntil, endedAt });
+      owned.push({ ...owner, part: 'log', roots, keepUntil: retainedUntil, isExtended: true, endedAt });
     }
   }
   return owned;

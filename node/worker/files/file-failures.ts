@@ -9,7 +9,7 @@ import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 export const COPIES_WAIT_MS = 10 * 60_000;
 
 const GONE_INPUTS =
-  'it gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
+  'it has expired, gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
 
 /**
  * Whether a retry on this machine may help soon. `notFound` is retryable too: a blob may have moved to a member that

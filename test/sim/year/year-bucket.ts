@@ -85,7 +85,7 @@ export class YearBucket {
       beginRelease: async () => {},
       endRelease: async () => true,
       renew: async () => {},
-      renewLogs: async () => {},
+      renewExtended: async () => {},
     };
     const retention = new BucketRetention({ ...parts, ...space, jobs }, limits);
     const repair = new ObjectRepair({ ...parts, housekeeping }, limits);

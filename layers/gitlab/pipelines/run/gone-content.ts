@@ -3,7 +3,7 @@ import type { JobView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 
-const CAUSE = 'gave way to newer content when space ran out';
+const CAUSE = 'have expired, or gave way to newer content when space ran out';
 
 /** Rethrows an error of reading the sources. A missing blob becomes the Rejection `gone`. */
 export function throwIfSourcesGone(error: unknown): never {

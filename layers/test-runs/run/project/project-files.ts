@@ -79,7 +79,6 @@ export interface ProjectFilesRequest extends ProjectLocation {
     readonly name: string;
     readonly installed?: readonly string[];
     readonly launchers?: readonly PythonLauncher[];
-    readonly script?: { readonly isWithoutPython: boolean };
   };
   /** The folder of the reports, which is not copied. */
   readonly results?: string;
@@ -89,7 +88,6 @@ export interface ProjectFilesRequest extends ProjectLocation {
   readonly signal: AbortSignal;
 }
 
-const PYTHON_FILE = /\.py$|(?:^|\/)(?:requirements[^/]*\.txt|pyproject\.toml|Pipfile)$/;
 const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
 
 /**
@@ -101,7 +99,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const [tracked, launched] = await Promise.all([folderRepository(root).entries(), findLaunchedEnvironment(request)]);
   const ignored = findIgnored(root, tracked);
   const results = request.results === undefined ? null : relative(root, real(request.results));
-  const environments = environmentsToCopy(request, launched, tracked);
+  const environments = environmentsToCopy(request, launched);
   const { folders, files } = namedPaths(request, ignored, environments);
   const dependencies = folders.filter((path) => !folders.some((other) => other !== path && isWithin(path, other)));
   const isShared = (path: string): boolean => dependencies.some((one) => isWithin(path, one));
@@ -234,22 +232,12 @@ function divideVariables(
 }
 
 /** Returns the virtual environments that workers get, by the paths under which the shell knows them. */
-function environmentsToCopy(
-  request: ProjectFilesRequest,
-  launched: LaunchedEnvironment,
-  tracked: readonly ScannedEntry[],
-): readonly string[] {
+function environmentsToCopy(request: ProjectFilesRequest, launched: LaunchedEnvironment): readonly string[] {
   const { root, command, site, framework, workers } = request;
   const found = environmentsInUse(request, command, { ...request.env, ...workers.env });
   const inUse = launched.kind === 'here' ? [...new Set([...found, launched.path])] : found;
   const bringsItsOwn = workers.image !== undefined || CREATES_ENVIRONMENT.test(workers.prepare?.script ?? '');
-  // Tests in another language may start the project's Python code, or programs that are installed for the project.
-  const isUnrelated = (path: string): boolean =>
-    framework.script?.isWithoutPython === true &&
-    !isWithin(path, root) &&
-    !tracked.some((entry) => PYTHON_FILE.test(entry.path));
-  if (site === 'cluster')
-    return bringsItsOwn || !frameworkMayUse(framework, 'python') ? [] : inUse.filter((path) => !isUnrelated(path));
+  if (site === 'cluster') return bringsItsOwn || !frameworkMayUse(framework, 'python') ? [] : inUse;
   const importsProject = (path: string): boolean =>
     rootNames(request).some((source) => folderMentionedIn(editableReferences(path))({ source }));
   return inUse.filter((path) => isWithin(real(path), root) || importsProject(path));

@@ -46,8 +46,6 @@ export interface ScriptShape {
   readonly hasOtherSteps: boolean;
   /** The command of a framework with which the script ends, as `describeStart` has it, or null. */
   readonly lastStart: string | null;
-  /** Whether the script only starts a framework of another language than Python. */
-  readonly isWithoutPython: boolean;
   /** The one program that the script starts, if starting that directly would do the same, or null. */
   readonly equivalent: readonly string[] | null;
 }
@@ -58,11 +56,8 @@ export function shapeOf(command: readonly string[], folder: string): ScriptShape
   const texts = steps.map(({ words }) => textOf(words));
   const isUnique = texts.indexOf(texts.at(-1) ?? '') === texts.length - 1;
   const lastStart = last !== undefined && isFramework(last.words) && isUnique ? textOf(last.words) : null;
-  const hasOtherSteps = steps.length > 1 || lastStart === null;
   return {
-    hasOtherSteps,
-    isWithoutPython:
-      !hasOtherSteps && !/\b(?:py|tox|nox|coverage run|uv|poetry|pipenv|pdm)/.test(last?.words.join(' ') ?? ''),
+    hasOtherSteps: steps.length > 1 || lastStart === null,
     lastStart,
     equivalent: steps.length === 1 && last?.usesShell === false ? last.words : null,
   };

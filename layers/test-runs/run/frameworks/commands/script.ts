@@ -18,10 +18,10 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const source = [id, ...sourcesOf(request)].join('\n');
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
-  const { hasOtherSteps, lastStart, isWithoutPython } = shapeOf(command, folder);
+  const { hasOtherSteps, lastStart } = shapeOf(command, folder);
   const framework: Framework = {
     ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
-    script: { id, detect, hasOtherSteps, lastStart, isWithoutPython },
+    script: { id, detect, hasOtherSteps, lastStart },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
