@@ -110,7 +110,7 @@ interface ManifestContent extends Pick<NewName, 'parts' | 'attributes'> {
   readonly files: readonly string[];
   /** The total size of the manifests that an index lists, including their blobs. */
   readonly childBytes: number;
-  /** The blobs of the manifests that an index lists. */
+  /** The blobs of the manifests that an index lists, directly or through other indexes. */
   readonly childParts: readonly string[];
   /** The upload names of those of the manifest's blobs that no manifest listed before. */
   readonly uploads: readonly NameReference[];
@@ -139,8 +139,11 @@ function contentOf(state: ClusterState, repository: ImageRepository, manifest: M
   };
   const childBytes = children.reduce((sum, child) => sum + (child?.bytes ?? 0), 0);
   const uploads = parts.map((part) => uploadName(repository, part)).filter((name) => state.names.has(nameKey(name)));
-  const childParts = children.flatMap((child) => child?.parts ?? []);
-  return { parts, files, childBytes, childParts, attributes: { ...attributes }, uploads };
+  const childParts = new Set(children.flatMap((child) => child?.parts ?? []));
+  // The loop also visits the parts that it adds.
+  for (const digest of childParts)
+    for (const part of findManifest(state, repository, digest)?.parts ?? []) childParts.add(part);
+  return { parts, files, childBytes, childParts: [...childParts], attributes: { ...attributes }, uploads };
 }
 
 /** Throws unless all blobs exist. The check also keeps them at least until the manifest is named. */

@@ -130,8 +130,13 @@ describe('manifests in the registry', () => {
   it('are refused if they list an image whose layer is lost', async () => {
     const { pushImage, putManifest, blobs } = await serveRegistry();
     const index = { schemaVersion: 2, mediaType: INDEX, manifests: [childOf(await pushImage('app', '1', 'layer'))] };
+    const text = JSON.stringify(index);
+    expect((await putManifest('app', 'inner', index, {})).status).toBe(201);
+    const outer = { ...index, manifests: [{ mediaType: INDEX, digest: digestOf(text), size: text.length }] };
+    expect((await putManifest('app', 'outer', outer, {})).status).toBe(201);
     blobs.stored.delete(digestOf('layer').slice('sha256:'.length));
-    expect(codesOf(await putManifest('app', 'all', index, {}))).toEqual(['MANIFEST_BLOB_UNKNOWN']);
+    for (const one of [index, outer])
+      expect(codesOf(await putManifest('app', 'all', one, {}))).toEqual(['MANIFEST_BLOB_UNKNOWN']);
   });
 
   it('may list foreign layers', async () => {
