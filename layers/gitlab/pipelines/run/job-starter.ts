@@ -4,6 +4,7 @@ import { assert, Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../../src/base/features.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
+import { isolationLabel } from '../../../../src/jobs/isolation.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
@@ -101,6 +102,9 @@ export class JobStarter {
   ): Promise<void> {
     const access = this.#access;
     const spec = scriptSpec(start, { ...placement, access });
+    const hasTags = start.job.tags.length > 0;
+    if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(spec)))
+      return await this.#startScript(start, { ...placement, tags: 'ignore' });
     try {
       await this.#run.submit(start, { ...spec, ...this.#extra });
     } catch (error) {
@@ -113,7 +117,6 @@ export class JobStarter {
         this.#level = FEATURES.pipelines;
         return await this.#startScript(start, { ...placement, level: this.#level });
       }
-      const hasTags = start.job.tags.length > 0;
       if (isInfeasible(error) && hasTags && placement.tags === 'require')
         return await this.#startScript(start, { ...placement, tags: 'ignore' });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
@@ -127,6 +130,25 @@ export class JobStarter {
         'infeasible',
         `with the tags ${start.job.tags.join(', ')}: ${error.message}; ${NO_RUNNER_ADVICE}`,
       );
+    }
+  }
+
+  /**
+   * Returns whether the cluster would accept a job only for a worker that has just stopped. That worker may never
+   * return, so it does not count for tags. A privileged one does, as at every level.
+   */
+  async #needsStoppedWorker(spec: JobSpec): Promise<boolean> {
+    if (spec.infeasible !== 'refuse') return false;
+    const { client, group } = this.#run;
+    try {
+      const body = { ...spec, project: group.project };
+      const { platforms, restarting = [] } = await client.call('POST /v1/capacity', { body, repeat: 'always' });
+      const offersPrivileges = restarting.some(({ labels }) => isolationLabel('privileged') in labels);
+      return platforms.length === 0 && restarting.length > 0 && !offersPrivileges;
+    } catch (error) {
+      // The submission gets the same refusal, unless the node is only too old for this question.
+      if (error instanceof ApiError) return false;
+      throw error;
     }
   }
 

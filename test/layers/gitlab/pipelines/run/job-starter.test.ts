@@ -20,6 +20,7 @@ async function prepareJob(
   template: Pick<JobSpec, 'access'> = {},
   event: Record<string, string> = {},
   level?: number,
+  capacity?: object,
 ) {
   const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
   const variables = { predefined, project: [], pipeline: [] };
@@ -36,8 +37,9 @@ async function prepareJob(
   });
   const run = {
     group: { project: 'default' },
+    client: { call: async () => capacity },
     record: {
-      settings: { template, images: 'use', defaultImage: null },
+      settings: { template, images: 'use', defaultImage: null, ...(capacity && { infeasible: 'refuse' }) },
       sources: `sha256:${'0'.repeat(64)}`,
       secrets: ['PIPELINE_1'],
     },
@@ -98,6 +100,21 @@ describe('a job with the service docker:dind', () => {
     const spec = await acceptedSpec((one) => (isPrivileged(one) && one.constraints?.length ? INFEASIBLE : null));
     expect(spec).toMatchObject({ services: [{ privileged: true }], constraints: [] });
   });
+});
+
+it.each([
+  [[], { platforms: [], restarting: [{ labels: {} }] }],
+  [['fast == yes'], { platforms: [{}], restarting: [{ labels: {} }] }],
+  [['fast == yes'], { platforms: [] }],
+])('a job with a tag has the constraints %j if the capacity for that is %j', async (constraints, capacity) => {
+  const specs: JobSpec[] = [];
+  const accept = (spec: JobSpec): null => {
+    specs.push(spec);
+    return null;
+  };
+  const start = await prepareJob({ tags: ['fast'] }, accept, {}, {}, undefined, capacity);
+  await start();
+  expect(specs).toMatchObject([{ constraints }]);
 });
 
 it.each([
