@@ -225,12 +225,6 @@ function withdrawalsOf(service: ServiceContainer, services: readonly ServiceCont
     .map(([end, hosts]) => `${service.container.name}.${end}:${hosts.join('|').replaceAll('.', '\\.')}`);
 }
 
-/** A service that refuses its own address is not awaited on a port that belongs to one which has its own. */
-function portsToAwait(service: ServiceContainer, services: readonly ServiceContainer[]): readonly number[] {
-  const elsewhere = services.filter(({ address }) => address !== null).flatMap(awaitedPorts);
-  return awaitedPorts(service).filter((port) => !refusesOwnAddress(service.container) || !elsewhere.includes(port));
-}
-
 const SCRIPT = shellCode(readFileSync(new URL('./start-services.sh', import.meta.url), 'utf8'));
 
 /**
@@ -246,7 +240,7 @@ export function startServices(
   const texts = services.map((service) => {
     const { name, hostname } = service.container;
     // /proc/net/tcp shows ports as four hexadecimal digits.
-    const inHex = portsToAwait(service, services).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
+    const inHex = awaitedPorts(service).map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
     return `${name}:${inHex.join('|')}:${service.onEarlyEnd}:${hostname}`;
   });
   const networks = services

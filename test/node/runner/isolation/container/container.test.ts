@@ -264,17 +264,14 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect([end.outcome, ...lines]).toEqual(['succeeded', 'first', 'first']);
   });
 
-  test('does not wait for a service on a port that belongs to one with its own address', async () => {
+  test('waits for a service in its own network, although one with an own address has the same port', async () => {
     const services = [
-      { image: 'db', ...serving('data', 5432), env: { QUORATE_OWN_ADDRESS: 'true' } },
-      { image: 'db', alias: 'migration', command: ['sh', '-c', ':'], env: { QUORATE_OWN_ADDRESS: 'false' } },
+      { image: 'db', command: ['sh', '-c', 'exit 1'], env: { QUORATE_OWN_ADDRESS: 'false' } },
+      { image: 'db', alias: 'replica', ...serving('data', 5432), env: { QUORATE_OWN_ADDRESS: 'true' } },
     ];
     const images = { job: imageOf(system), services: services.map(() => imageOf(system, { ports: [5432] })) };
-    const { lines, stderr } = await run(
-      { command: ['sh', '-c', reading('db', 5432)], services },
-      { isolation: 'image', images },
-    );
-    expect([stderr, ...lines]).toEqual(['', 'data']);
+    const { lines } = await run({ command: ['echo', 'ran'], services }, { isolation: 'image', images });
+    expect(lines).not.toContain('ran');
   });
 
   test('waits for a service that moves to another port', async () => {
