@@ -224,7 +224,7 @@ class JobSpec(TypedDict, total=False):
     retention: str
     """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. A bucket keeps them for 7 more days. Default and maximum: `retention`."""
 
 
 class BatchOutputsOf(TypedDict, total=False):
@@ -335,7 +335,7 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     retention: str
     """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. A bucket keeps them for 7 more days. Default and maximum: `retention`."""
     ref: str
     """A name for the job within the batch, of at most 128 characters."""
 
@@ -462,7 +462,7 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     retention: str
     """A duration from `1s` to `365d`: how long the job is kept once it is final. Default: `7d`."""
     outputsRetention: str
-    """A duration, after which the job's outputs are the first to be deleted when space runs out. Default and maximum: `retention`."""
+    """A duration, after which the job's outputs are the first to be deleted when space runs out. A bucket keeps them for 7 more days. Default and maximum: `retention`."""
 
 
 class Device(TypedDict):

@@ -33,6 +33,7 @@ const PARTS: Readonly<Record<string, Noun>> = {
   node: FILE,
   playwright: FILE,
   rspec: FILE,
+  rails: FILE,
   go: ['package', 'packages'],
   cargo: ['target', 'targets'],
   maven: CLASS,

@@ -230,6 +230,7 @@ interface Executed {
   readonly isBaseline: boolean;
   /** Whether the run passes without tests. */
   readonly allowsEmpty: boolean;
+  /** Where the passed tests are recorded for the next try of the job, or null if that must run all. */
   readonly earlierTry: EarlierTry | null;
 }
 
@@ -255,7 +256,7 @@ async function execute(
   notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesBeforeRun(project, files)]);
   const wanted = siteRequestOf(run, { ...project, files, cleanup });
   const site = await openSite(run, wanted).catch(explain);
-  const earlierTry = earlierTryOf(run, wanted, site);
+  let earlierTry = earlierTryOf(run, wanted, site);
   const remarks = new Remarks();
   let isEmptyAsConfigured = false;
   const returned = new ReturnedFiles({
@@ -275,6 +276,7 @@ async function execute(
     now,
     onEvent: dependencies.onEvent,
     onScheduled: () => recorder?.noteResults(),
+    onFinalCheck: () => (earlierTry = null),
     onAllFiltered() {
       // Only the Marathonfile's filters may leave a run empty, because a mistake in `--filter` must not pass.
       isEmptyAsConfigured = settings.marathonFilters !== undefined && settings.patterns === undefined;

@@ -38,6 +38,8 @@ func TestReads(t *testing.T) { text, _ := os.ReadFile("input"); t.Skip(string(te
     expect(await run()).not.toBe(first);
     project.write({ input: 'b' });
     expect(await run('--reuse')).toMatch(/^TestReads b/);
+    for (const text of ['e', 'f'])
+      expect(await run('--reuse', '--prepare', `printf ${text} >input`)).toMatch(`TestReads ${text}`);
     project.write({ 'm_test.go': source.replace('"input"', '"generated"') });
     for (const text of ['c', 'd'])
       expect(await run('--reuse', '--prepare', `printf ${text} >generated`)).toMatch(`TestReads ${text}`);

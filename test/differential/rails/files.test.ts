@@ -46,7 +46,9 @@ const TESTS = {
       `test("adds ü") { Cart.create!; assert_equal 1, Cart.count }
 test("pays") { assert_equal 1, 2 }
 test("ships") { skip "later" }`,
-    ) + testFile('ShelfTest', 'test("holds") { raise "no shelf" }'),
+    ) +
+    testFile('ShelfTest', 'test("holds") { raise "no shelf" }') +
+    testFile('KeyTest', 'setup { skip }; teardown { raise }; test("opens") { }'),
   'test/models/tax_test.rb': `${testFile('TaxTest', 'test("is fixed") { assert true }')}
 require "minitest/spec"
 describe("a rate") { it("is low") { assert true } }`,
@@ -120,6 +122,16 @@ end`;
       'passed TaxTest#test_is_fixed',
       'passed a rate#test_0001_is low',
     ]);
+  });
+
+  test('keeps the order of a seed if it is not divided', { timeout: 120_000 }, async () => {
+    const body = 'test("a") { puts "ran #{self.class}" }; test("b") { }';
+    const classes = ['A', 'B', 'C', 'D', 'E'].map((name) => testFile(name, body));
+    const command = [...RAILS_TEST, '--seed', '5'];
+    const suite = await suiteOf({ ...application(), 'test/a_test.rb': classes.join('') }, command, { needsList: true });
+    const alone = await suite.execute({ script: command.join(' ') });
+    expect(alone.output.match(/ran \w/g)).toHaveLength(5);
+    expect((await suite.run()).output.match(/ran \w/g)).toEqual(alone.output.match(/ran \w/g));
   });
 
   test('a filter is no request to divide', async () => {

@@ -22,6 +22,8 @@ export interface DispatchContext extends Pick<StepsOptions, 'files' | 'remarks' 
   /** Returns the milliseconds since the start of the run. */
   readonly now: () => number;
   readonly onEvent: TestRunListener;
+  /** Called if a final check needs something from each test, so that none of them can be left out next time. */
+  readonly onFinalCheck?: () => void;
   /** Called if the suite has tests, but the filters leave none. */
   readonly onAllFiltered?: () => void;
   /** Called when the tests are listed. The results grow from then on. */
@@ -65,6 +67,7 @@ export async function dispatchTests(
     return started;
   };
   const scheduler = await new Dispatcher({ site, steps, schedule, now, onEvent }).run(signal);
+  if (steps.checksAllBatches()) context.onFinalCheck?.();
   if (scheduler.hasStopped() && scheduler.open() > 0) {
     const text = `the run has stopped, because the command asks for that after ${formatCount(steps.maxFailures, 'failure')}`;
     onEvent({ kind: 'notice', text });

@@ -20,6 +20,10 @@ export class FinalParts {
     this.#parts.push(part);
   }
 
+  hasFilesForCheck(): boolean {
+    return this.exceedLimit('check') || this.#parts.flatMap(Object.keys).some((name) => purposeOf(name) === 'check');
+  }
+
   exceedLimit(purpose: 'check' | 'report'): boolean {
     return this.#bytes[purpose] > LIMITS.testFinalCheckBytes;
   }

@@ -247,6 +247,11 @@ export class Steps {
     return parts.exceedLimit('check') || (this.#framework[kind]?.(parts.complete()) ?? null) !== null;
   }
 
+  /** Returns whether the final check judges what all batches have left. */
+  checksAllBatches(): boolean {
+    return this.#finalParts.hasFilesForCheck();
+  }
+
   /** Returns whether the framework has a `report` step, and neither that step nor `conclude` has run yet. */
   awaitsReport(): boolean {
     return !this.#hasConcluded && this.#framework.report !== undefined;

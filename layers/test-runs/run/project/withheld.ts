@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
-import { runTool } from '../../../../node/platform/run-tool.ts';
 import { nameSome } from '../results/describe-case.ts';
+import { mentionedIn } from './mentions.ts';
 import type { ProjectFiles, ProjectFilesRequest } from './project-files.ts';
 import { certificateExports, missingVariableNames } from './variables.ts';
 
@@ -16,8 +16,6 @@ const SET_BY_TOOLS = new RegExp(
 /** Matches variables that a project need not mention, because its libraries and test tools read them. */
 const READ_BY_LIBRARIES =
   /DATABASE|^(?:PG|MYSQL|REDIS|MONGO|RAILS_|RACK_|DJANGO_|FLASK_|SPRING_|PYTEST_|JEST_|VITEST_|PLAYWRIGHT_|DOCKER_HOST)|_(?:URL|URI|DSN|KEY|PROFILE|CREDENTIALS|OPTS|OPTIONS)$|FLAGS$/;
-/** How long the search for the names of variables may delay a run. */
-const SEARCH_MS = 2000;
 
 /** The texts that name what workers lack. Each is null if it would name nothing. */
 export interface Withheld {
@@ -48,19 +46,11 @@ export async function describeWithheld(
     return parts.length === 0 ? null : `workers do not get ${parts.join(', or ')}`;
   };
   const all = withheldVariables(request);
-  const mentioned = await mentionedInProject(request, all);
+  const mentioned = await mentionedIn(request.files.root, all, request.env);
   const likely = all.filter((name) => mentioned.has(name) || READ_BY_LIBRARIES.test(name));
-  return { beforeRun: describe(likely), afterFailure: describe(all) };
-}
-
-/** Returns those of the names that the text files of the project contain, or all if git cannot search them. */
-async function mentionedInProject({ files, env }: WithheldRequest, names: readonly string[]): Promise<Set<string>> {
-  if (names.length === 0) return new Set();
-  const patterns = names.flatMap((name) => ['-e', name]);
-  const search = ['git', 'grep', '--no-index', '--exclude-standard', '--no-color', '-IFhow', ...patterns];
-  const { end, stdout } = await runTool(search, { cwd: files.root, env, timeoutMs: SEARCH_MS });
-  const hasSearched = end.kind === 'exited' && end.exitCode <= 1;
-  return new Set(hasSearched ? stdout.toString().match(/\w+/g) : names);
+  // The variable of an environment also asks for its files.
+  const ofEnvironment = request.files.lacksEnvironment ? ['VIRTUAL_ENV'] : [];
+  return { beforeRun: describe(likely), afterFailure: describe([...all, ...ofEnvironment]) };
 }
 
 /** Returns the names of the variables that the user's shell has and workers lack. */

@@ -15,6 +15,7 @@ import { nullOn } from '../../../../node/client/retry-request.ts';
 import { awaitedByField } from '../../../../node/client/waiting-job.ts';
 import { awaitedGroup, watchWaits } from '../../../../node/client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
+import { inputsOfPreparation } from '../project/preparation.ts';
 import { ToolVersions } from '../project/tool-versions.ts';
 import { uploadProject } from '../project/upload-project.ts';
 import { awaitMachines, leftOutNotice, restartNotice } from './await-machines.ts';
@@ -63,6 +64,9 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const { pools, sets } = framework.device
     ? await awaitDevices(client, wanted, request)
     : await awaitMachines({ listRunners, measure: () => capacityOf(client, wanted, request) }, request, wait);
+  // A source that `--prepare` rewrites keeps its time, which would hide the change from the caches of tools.
+  const mayTrustTimes =
+    workers.reuse && (!workers.prepare || inputsOfPreparation(workers.prepare.script, request.files) !== null);
   const versions = new ToolVersions(request);
   const compared = new Set<string>();
   const [runners, { root: sources, contents }] = await Promise.all([listRunners(), uploadProject(client, request)]);
@@ -84,7 +88,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
     const envOf = (at: number): JobTemplate['env'] => ({
       ...common.env,
       ...(services.services && { QUORATE_TEST_OWN_SERVICES: '1' }),
-      ...workerVariables(at, Math.max(workersIn(sets), at + 1), workers.reuse),
+      ...workerVariables(at, Math.max(workersIn(sets), at + 1), mayTrustTimes),
     });
     const template = { ...common, group, env: envOf(0), constraints: [...(common.constraints ?? []), ...constraints] };
     const rootDigest = await prepareInputs({ ...request, client, sources, template });

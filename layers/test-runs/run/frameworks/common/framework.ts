@@ -203,8 +203,6 @@ export interface Script {
   readonly id: string;
   /** Whether the script may do anything besides starting one framework. */
   readonly hasOtherSteps: boolean;
-  /** Whether the script only starts a framework of another language than Python. */
-  readonly isWithoutPython: boolean;
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**

@@ -57,7 +57,8 @@ it('runs each unit again that has a test without an earlier result', async () =>
   const tests = await wrapped.readList(step);
   expect(counts).toEqual([2]);
   expect(wrapped.claimsUnits).toBeUndefined();
-  expect([wrapped.run(tests).script, wrapped.run(tests.slice(0, 2)).script]).toEqual(['b1,b2', ':']);
+  expect(wrapped.run(tests).script).toBe('b1,b2');
+  expect(wrapped.run(tests.slice(0, 2)).script).toBe(':');
   const { results } = await wrapped.readResults(tests, step);
   expect(Array.from(results, ([id, { ms }]) => `${id} ${ms}`)).toEqual(['a1 1', 'a2 1', 'b1 2', 'b2 2']);
 });

@@ -13,7 +13,6 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type ScriptShape, shapeOf } from '../../../../../layers/test-runs/run/frameworks/commands/script-steps.ts';
 import { hintsFor, noticesBeforeRun } from '../../../../../layers/test-runs/run/project/differences.ts';
 import { locateProject } from '../../../../../layers/test-runs/run/project/locate-project.ts';
 import { findProjectFiles } from '../../../../../layers/test-runs/run/project/project-files.ts';
@@ -28,7 +27,6 @@ const { signal } = new AbortController();
 const PATH = '/usr/bin:/bin';
 
 interface Run {
-  readonly script?: ScriptShape;
   readonly env?: NodeJS.ProcessEnv;
   readonly name?: string;
   readonly installed?: readonly string[];
@@ -44,7 +42,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
   for (const [name, target] of Object.entries(links)) symlinkSync(target.replace('TOP', top), join(top, name));
   const open = async (
     cwd: string,
-    { env, name = 'generic', installed = [], command = ['sh'], workers = {}, script }: Run = {},
+    { env, name = 'generic', installed = [], command = ['sh'], workers = {} }: Run = {},
   ) => {
     const folder = join(top, cwd);
     const location = await locateProject(folder, { PATH, HOME: top, ...env }, { command });
@@ -52,7 +50,7 @@ async function machineWith(files: Readonly<Record<string, string>>, links: Reado
       ...location,
       folder,
       site: 'cluster',
-      framework: { name, installed, ...(script && { script }) },
+      framework: { name, installed },
       workers,
       signal,
     } as const;
@@ -242,17 +240,17 @@ describe('a worker on a cluster', () => {
   });
 
   it.each([
-    [0, 'jest', 'README'],
-    [1, 'jest', 'tools/make-data.py'],
-    [1, 'mkdocs build && jest', 'README'],
-    [1, 'uv run jest', 'README'],
-    [1, 'python -m pytest', 'README'],
-  ])("gets %d of the shell's environments for the script `%s` beside %s", async (count, test, file) => {
-    const manifest = JSON.stringify({ scripts: { test } });
-    const { top, open } = await machineWith({ 'r/package.json': manifest, [`r/${file}`]: '', 'env/pyvenv.cfg': '' });
-    const script = shapeOf(['npm', 'test'], join(top, 'r'));
-    const { files } = await open('r', { env: { PATH: `${top}/env/bin:${PATH}` }, script });
+    [0, 'README.md', 'npm test'],
+    [1, 'a.test.js', 'npm test'],
+    [1, 'README.md', 'sh -c cfn-lint'],
+    [1, 'empty.py', 'npm test'],
+  ])("gets %d of the shell's environments with the file %s and `%s`", async (count, file, command) => {
+    const text = file.endsWith('.py') ? '' : 'run("cfn-lint")';
+    const { top, open } = await machineWith({ [`r/${file}`]: text, 'env/pyvenv.cfg': '', 'env/bin/cfn-lint': '' });
+    const env = { PATH: `${top}/env/bin:${PATH}` };
+    const { files, reminders } = await open('r', { env, name: 'command', command: command.split(' ') });
     expect(files.outside.filter(({ source }) => source === join(top, 'env'))).toHaveLength(count);
+    expect(reminders.join().includes('VIRTUAL_ENV')).toBe(count === 0);
   });
 
   it('gets ignored tests, data and code, but likely secrets only on request', async () => {

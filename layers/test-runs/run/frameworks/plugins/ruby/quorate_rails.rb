@@ -7,8 +7,8 @@ require_relative 'quorate_step'
 module QuorateRails
   # Whether other workers run tests at the same time.
   IS_DIVIDED = !QuorateStep.input('divides').nil? && ENV.fetch('QUORATE_TEST_WORKERS', '1') != '1'
-  # The number that Rails would give this worker. One with its own services shares no database, and needs none.
-  WORKER = (Integer(ENV.fetch('QUORATE_TEST_WORKER', '1')) - 1 unless ENV['QUORATE_TEST_OWN_SERVICES'])
+  # The number that Rails would give this worker.
+  WORKER = Integer(ENV.fetch('QUORATE_TEST_WORKER', '1')) - 1
 
   class << self
     attr_reader :reporter
@@ -24,6 +24,8 @@ module QuorateRails
       files = select_batch(files) if QuorateStep::BATCH
       Minitest.parallel_executor = WorkerExecutor.new if IS_DIVIDED
       Minitest.reporter << (@reporter = Reporter.new(files))
+      # Asking classes for their tests has drawn random numbers, from which Minitest takes the order of the classes.
+      srand(options[:seed])
     end
 
     private
@@ -76,7 +78,7 @@ module QuorateRails
 
     def select_batch(files)
       selected = files.select { |_, file| QuorateStep::BATCH.include?(file) }
-      Minitest::Runnable.runnables.select! { |one| selected.key?(one.name) }
+      Minitest::Runnable.runnables.reject! { |one| files.key?(one.name) && !selected.key?(one.name) }
       selected
     end
   end
@@ -88,7 +90,9 @@ module QuorateRails
     def <<(work)
       test_class, name, reporter = work
       reporter.prerecord(test_class, name)
-      reporter.record(test_class.new(name).run)
+      # Plugins for retries extend this function, which Minitest 6 no longer has.
+      has_function = Minitest.respond_to?(:run_one_method)
+      reporter.record(has_function ? Minitest.run_one_method(test_class, name) : test_class.new(name).run)
     end
 
     def shutdown; end
@@ -97,15 +101,13 @@ module QuorateRails
   # Makes this process one of the parallel workers of Rails. Its hooks create the worker's databases.
   class WorkerExecutor < Executor
     def start
-      return if WORKER.nil?
-
       ActiveSupport::TestCase.parallel_worker_id = WORKER if ActiveSupport::TestCase.respond_to?(:parallel_worker_id=)
       hooks(:before_fork_hooks).each(&:call)
       hooks(:after_fork_hooks).each { |hook| hook.call(WORKER) }
     end
 
     def shutdown
-      hooks(:run_cleanup_hooks).each { |hook| hook.call(WORKER) } unless WORKER.nil?
+      hooks(:run_cleanup_hooks).each { |hook| hook.call(WORKER) }
     end
 
     private
@@ -158,7 +160,7 @@ module QuorateRails
       return { status: 'passed' } if result.passed?
 
       message = QuorateStep.one_line_of(result.failure.message.to_s.sub(/\n {4}\S.*/m, ''))
-      return { status: 'skipped', message: message } if result.failures.all?(Minitest::Skip)
+      return { status: 'skipped', message: message } if result.skipped?
 
       { status: 'failed', message: message, output: result.to_s, selector: [file, '-n', result.name.to_s] }
     end
