@@ -136,12 +136,19 @@ export const jobCapacityView = z.object({
     .describe(
       'The workers that could run the job and have stopped in the last five minutes. Some may be back already.',
     ),
+  needsRestart: z
+    .exactOptional(z.literal(true))
+    .describe('Set if only those workers could run the job, and no runner in any state, and no pool.'),
 });
 export type JobCapacityView = Wire<typeof jobCapacityView>;
 
-export function toJobCapacityView({ platforms, restarting }: Capacity): JobCapacityView {
+export function toJobCapacityView({ platforms, restarting, needsRestart }: Capacity): JobCapacityView {
   const workers = restarting.map(({ labels, total }) => ({ labels, total: toResourcesView(total) }));
-  return { platforms: platforms.map(toPlatformView), ...(workers.length > 0 && { restarting: workers }) };
+  return {
+    platforms: platforms.map(toPlatformView),
+    ...(workers.length > 0 && { restarting: workers }),
+    ...(needsRestart && { needsRestart }),
+  };
 }
 
 function toPlatformView({ pools, ...platform }: PlatformCapacity): PlatformView {

@@ -42,6 +42,8 @@ export interface Capacity {
   readonly platforms: readonly PlatformCapacity[];
   /** The workers that could run the job, and have just stopped. Some may be back already. */
   readonly restarting: readonly RestartingWorker[];
+  /** Whether the job is feasible only because of these workers. */
+  readonly needsRestart: boolean;
 }
 
 const RULE = {
@@ -104,6 +106,7 @@ export function capacityFor(
   return {
     platforms: [...platforms.values()].sort((a, b) => b.jobs - a.jobs),
     restarting: restarting.filter((worker) => couldHold(worker, plan)),
+    needsRestart: restarting.length > 0 && whyInfeasible(state.runners.values(), plan, state.pools.values()) !== null,
   };
 }
 

@@ -8,8 +8,8 @@ import type { ClusterState } from './state.ts';
 
 const RESTART_MS = 5 * 60 * 1000;
 /**
- * The number of workers that are remembered. It is small because they are part of the cluster's record, which is
- * written often.
+ * The number of ordinary workers that are remembered, and that of privileged ones. It is small because they are part of
+ * the cluster's record, which is written often.
  */
 const REMEMBERED_MAX = 16;
 
@@ -20,13 +20,26 @@ export function expectRestart(state: ClusterState, { total, labels, worker }: Ru
   // Workers of managed pools need not be remembered, because the pool declares what its future machines offer.
   if (worker === undefined || state.pools.has(worker.pool)) return;
   const remembersAll = clusterHas(state, 'restartingWorkers');
-  if (!remembersAll && !(isolationLabel('privileged') in labels)) return;
-  const others = restartingWorkers(cluster, now).filter(
-    ({ worker: { name, pool } }) => name !== worker.name || pool !== worker.pool,
+  const stopped = { total, labels, worker, until: now + RESTART_MS };
+  if (!remembersAll && !isPrivileged(stopped)) return;
+  // Privileged workers have a list of their own, so that no ordinary one displaces them.
+  const { same = [], apart = [] } = Object.groupBy(restartingWorkers(cluster, now), (other) =>
+    isPrivileged(other) === isPrivileged(stopped) ? 'same' : 'apart',
   );
-  const all = [...others, { total, labels, worker, until: now + RESTART_MS }];
-  const restarting = all.length > REMEMBERED_MAX ? all.toSpliced(remembersAll ? mostDispensable(all) : 0, 1) : all;
-  state.cluster = { ...cluster, restarting };
+  const all = [...same.filter((other) => !isReplacedBy(other, stopped, remembersAll)), stopped];
+  const kept = all.length > REMEMBERED_MAX ? all.toSpliced(remembersAll ? mostDispensable(all) : 0, 1) : all;
+  state.cluster = { ...cluster, restarting: [...apart, ...kept] };
+}
+
+function isPrivileged({ labels }: RestartingWorker): boolean {
+  return isolationLabel('privileged') in labels;
+}
+
+/** The workers of one machine have the same name by default, so from level 6 their labels must be equal too. */
+function isReplacedBy(earlier: RestartingWorker, later: RestartingWorker, comparesLabels: boolean): boolean {
+  const hasSameName = earlier.worker.name === later.worker.name && earlier.worker.pool === later.worker.pool;
+  const hasLabels = Object.entries(earlier.labels).every(([name, value]) => later.labels[name] === value);
+  return hasSameName && (hasLabels || !comparesLabels);
 }
 
 /** Returns the position of the oldest worker of the largest pool, so that a fleet does not displace a rare machine. */

@@ -142,9 +142,9 @@ export class JobStarter {
     const { client, group } = this.#run;
     try {
       const body = { ...spec, project: group.project };
-      const { platforms, restarting = [] } = await client.call('POST /v1/capacity', { body, repeat: 'always' });
+      const { needsRestart, restarting = [] } = await client.call('POST /v1/capacity', { body, repeat: 'always' });
       const offersPrivileges = restarting.some(({ labels }) => isolationLabel('privileged') in labels);
-      return platforms.length === 0 && restarting.length > 0 && !offersPrivileges;
+      return needsRestart === true && !offersPrivileges;
     } catch (error) {
       // The submission gets the same refusal, unless the node is only too old for this question.
       if (error instanceof ApiError) return false;

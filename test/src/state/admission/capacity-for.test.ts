@@ -18,6 +18,7 @@ it('counts only the runners that the limits of the caller allow', () => {
   expect(capacityFor(replica.state, TEAM, WORKER)).toEqual({
     platforms: [{ ...labels, runners: 1, jobs: 2 }],
     restarting: [],
+    needsRestart: false,
   });
   expect(capacityFor(replica.state, TEAM, { ...WORKER, project: 'other' })).toMatchObject({ code: 'forbidden' });
 });

@@ -278,8 +278,24 @@ it('reports the restarting workers that could run a job', () => {
   const admin = { kind: 'token', id: 'token:admin', token: null, scopes: ['admin'], grants: [], until: null } as const;
   const capacityWith = (constraint: string) =>
     capacityFor(replica.state, admin, { command: ['true'], constraints: [constraint] });
-  expect(capacityWith('kind == rare')).toMatchObject({ platforms: [], restarting: [{ labels }] });
+  expect(capacityWith('kind == rare')).toMatchObject({ platforms: [], restarting: [{ labels }], needsRestart: true });
   expect(capacityWith('kind != rare')).toMatchObject({ platforms: [{ runners: 1 }], restarting: [] });
+  replica.system(connect(W2, { labels }));
+  replica.local({ kind: 'drainRunner', runner: W2, mode: 'drain' });
+  expect(capacityWith('kind == rare')).toMatchObject({ platforms: [], needsRestart: false });
+});
+
+it.each([
+  { labels: { kind: 'rare' }, others: 1 },
+  { labels: { kind: 'rare', 'isolation.privileged': 'yes' }, others: 20 },
+])('remembers a worker with $labels after $others others of its name have stopped', ({ labels, others }) => {
+  const replica = founded(poolToken(), admit(1), connect(W1, { labels }), about('leaveRunner'));
+  for (let number = 2; number <= others + 1; number += 1) {
+    const { id } = credential(number);
+    replica.system(admit(number), connect(id, { labels: { number: `${number}` } }), about('leaveRunner', id));
+  }
+  const spec = { command: ['true'], constraints: ['kind == rare'], infeasible: 'refuse' as const };
+  expect(codesOf(replica.local(submit(1, { spec })))).toEqual(['ok']);
 });
 
 describe('a job whose workers are stopped as planned, outside the machines of pools', () => {

@@ -7,7 +7,7 @@ import type { LocalSources } from '../../../../../layers/gitlab/pipelines/run/re
 import type { StoredRun } from '../../../../../layers/gitlab/pipelines/run/stored-run.ts';
 import type { Problem } from '../../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../../src/client/http/client-error.ts';
-import { isPrivileged } from '../../../../../src/jobs/isolation.ts';
+import { isolationLabel, isPrivileged } from '../../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 
 const FORBIDDEN = { status: 403, code: 'forbidden', field: 'access' };
@@ -103,8 +103,12 @@ describe('a job with the service docker:dind', () => {
 });
 
 it.each([
-  [[], { platforms: [], restarting: [{ labels: {} }] }],
-  [['fast == yes'], { platforms: [{}], restarting: [{ labels: {} }] }],
+  [[], { platforms: [], restarting: [{ labels: {} }], needsRestart: true }],
+  [
+    ['fast == yes'],
+    { platforms: [], restarting: [{ labels: { [isolationLabel('privileged')]: 'yes' } }], needsRestart: true },
+  ],
+  [['fast == yes'], { platforms: [], restarting: [{ labels: {} }] }],
   [['fast == yes'], { platforms: [] }],
 ])('a job with a tag has the constraints %j if the capacity for that is %j', async (constraints, capacity) => {
   const specs: JobSpec[] = [];
