@@ -9,9 +9,9 @@ export interface ResultName {
 
 /**
  * The kind of a look-up. With `again`, the client has probably just had a cache miss, so the other members are not
- * asked twice.
+ * asked twice. `any` returns what any member has, even if it may have been replaced. That must never be served.
  */
-export type ResultLookUp = 'first' | 'again';
+export type ResultLookUp = 'first' | 'again' | 'any';
 
 /** What a member has under a key. */
 export interface LocalResult {

@@ -54,6 +54,7 @@ export class Results {
    */
   async get(key: string, lookUp: ResultLookUp = 'first'): Promise<Uint8Array | null> {
     const here = await this.#dependencies.table.read(key);
+    if (lookUp === 'any') return here.bytes ?? (await this.#search(key, lookUp))?.bytes ?? null;
     if (here.isCurrent && this.#holds(this.#dependencies.self, key)) return here.bytes;
     if (here.bytes !== null) return await this.#vote(key);
     const found = await this.#search(key, lookUp);

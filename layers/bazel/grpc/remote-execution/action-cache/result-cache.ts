@@ -92,10 +92,12 @@ export class ResultCache {
     const { results } = this.#dependencies;
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
-    const cached = arrival === 'waiting' ? null : await results.get(name);
-    if (cached === null) return await this.put(place, action, result);
+    if (arrival === 'waiting' || (await results.get(name, 'any')) === null)
+      return await this.put(place, action, result);
     if (arrival === 'late') return;
-    const cachedAt = completedAt(fromBinary(ActionResultSchema, cached));
+    // This is null if the members disagree.
+    const cached = await results.get(name);
+    const cachedAt = cached && completedAt(fromBinary(ActionResultSchema, cached));
     // Either result may be the replacement of the other, so neither is served.
     if (cachedAt === null) await results.put(name, NO_RESULT);
     else if (cachedAt < (completedAt(result) ?? 0)) await this.put(place, action, result);

@@ -23,10 +23,11 @@ const BRANCH = { instance: '', section: 'unprotected' } as const;
 
 const DISCARD_INDEX = 100;
 
-function setUp() {
+function setUp({ isDisputed = false } = {}) {
   const stored = new Map<string, Uint8Array>();
   const results = {
-    get: async ({ key }: ResultName) => stored.get(key) ?? null,
+    get: async ({ key }: ResultName, lookUp?: string) =>
+      isDisputed && lookUp !== 'any' ? null : (stored.get(key) ?? null),
     put: async ({ key }: ResultName, bytes: Uint8Array) => void stored.set(key, bytes),
     lastDiscard: async () => DISCARD_INDEX,
   };
@@ -87,6 +88,17 @@ it('serves neither result after a client has reconnected, if their order is unkn
     expect(await cache.get(TRUSTED, ACTION)).toBeNull();
   }
 });
+
+it.each(['reconnected', 'late'] as const)(
+  'stores no result for a %s client while members disagree',
+  async (arrival) => {
+    const { cache, stored } = setUp({ isDisputed: true });
+    await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { stdoutRaw: Buffer.from('replacement') }));
+    const earlier = create(ActionResultSchema, { stdoutRaw: Buffer.from('earlier') });
+    await cache.putExecuted(TRUSTED, ACTION, earlier, { index: DISCARD_INDEX + 1, arrival });
+    expect(Buffer.concat([...stored.values()]).toString()).not.toContain('earlier');
+  },
+);
 
 it('keeps protected results under the key of earlier versions', () => {
   expect(resultKey(TRUSTED, ACTION)).toBe(hash('sha256', `default\n${formatDigest(ACTION)}`));
