@@ -87,6 +87,8 @@ export interface OwnedContent {
   readonly roots: readonly ContentRoot[];
   /** The end of the retention, or null for content that is needed for as long as it is listed here. */
   readonly keepUntil: Timestamp | null;
+  /** Whether unfinished work needs these outputs, so that they must outlast `keepUntil`. */
+  readonly isNeeded?: boolean;
   /** Whether the content was stored with an earlier `keepUntil`, because its job had not ended. */
   readonly isExtended?: boolean;
   /** For outputs and logs, when their attempt ended. */

@@ -66,5 +66,5 @@ export function createUpkeep(dependencies: UpkeepDependencies, limits: BlobLimit
     },
     limits,
   );
-  return { duties, collector, retention, marks, refused, verification: new Verification(parts) };
+  return { duties, collector, retention, marks, refused, verification: new Verification(parts, limits) };
 }

@@ -5,6 +5,7 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
 import type { BucketLog, OwnedContent, VerifyOptions, VerifyReport } from '../api/bucket.ts';
+import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
@@ -44,9 +45,11 @@ const QUESTIONS_AT_ONCE = 16;
 /** Compares the catalog with the bucket for an operator, repairs what it can, and ends the holds. */
 export class Verification {
   readonly #dependencies: VerificationDependencies;
+  readonly #limits: Pick<BlobLimits, 'bucketIdleMs'>;
   #isRunning = false;
 
-  constructor(dependencies: VerificationDependencies) {
+  constructor(dependencies: VerificationDependencies, limits: Pick<BlobLimits, 'bucketIdleMs'>) {
+    this.#limits = limits;
     this.#dependencies = dependencies;
   }
 
@@ -162,9 +165,11 @@ export class Verification {
     for (const owners of ['names', 'jobs'] as const) {
       for await (const owned of ownedContent(log, owners)) {
         signal.throwIfAborted();
-        const { kind, project, name, part, keepUntil, endedAt = 0 } = owned;
-        const mustBeListed = keepUntil === null || endedAt > completeSince;
-        if ((keepUntil ?? Infinity) <= now() || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
+        const { kind, project, name, part, keepUntil, isNeeded = false, endedAt = 0 } = owned;
+        const isLasting = keepUntil === null || isNeeded;
+        const mustBeListed = isLasting || endedAt > completeSince;
+        const hasExpired = !isLasting && keepUntil + this.#limits.bucketIdleMs <= now();
+        if (hasExpired || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
         if (!(await this.#lacksBlob(owned, mustBeListed))) continue;
         affectedCount += 1;
         if (affected.length < LIMITS.bucketAffectedOwners) affected.push({ kind, project, name, part });

@@ -7,7 +7,7 @@ import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import type { BucketLog } from '../../blobs/index.ts';
 import type { Replica } from '../replica/replica.ts';
 import { throwIfRefused } from '../replica/state-access.ts';
-import { ownersAmongJobs, ownersAmongNames } from './content-owners.ts';
+import { type IsNeeded, ownersAmongJobs, ownersAmongNames } from './content-owners.ts';
 
 /**
  * Returns the blob thread's access to the bucket's journal in the Raft log. The result is a plain object of functions,
@@ -17,6 +17,7 @@ import { ownersAmongJobs, ownersAmongNames } from './content-owners.ts';
 export function createBucketLog(
   replica: Pick<Replica, 'state' | 'isLeader' | 'barrier' | 'propose' | 'applier'>,
   needsReported: () => Promise<void>,
+  isNeeded: IsNeeded = () => false,
 ): BucketLog {
   const propose = async (...commands: Command[]): Promise<void> =>
     throwIfRefused(await replica.propose(SYSTEM, commands));
@@ -47,7 +48,8 @@ export function createBucketLog(
     async owners(kind, after) {
       if (after === null) await replica.barrier();
       if (kind === 'names') return ownersAmongNames(replica.state, after);
-      return await replica.applier.read((store) => ownersAmongJobs(store, after));
+      if (after === null) await needsReported();
+      return await replica.applier.read((store) => ownersAmongJobs(store, after, isNeeded));
     },
     beginRound: () => propose({ kind: 'beginBucketRound' }),
     async leads() {

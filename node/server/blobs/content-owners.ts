@@ -4,7 +4,7 @@ import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { nameOfSchedule } from '../../../src/schedules/schedule.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import { contentOf, copiedLogKey, inputsOf, logKey } from '../../../src/state/member.ts';
-import type { OwnedContent, OwnerPage } from '../../blobs/index.ts';
+import type { ContentNeed, OwnedContent, OwnerPage } from '../../blobs/index.ts';
 import type { StateStore } from '../storage/ports.ts';
 
 const JOBS_PER_PAGE = 128;
@@ -12,14 +12,18 @@ const NAMES_PER_PAGE = 1024;
 /** A job that ends sooner after an attempt does not extend its outputs. The days after a retention cover that time. */
 const EXTENSION_MIN_MS = 60 * 60 * 1000;
 
+/** Returns whether unfinished work needs some content. */
+export type IsNeeded = (need: ContentNeed) => boolean;
+
 export async function ownersAmongJobs(
   store: Pick<StateStore, 'jobs' | 'get'>,
   after: string | null,
+  isNeeded: IsNeeded,
 ): Promise<OwnerPage> {
   const owned: OwnedContent[] = [];
   let count = 0;
   for await (const job of store.jobs(after)) {
-    owned.push(...(await contentOfJob(store, job)).filter(({ roots }) => roots.length > 0));
+    owned.push(...(await contentOfJob(store, job, isNeeded)).filter(({ roots }) => roots.length > 0));
     count += 1;
     if (count === JOBS_PER_PAGE) return { owned, next: job.id };
   }
@@ -53,7 +57,11 @@ export function ownersAmongNames(
   return { owned: [...owned, ...ofSchedules], next: null };
 }
 
-async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<readonly OwnedContent[]> {
+async function contentOfJob(
+  store: Pick<StateStore, 'get'>,
+  job: Job,
+  isNeeded: IsNeeded,
+): Promise<readonly OwnedContent[]> {
   const owner = { kind: 'job', project: job.plan.project, name: job.id };
   const retainedUntil = isFinal(job) ? keptUntil(job) : Date.now() + job.plan.retentionMs;
   // The inputs of a job that has ended are not kept.
@@ -62,14 +70,15 @@ async function contentOfJob(store: Pick<StateStore, 'get'>, job: Job): Promise<r
     : [{ ...owner, part: 'inputs', roots: inputsOf(job.spec), keepUntil: null }];
   for (const { attempt, outputs, outputsLost, endedAt } of job.past) {
     if (outputs !== undefined && outputsLost !== true) {
-      const roots = [{ content: 'tree', digest: outputs.rootDigest } as const];
+      const roots = [{ content: 'tree', digest: outputs.rootDigest }] as const;
       const storedUntil = keepOutputsUntil(job, endedAt);
       const wantedUntil = job.spec.outputsRetention === undefined && job.shared === undefined ? retainedUntil : 0;
       const keeping =
         wantedUntil > storedUntil + EXTENSION_MIN_MS
           ? { keepUntil: wantedUntil, isExtended: true }
           : { keepUntil: storedUntil };
-      owned.push({ ...owner, part: 'outputs', roots, ...keeping, endedAt });
+      const need = { project: owner.project, use: 'outputs', ...roots[0] } as const;
+      owned.push({ ...owner, part: 'outputs', roots, ...keeping, isNeeded: isNeeded(need), endedAt });
     }
     for (const key of [logKey(job.id, attempt), copiedLogKey(job.id, attempt)]) {
       const roots = contentOf([], { table: 'log', key, value: await store.get('log', key) });

@@ -85,7 +85,11 @@ export async function openBlobs(
         logger,
         onFatal: fatal,
         releaseNames: (...request) => names.releasePart(...request),
-        bucketLog: createBucketLog(replica, async () => await feed?.ready()),
+        bucketLog: createBucketLog(
+          replica,
+          async () => await feed?.ready(),
+          (need) => feed?.has(need) === true,
+        ),
         async readDiscards(after) {
           await replica.barrier();
           return [...replica.state.cacheDiscards.values()].filter(({ index }) => index > after);

@@ -18,6 +18,6 @@ it.each([
     },
     get: async () => null,
   };
-  const { owned } = await ownersAmongJobs(store as Parameters<typeof ownersAmongJobs>[0], null);
+  const { owned } = await ownersAmongJobs(store as Parameters<typeof ownersAmongJobs>[0], null, () => false);
   expect(owned.map(({ keepUntil, isExtended }) => [keepUntil! / DAY_MS, isExtended])).toEqual(expected);
 });
