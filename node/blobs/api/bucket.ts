@@ -89,7 +89,7 @@ export interface OwnedContent {
   readonly keepUntil: Timestamp | null;
   /** Whether unfinished work needs these outputs, so that they must outlast `keepUntil`. */
   readonly isNeeded?: boolean;
-  /** Whether the content was stored with an earlier `keepUntil`, because its job had not ended. */
+  /** Whether these outputs were stored with an earlier `keepUntil`, because their job had not ended. */
   readonly isExtended?: boolean;
   /** For outputs and logs, when their attempt ended. */
   readonly endedAt?: Timestamp;

@@ -70,7 +70,7 @@ export class JobRetention {
 
   /** Renews only logs, and the outputs of earlier attempts. Their retention counts from the job's end. */
   async renewExtended(): Promise<void> {
-    await this.#renew(({ isExtended }) => isExtended === true);
+    await this.#renew(({ part, isExtended }) => part === 'log' || isExtended === true);
   }
 
   async #renew(isWanted: (owned: OwnedContent) => boolean, signal?: AbortSignal): Promise<void> {

@@ -166,10 +166,12 @@ export class Verification {
       for await (const owned of ownedContent(log, owners)) {
         signal.throwIfAborted();
         const { kind, project, name, part, keepUntil, isNeeded = false, endedAt = 0 } = owned;
-        const isLasting = keepUntil === null || isNeeded;
-        const mustBeListed = isLasting || endedAt > completeSince;
-        const hasExpired = !isLasting && keepUntil + this.#limits.bucketIdleMs <= now();
-        if (hasExpired || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
+        const isOld = keepUntil !== null && keepUntil + this.#limits.bucketIdleMs <= now();
+        // Old outputs may have expired before they were needed, so they count as missing only after a rebuild.
+        const mustBeListed = isOld
+          ? completeSince === -Infinity
+          : keepUntil === null || isNeeded || endedAt > completeSince;
+        if ((isOld && !isNeeded) || (!mustBeListed && catalog.head.damagedBlobs === 0)) continue;
         if (!(await this.#lacksBlob(owned, mustBeListed))) continue;
         affectedCount += 1;
         if (affected.length < LIMITS.bucketAffectedOwners) affected.push({ kind, project, name, part });

@@ -82,7 +82,7 @@ async function contentOfJob(
     }
     for (const key of [logKey(job.id, attempt), copiedLogKey(job.id, attempt)]) {
       const roots = contentOf([], { table: 'log', key, value: await store.get('log', key) });
-      owned.push({ ...owner, part: 'log', roots, keepUntil: retainedUntil, isExtended: true, endedAt });
+      owned.push({ ...owner, part: 'log', roots, keepUntil: retainedUntil, endedAt });
     }
   }
   return owned;

@@ -67,15 +67,23 @@ describe('outputs that have never reached the bucket', () => {
   });
 
   it.each([
-    { daysAgo: 6, isNeeded: false, affectedCount: 1 },
-    { daysAgo: 8, isNeeded: false, affectedCount: 0 },
-    { daysAgo: 8, isNeeded: true, affectedCount: 1 },
-  ])('count $affectedCount times $daysAgo days after their retention, if needed: $isNeeded', async (given) => {
-    const cluster = await startWithLostOutputs();
-    const keepUntil = Date.now() - (given.daysAgo * IDLE_MS) / 7;
-    cluster.log.owned = cluster.log.owned.map((owned) => ({ ...owned, keepUntil, isNeeded: given.isNeeded }));
-    expect(await cluster.verify()).toMatchObject({ affectedCount: given.affectedCount });
-  });
+    { daysAgo: 6, isNeeded: false, isRebuilt: false, affectedCount: 1 },
+    { daysAgo: 8, isNeeded: false, isRebuilt: true, affectedCount: 0 },
+    { daysAgo: 8, isNeeded: true, isRebuilt: false, affectedCount: 0 },
+    { daysAgo: 8, isNeeded: true, isRebuilt: true, affectedCount: 1 },
+  ])(
+    'count $affectedCount times $daysAgo days after their retention, needed: $isNeeded, rebuilt: $isRebuilt',
+    async (given) => {
+      const cluster = await startWithLostOutputs();
+      const keepUntil = Date.now() - (given.daysAgo * IDLE_MS) / 7;
+      cluster.log.owned = cluster.log.owned.map((owned) => ({ ...owned, keepUntil, isNeeded: given.isNeeded }));
+      if (given.isRebuilt) {
+        lose(cluster, '/catalog/');
+        await rebuild(cluster);
+      }
+      expect(await cluster.verify()).toMatchObject({ affectedCount: given.affectedCount });
+    },
+  );
 
   it('are not named if they may have given way', async () => {
     const cluster = await startWithLostOutputs();
