@@ -1,9 +1,16 @@
 import { basename, join } from 'node:path';
 import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
+import type { WorkerSettings } from '../settings/settings.ts';
 import { isWithin } from './copied-folders.ts';
 import { entriesOrNone } from './ignored-files.ts';
+import type { ProjectLocation } from './locate-project.ts';
 import { mentionedIn } from './mentions.ts';
-import type { ProjectFilesRequest } from './project-files.ts';
+
+interface EnvironmentsRequest extends ProjectLocation {
+  readonly site: 'local' | 'cluster';
+  readonly framework: { readonly name: string };
+  readonly workers: WorkerSettings;
+}
 
 const PYTHON_FILE = /\.py$|(?:^|\/)(?:requirements[^/]*\.txt|pyproject\.toml|Pipfile|tox\.ini)$/;
 
@@ -12,7 +19,7 @@ const PYTHON_FILE = /\.py$|(?:^|\/)(?:requirements[^/]*\.txt|pyproject\.toml|Pip
  * files, and neither the command nor the project names any of their programs.
  */
 export async function unrelatedEnvironments(
-  { root, site, command, framework, workers, env }: ProjectFilesRequest,
+  { root, site, command, framework, workers, env }: EnvironmentsRequest,
   environments: readonly string[],
   sources: readonly ScannedEntry[],
 ): Promise<readonly string[]> {

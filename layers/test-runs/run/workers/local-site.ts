@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, hostname, tmpdir } from 'node:os';
@@ -6,7 +7,6 @@ import { errorCode } from '../../../../src/base/errors.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
-import { shortHash } from '../history/segment-store.ts';
 import { findProjectFiles } from '../project/project-files.ts';
 import type { PrepareScript } from '../settings/settings.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
@@ -93,7 +93,7 @@ export async function openLocalSite(request: SiteRequest, stamp: string): Promis
 async function createFolder({ files, workers }: SiteRequest): Promise<string> {
   const prefix = join(tmpdir(), 'quorate-test-');
   for (let number = 1; workers.reuse && number <= REUSED_PATHS; number += 1) {
-    const path = `${prefix}${shortHash(`${process.getuid?.()} ${files.root}`).slice(0, 8)}-${number}`;
+    const path = `${prefix}${hash('sha256', `${process.getuid?.()} ${files.root}`).slice(0, 8)}-${number}`;
     try {
       await mkdir(path, { mode: 0o700 });
       return path;
