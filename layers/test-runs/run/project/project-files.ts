@@ -21,7 +21,6 @@ import { findLaunchedEnvironment, type LaunchedEnvironment, type PythonLauncher 
 import type { ProjectLocation } from './locate-project.ts';
 import { pathInWorkFolder, foldersFrom, isWithin, type CopiedFolder, realPathOf } from './copied-folders.ts';
 import { environmentsInUse, importPathsOf, isVirtualEnvironment } from './python-environments.ts';
-import { unrelatedEnvironments } from './unrelated-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
 import {
   allExportsOf,
@@ -68,8 +67,6 @@ export interface ProjectFiles {
   readonly corrections: Corrections;
   /** What workers do not get: some ignored files and folders, and caches in `dependencies`. */
   readonly omitted: readonly Omitted[];
-  /** Whether a virtual environment of the user's shell is left out, because the project does not seem to use it. */
-  readonly lacksEnvironment: boolean;
   /** Whether the tests would see the variables of the user's shell if they ran there. Tests on a device would not. */
   readonly usesShell: boolean;
 }
@@ -102,9 +99,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const [tracked, launched] = await Promise.all([folderRepository(root).entries(), findLaunchedEnvironment(request)]);
   const ignored = findIgnored(root, tracked);
   const results = request.results === undefined ? null : relative(root, real(request.results));
-  const inShell = environmentsToCopy(request, launched);
-  const unrelated = launched.kind === 'none' ? await unrelatedEnvironments(request, inShell, tracked) : [];
-  const environments = inShell.filter((path) => !unrelated.includes(path));
+  const environments = environmentsToCopy(request, launched);
   const { folders, files } = namedPaths(request, ignored, environments);
   const dependencies = folders.filter((path) => !folders.some((other) => other !== path && isWithin(path, other)));
   const isShared = (path: string): boolean => dependencies.some((one) => isWithin(path, one));
@@ -134,13 +129,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const repositories = ['', ...tracked.flatMap(({ kind, path }) => (kind === 'directory' ? path : []))]
     .map((path) => ({ path: join(path, '.git'), isIncluded: isIncluded(join(path, '.git')) }))
     .filter(({ path }) => existsSync(join(root, path)));
-  const contents = {
-    sources,
-    ignored: new Set(added.map(({ path }) => path)),
-    repositories,
-    omitted,
-    lacksEnvironment: unrelated.length > 0,
-  };
+  const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
   const cwd = relative(root, folder);
   const findCopy: FindCopy = (path) => pathInWorkFolder(places, path);
   const passed = chooseVariables(request.env, findCopy);
@@ -167,14 +156,7 @@ export function findNamedFiles(request: ProjectFilesRequest): ProjectFiles {
   const sources = [...new Map(found.map((entry) => [entry.path, entry])).values()].filter(({ path }) => path !== '');
   const variables = divideVariables({ ...request, env: {} }, { ...workers.env }, () => null);
   const corrections = findCorrections([{ source: root, path: PROJECT }], []);
-  const none = {
-    repositories: [],
-    dependencies: [],
-    outside: [],
-    omitted: [],
-    lacksEnvironment: false,
-    usesShell: false,
-  };
+  const none = { repositories: [], dependencies: [], outside: [], omitted: [], usesShell: false };
   const scripts = { exports: '', afterPreparing: '' };
   return {
     root,

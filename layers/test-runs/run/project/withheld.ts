@@ -48,9 +48,7 @@ export async function describeWithheld(
   const all = withheldVariables(request);
   const mentioned = await mentionedIn(request.files.root, all, request.env);
   const likely = all.filter((name) => mentioned.has(name) || READ_BY_LIBRARIES.test(name));
-  // The variable of an environment also asks for its files.
-  const ofEnvironment = request.files.lacksEnvironment ? ['VIRTUAL_ENV'] : [];
-  return { beforeRun: describe(likely), afterFailure: describe([...all, ...ofEnvironment]) };
+  return { beforeRun: describe(likely), afterFailure: describe(all) };
 }
 
 /** Returns the names of the variables that the user's shell has and workers lack. */

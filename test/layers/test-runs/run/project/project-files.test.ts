@@ -239,20 +239,6 @@ describe('a worker on a cluster', () => {
     expect(reminders).toEqual([expect.stringContaining("your shell's ASDF_DIR, AWS_SECRET_ACCESS_KEY")]);
   });
 
-  it.each([
-    [0, 'README.md', 'npm test'],
-    [1, 'a.test.js', 'npm test'],
-    [1, 'README.md', 'sh -c cfn-lint'],
-    [1, 'empty.py', 'npm test'],
-  ])("gets %d of the shell's environments with the file %s and `%s`", async (count, file, command) => {
-    const text = file.endsWith('.py') ? '' : 'run("cfn-lint")';
-    const { top, open } = await machineWith({ [`r/${file}`]: text, 'env/pyvenv.cfg': '', 'env/bin/cfn-lint': '' });
-    const env = { PATH: `${top}/env/bin:${PATH}` };
-    const { files, reminders } = await open('r', { env, name: 'command', command: command.split(' ') });
-    expect(files.outside.filter(({ source }) => source === join(top, 'env'))).toHaveLength(count);
-    expect(reminders.join().includes('VIRTUAL_ENV')).toBe(count === 0);
-  });
-
   it('gets ignored tests, data and code, but likely secrets only on request', async () => {
     const sent = {
       'test_secrets.py': 'password = "hunter22"',
