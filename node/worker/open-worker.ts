@@ -118,7 +118,7 @@ export async function openWorker(
   const runner = { ...disk?.runner, memoryBytes: total.memoryBytes || null };
   const supervisor = createRunnerSupervisor({ logger, registry }, { dataDir, runner });
   const commandLine = new JobCommandLine({ install: installCommandLine, warnings }, options);
-  const helperImage = new HelperImage({ removeFolder, logger }, options);
+  const helperImage = new HelperImage({ disk: machineDisk, removeFolder, logger }, options);
   const adb = options.adbServer && new AdbWatch(warnings, { server: options.adbServer, declared: options.devices });
   shutdown.defer(() => adb?.stop());
   await adb?.start();

@@ -92,6 +92,8 @@ export const FEATURES = {
   serviceAddresses: 6,
   /** A container can ask for the size of its `/dev/shm`. */
   sharedMemorySize: 6,
+  /** A job can ask for input files that have the time of its start. */
+  inputStartTime: 6,
 
   // Queues, projects and scheduling
 

@@ -1,5 +1,6 @@
 import { type Feature, FEATURES, levelNeededFor, type UsedFeatures } from '../base/features.ts';
 import { isClusterOnly } from '../content/images/image-name.ts';
+import { asksForStartTime } from './input-time.ts';
 import { imagesOf, isPrivileged, SHM_SIZE, wantsOwnAddress } from './isolation.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -24,6 +25,7 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
     spec.image !== undefined &&
       [spec, ...(spec.services ?? [])].some(({ env }) => env?.[SHM_SIZE] !== undefined) &&
       'sharedMemorySize',
+    asksForStartTime(spec) && 'inputStartTime',
     isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',
     Array.isArray(spec.caches) &&

@@ -34,6 +34,8 @@ export interface LoanTerms {
   readonly sharing: Extract<InputSharing, 'own' | 'writable'>;
   /** The owner of the files and folders. Null means the user of this process. */
   readonly owner: FileOwner | null;
+  /** The modification time of the files, as for `materialise`. */
+  readonly fileTime?: number | undefined;
   /** The size of what the machine can remove to make room, besides input files. */
   readonly idleBytes?: number;
 }
@@ -79,10 +81,17 @@ export interface JobTreeStore {
   /**
    * Creates a folder that contains these trees; it must not exist yet. Nothing is left after a failure or an abort.
    * @param sharing `shared` by default
+   * @param fileTime replaces the fixed modification time of copies, in milliseconds since the epoch
    * @throws Rejection `notFound` for a blob that no member has, `invalidTree`, `tooLarge`; Fault, with `causedBy` if
    *   this machine cannot write files
    */
-  materialise(parts: readonly TreePart[], folder: string, signal: AbortSignal, sharing?: InputSharing): Promise<void>;
+  materialise(
+    parts: readonly TreePart[],
+    folder: string,
+    signal: AbortSignal,
+    sharing?: InputSharing,
+    fileTime?: number,
+  ): Promise<void>;
   /**
    * Creates the folder as `materialise` does, but reuses the folder of an earlier job and writes only the difference.
    * The file system must show all changes: see `showsAllChanges`.

@@ -24,18 +24,35 @@ type Provider = () => Promise<S3Credentials>;
 
 /**
  * Returns the key in the variables, or else the credentials of the machine.
- * @param region the region in which roles are assumed
+ * @param regions the regions in which roles are assumed, in the order in which they are tried
  * @param ca certificates that are trusted besides those of the machine when a role is assumed
  * @throws Rejection `invalidRequest`
  */
-export function credentialSourceFor(env: NodeJS.ProcessEnv, region: string, ca: string | undefined): CredentialSource {
+export function credentialSourceFor(
+  env: NodeJS.ProcessEnv,
+  regions: readonly [string, ...string[]],
+  ca: string | undefined,
+): CredentialSource {
   const given = s3CredentialsIn(env);
   if (given !== null) return { find: async () => given, replace: async () => false };
   return new MachineCredentials(async () => {
     const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
     const trust = ca === undefined ? {} : { requestHandler: { httpsAgent: { ca: [...getCACertificates(), ca] } } };
-    return defaultProvider({ ...profileSourceIn(env), clientConfig: { region, ...trust } });
+    const providerIn = (region: string): Provider =>
+      defaultProvider({ ...profileSourceIn(env), clientConfig: { region, ...trust } });
+    const [first, ...others] = regions;
+    return others.map(providerIn).reduce(withOtherRegion, providerIn(first));
   });
+}
+
+/** Returns a provider that asks the second one if a service has refused the first. It reports the first error. */
+function withOtherRegion(first: Provider, second: Provider): Provider {
+  return () =>
+    first().catch((error: unknown) => {
+      const isFromService = error instanceof Error && '$response' in error;
+      if (!isFromService) throw error;
+      return second().catch(() => Promise.reject(error));
+    });
 }
 
 /** @throws Rejection `invalidRequest` */

@@ -23,7 +23,7 @@ export interface S3Settings extends S3Location {
 export async function readS3Settings(env: NodeJS.ProcessEnv, options: S3Options = {}): Promise<S3Settings> {
   const location = await locateS3(env, options);
   const ca = await trustedCertificates(env);
-  return { ...location, ca, env, credentials: credentialSourceFor(env, location.regions[0], ca) };
+  return { ...location, ca, env, credentials: credentialSourceFor(env, location.regions, ca) };
 }
 
 /**

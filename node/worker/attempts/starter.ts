@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
@@ -5,6 +6,7 @@ import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import {
   type Assignment,
+  type ContainerImage,
   jobFaultEnd,
   machineUnable,
   type RunnerEvent,
@@ -44,6 +46,11 @@ type PreparedParts = Pick<Assignment, 'inputs' | 'inputsHaveOwner' | 'images' | 
 
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'unneeded' } as const;
+
+type PreparedHelper =
+  | { readonly kind: 'ready'; readonly image: ContainerImage }
+  | { readonly kind: 'failed'; readonly end: AttemptEnd }
+  | typeof NOTHING;
 
 /**
  * Passes attempts with their secrets to the runner process. If an attempt needs inputs, an image or the command line,
@@ -86,7 +93,7 @@ export class Starter {
     isolation: Isolation | MachineObstacle,
     makingRoom: Promise<void> | null,
   ): Promise<void> {
-    const { files, images, commandLine, helperImage } = this.#dependencies;
+    const { files, images, commandLine } = this.#dependencies;
     const { spec } = job;
     const chosen = typeof isolation === 'string' ? isolation : 'process';
     const sharing = spec.inputs?.writable === true ? 'writable' : chooseInputSharing(chosen);
@@ -98,16 +105,18 @@ export class Starter {
         : this.#stopIfFailed(job, files.prepare(job, sharing, loan)),
       pulling,
       spec.commandLine === true ? commandLine.prepare() : null,
-      spec.helper === undefined ? null : helperImage.prepare(),
+      spec.helper === undefined ? NOTHING : this.#stopIfFailed(job, this.#prepareHelper()),
       makingRoom,
     ]);
     const isWanted = this.#isWanted(job);
-    const failure = [inputs, pulled].find((prepared) => prepared.kind === 'failed');
-    if (isWanted && allowsStart(inputs) && allowsStart(pulled)) {
+    const failure = [inputs, pulled, helper].find((prepared) => prepared.kind === 'failed');
+    if (isWanted && allowsStart(inputs) && allowsStart(pulled) && allowsStart(helper)) {
       const prepared: PreparedParts = {
         ...(inputs.kind === 'ready' && { inputs: inputs.folder }),
         ...(inputs.kind === 'ready' && inputs.hasOwner && { inputsHaveOwner: true }),
-        ...(pulled.kind === 'ready' && { images: { ...pulled.images, ...(helper !== null && { helper }) } }),
+        ...(pulled.kind === 'ready' && {
+          images: { ...pulled.images, ...(helper.kind === 'ready' && { helper: helper.image }) },
+        }),
         ...(installed !== null && { commandLine: installed }),
       };
       // The isolation is not chosen again, because the files were prepared for the isolation chosen earlier.
@@ -116,6 +125,16 @@ export class Starter {
     if (inputs.kind === 'ready')
       await Promise.all([files.discard(inputs.folder), files.release(attemptOf(job), 'abandoned')]);
     if (isWanted && failure !== undefined) this.#fail(job, failure.end);
+  }
+
+  /** Never rejects. */
+  async #prepareHelper(): Promise<PreparedHelper> {
+    try {
+      const image = await this.#dependencies.helperImage.prepare();
+      return image === null ? NOTHING : { kind: 'ready', image };
+    } catch (error) {
+      return { kind: 'failed', end: machineUnable(errorMessage(error)) };
+    }
   }
 
   #handOver(job: LiveJob, prepared: PreparedParts, isolation: Isolation | MachineObstacle): void {
@@ -175,7 +194,7 @@ export class Starter {
   }
 
   /** Awaits the preparation of the inputs or of the image. If either fails, both preparations are aborted. */
-  async #stopIfFailed<Result extends PreparedInputs | PreparedImages>(
+  async #stopIfFailed<Result extends PreparedInputs | PreparedImages | PreparedHelper>(
     job: LiveJob,
     preparing: Promise<Result>,
   ): Promise<Result> {
@@ -215,6 +234,6 @@ function chooseInputSharing(isolation: Isolation): 'shared' | 'own' {
   return isolation === 'process' ? 'shared' : 'own';
 }
 
-function allowsStart({ kind }: PreparedInputs | PreparedImages | typeof NOTHING): boolean {
+function allowsStart({ kind }: PreparedInputs | PreparedImages | PreparedHelper): boolean {
   return kind === 'ready' || kind === 'unneeded';
 }

@@ -25,6 +25,7 @@ import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
+import { asksForStartTime, getsStartTime, startTimeOfInputs } from '../../../src/jobs/input-time.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
   attemptLayout,
@@ -35,7 +36,7 @@ import {
 } from '../../platform/attempts/attempt-layout.ts';
 import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
-import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
+import type { InputSharing, JobTreeStore, OutputLocations, TreePart } from '../../blobs/index.ts';
 import { mayShareInputs } from '../trees/inputs/file-kinds.ts';
 
 export interface JobFilesDependencies {
@@ -61,6 +62,17 @@ export type PreparedInputs =
   | { readonly kind: 'ready'; readonly folder: string; readonly hasOwner: boolean }
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
+
+interface InputsRequest {
+  readonly parts: readonly TreePart[];
+  readonly folder: string;
+  readonly sharing: Exclude<InputSharing, 'cache'>;
+  readonly loan: LoanPlan | null;
+  readonly signal: AbortSignal;
+}
+
+/** `tooOldForCaches`: only shared files have fitted on the disk, and their fixed time could hide a change from tools. */
+type InputsState = 'asPlanned' | 'tooOldForCaches';
 
 /** Missing blobs are retried, because their holder may return. After the last retry the attempt is lost. */
 const RETRIES = 2;
@@ -122,21 +134,12 @@ export class JobFiles {
     try {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
-      const { trees, idleBytes } = this.#dependencies;
-      const createAsAsked = (): Promise<void> =>
-        loan === null || !this.#mayKeepInputs || sharing === 'shared'
-          ? trees.materialise(parts, folder, signal, sharing)
-          : this.#kept.borrow(key, parts, folder, { ...loan, sharing, idleBytes: idleBytes() }, signal);
-      const create = (): Promise<void> =>
-        createAsAsked().catch((error: unknown) => {
-          const lacksRoom = error instanceof Fault && error.code === 'diskFull';
-          if (!lacksRoom || !mayShareInputs(sharing, loan?.owner ?? null)) throw error;
-          return trees.materialise(parts, folder, signal, 'shared');
-        });
+      const create = (): Promise<InputsState> => this.#createInputs(job, { parts, folder, sharing, loan, signal });
       const onWait = this.#waitReporter(job);
       const delayMs = inputDelays(job, { signal, onWait });
-      await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
-      await this.#dependencies.caches.restore(job, folder, signal);
+      const state = await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
+      if (state === 'asPlanned') await this.#dependencies.caches.restore(job, folder, signal);
+      else this.#dependencies.logger.warn(key, 'a job starts without caches, because copies of its inputs do not fit');
       signal.throwIfAborted();
       const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
       return { kind: 'ready', folder, hasOwner };
@@ -153,6 +156,31 @@ export class JobFiles {
     } finally {
       this.#working.delete(name);
       this.#dependencies.waits.clear(key);
+    }
+  }
+
+  /** @throws as `JobTreeStore.materialise` */
+  async #createInputs(job: LiveJob, { parts, folder, sharing, loan, signal }: InputsRequest): Promise<InputsState> {
+    const { trees, idleBytes } = this.#dependencies;
+    const fileTime = getsStartTime(job) ? startTimeOfInputs(job.spec, Date.now()) : undefined;
+    if (sharing === 'shared' && fileTime === undefined) {
+      await trees.materialise(parts, folder, signal, sharing);
+      return 'asPlanned';
+    }
+    const copies = sharing === 'shared' ? 'own' : sharing;
+    try {
+      if (loan === null || !this.#mayKeepInputs) await trees.materialise(parts, folder, signal, copies, fileTime);
+      else {
+        const terms = { ...loan, sharing: copies, fileTime, idleBytes: idleBytes() };
+        await this.#kept.borrow(attemptOf(job), parts, folder, terms, signal);
+      }
+      return 'asPlanned';
+    } catch (error) {
+      const lacksRoom = error instanceof Fault && error.code === 'diskFull';
+      const mayShare = sharing === 'shared' || mayShareInputs(sharing, loan?.owner ?? null);
+      if (!lacksRoom || !mayShare || asksForStartTime(job.spec)) throw error;
+      await trees.materialise(parts, folder, signal, 'shared');
+      return fileTime === undefined ? 'asPlanned' : 'tooOldForCaches';
     }
   }
 

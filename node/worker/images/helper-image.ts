@@ -2,6 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Logger } from 'pino';
+import { Fault } from '../../../src/base/errors.ts';
+import { withStorageErrors } from '../../platform/fs/storage-error.ts';
+import type { MachineDisk } from '../machine/machine-disk.ts';
 import { OWN_FOLDER_MODE, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { ContainerImage } from '../../runner/index.ts';
 import { imagesOfAttempts } from './image-eviction.ts';
@@ -12,6 +15,7 @@ export interface HelperImageDependencies {
   readonly copyPrograms?: (folder: string) => Promise<void>;
   /** Replaces `machineVersion`. */
   readonly readVersion?: () => Promise<string>;
+  readonly disk: Pick<MachineDisk, 'withRoom'>;
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }
@@ -28,8 +32,10 @@ const KEPT_AFTER_USE_MS = 24 * 60 * 60_000;
  * images that no attempt names.
  */
 const EARLIER_IMAGES_MAX = 4;
-/** After a failure, jobs run without their helper for this long. */
+/** On a machine that lacks the programs, jobs run without their helper for this long before the next try. */
 const RETRY_AFTER_MS = 60_000;
+/** The room that is made for an image that has not fitted. One with git has about 45 MiB. */
+const IMAGE_BYTES = 128 * 1024 * 1024;
 
 interface Built {
   /** Null if the image could not be built. */
@@ -60,8 +66,8 @@ export class HelperImage {
   }
 
   /**
-   * Returns the current image, which is built if necessary, or null if the job has to run without its helper. Never
-   * rejects.
+   * Returns the current image, which is built if necessary, or null if the job has to run without its helper.
+   * @throws Fault if the machine is short of something, such as space
    */
   prepare(): Promise<ContainerImage | null> {
     this.#preparing ??= this.#prepare().finally(() => (this.#preparing = null));
@@ -82,25 +88,40 @@ export class HelperImage {
   }
 
   /**
-   * Builds a new image, or returns null if that fails. The files are not synced, so an image of an earlier process is
-   * never used again.
+   * Builds a new image, or returns null if the machine cannot provide the programs. The files are not synced, so an
+   * image of an earlier process is never used again.
+   * @throws as `prepare`
    */
   async #build(): Promise<ContainerImage | null> {
-    const { copyPrograms = copyMachinePrograms, logger } = this.#dependencies;
+    const { disk, logger } = this.#dependencies;
     const id = randomUUID();
     const layer = join(this.#folder, id);
     try {
-      await mkdir(this.#folder, { recursive: true, mode: OWN_FOLDER_MODE });
-      await this.#removeUnused().catch((err: unknown) => {
-        logger.warn({ err }, 'helper images that no job uses could not be removed');
-      });
-      await copyPrograms(layer);
+      await disk.withRoom(() => this.#copyTo(layer));
     } catch (err) {
+      if (err instanceof Fault && err.causedBy === 'machine') throw err;
       logger.warn({ err }, 'jobs run without their helper, because the programs of this machine cannot be copied');
       return null;
     }
     const env = [`PATH=${HELPER_PATH}`];
     return { id, layers: [layer], env, entrypoint: [], command: [], user: '', workdir: '', ports: [] };
+  }
+
+  /** Copies the programs, and leaves nothing after a failure. */
+  async #copyTo(layer: string): Promise<void> {
+    const { copyPrograms = copyMachinePrograms, removeFolder, logger } = this.#dependencies;
+    const warn = (err: unknown): void => logger.warn({ err }, 'helper images that no job uses could not be removed');
+    try {
+      await withStorageErrors('copying the programs of the helper', async () => {
+        await mkdir(this.#folder, { recursive: true, mode: OWN_FOLDER_MODE });
+        await this.#removeUnused().catch(warn);
+        await copyPrograms(layer);
+      });
+    } catch (cause) {
+      await removeFolder(layer).catch(warn);
+      if (!(cause instanceof Fault) || cause.code !== 'diskFull') throw cause;
+      throw new Fault('diskFull', cause.message, { cause, causedBy: 'machine', lackingBytes: IMAGE_BYTES });
+    }
   }
 
   async #removeUnused(): Promise<void> {

@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { Rejection } from '../../../src/base/errors.ts';
+import { assert, Rejection } from '../../../src/base/errors.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
@@ -20,6 +20,7 @@ import type {
   TreePart,
 } from '../../blobs/index.ts';
 import { chooseSharing, type InputFile } from './inputs/file-kinds.ts';
+import { dateFiles } from './inputs/file-times.ts';
 import { findOutputs, jobFolders } from './outputs/find-outputs.ts';
 import { type InputBlobs, InputFiles } from './inputs/input-files.ts';
 import { InputLoans } from './inputs/input-loans.ts';
@@ -94,9 +95,10 @@ export class DiskJobTrees implements JobTreeStore {
     folder: string,
     signal: AbortSignal,
     sharing: InputSharing = 'shared',
+    fileTime?: number,
   ): Promise<void> {
     await withStorageErrors('writing the inputs of a job', async () => {
-      await this.#materialise(await this.#selectSubtrees(parts), folder, signal, sharing);
+      await this.#materialise(await this.#selectSubtrees(parts), folder, signal, { sharing, fileTime });
     });
   }
 
@@ -106,12 +108,11 @@ export class DiskJobTrees implements JobTreeStore {
     signal: AbortSignal,
     terms: LoanTerms,
   ): Promise<boolean> {
-    const { sharing } = terms;
-    const source = this.#sourceFor(sharing);
+    const source = this.#sourceFor(terms.sharing);
     return await withStorageErrors('writing the inputs of a job', async () => {
       const selected = await this.#selectSubtrees(parts);
       if (await this.#loans.lend(selected, folder, { source, terms, signal })) return true;
-      await this.#materialise(selected, folder, signal, sharing);
+      await this.#materialise(selected, folder, signal, terms);
       return false;
     });
   }
@@ -182,11 +183,13 @@ export class DiskJobTrees implements JobTreeStore {
     parts: readonly TreePart[],
     folder: string,
     signal: AbortSignal,
-    sharing: InputSharing,
+    { sharing, fileTime }: { readonly sharing: InputSharing; readonly fileTime?: number | undefined },
   ): Promise<void> {
+    assert(sharing !== 'shared' || fileTime === undefined, 'files that jobs share keep their time');
     mkdirSync(folder, 0o755);
     try {
       await materialise(parts, folder, this.#sourceFor(sharing), signal, sharing === 'writable' ? 'ordered' : 'any');
+      if (fileTime !== undefined) await dateFiles(folder, fileTime);
     } catch (error) {
       await this.#files.settled();
       // The removal is retried, because a file that was being written may appear in the meantime.

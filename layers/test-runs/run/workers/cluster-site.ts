@@ -34,6 +34,7 @@ import {
 import { workerVariables } from './run-step.ts';
 import { SharedDevices } from './shared-devices.ts';
 import type { SiteRequest } from './site-request.ts';
+import { INPUT_TIME_VARIABLE } from '../../../../src/jobs/input-time.ts';
 import { submitWithCache, toolCache } from './tool-caches.ts';
 import { servicesOfWorkers, throwWithLog } from './worker-services.ts';
 import { type Site, type Slot, throwAsLoss, WorkerLost } from './workspace.ts';
@@ -264,7 +265,8 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
     constraints,
     image,
     ...((cpu !== undefined || memory !== undefined) && { resources: { cpu, memory } }),
-    env: files.env,
+    // The run sets the times of the sources itself, and its compiled Python files name the fixed time.
+    env: { ...files.env, [INPUT_TIME_VARIABLE]: 'fixed' },
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
   return { ...checked, ...inheritedFrom(job, workers), ...container, retention: RETENTION, infeasible: 'refuse' };

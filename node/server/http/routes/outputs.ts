@@ -29,7 +29,7 @@ interface OutputBlobs extends Pick<ServedBlobs, 'open'> {
 
 /** Returns the routes for the outputs of jobs, which any node lists from their trees and reads as blobs. */
 export function outputRoutes(core: CoreServices, blobs: ServedBlobs): readonly HttpRoute[] {
-  const onMissing = throwGone('an output of the job', 'to get it again, retry the job');
+  const onMissing = throwGone('an output of the job', 'to get it again, submit the job again');
   const open: OutputBlobs['open'] = (name, range) => blobs.open(name, range).catch(onMissing);
   // Clients read many files of the same folder one by one, and decoding a folder takes long: so folders are cached.
   const outputBlobs: OutputBlobs = { open, folders: new TreeFolders((name) => readDirectory({ open }, name)) };

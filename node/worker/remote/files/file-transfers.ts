@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { type BlobName, formatName } from '../../../../src/content/cas/digest.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { AttemptOutputTree } from '../../../../src/jobs/job.ts';
-import type { InputSharing, JobTreeStore, OutputLocations, TreePart } from '../../../blobs/index.ts';
+import type { JobTreeStore, OutputLocations } from '../../../blobs/index.ts';
 import { DiskJobTrees } from '../../trees/job-trees.ts';
 import { withStorageErrors } from '../../../platform/fs/storage-error.ts';
 import {
@@ -36,9 +36,8 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
 export interface FileTransfers extends Pick<
   JobTreeStore,
-  'lendInputs' | 'takeBackInputs' | 'detachFolders' | 'giveWay'
+  'materialise' | 'lendInputs' | 'takeBackInputs' | 'detachFolders' | 'giveWay'
 > {
-  materialise(parts: readonly TreePart[], folder: string, sharing: InputSharing, signal: AbortSignal): Promise<void>;
   /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
   keep(
     places: OutputLocations,
@@ -112,10 +111,10 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
   }
 
   return {
-    async materialise(parts, folder, sharing, signal) {
+    async materialise(parts, folder, signal, sharing, fileTime) {
       using entered = new DisposableStack();
       for (const { root } of parts) entered.use(blobs.admit(root));
-      await trees.materialise(parts, folder, signal, sharing);
+      await trees.materialise(parts, folder, signal, sharing, fileTime);
     },
     async lendInputs(parts, folder, signal, terms) {
       using entered = new DisposableStack();

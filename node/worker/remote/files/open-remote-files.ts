@@ -128,7 +128,7 @@ function sealKey({ job, kind }: UploadOwner, root: string): string {
 function remoteTrees(remote: Remote): RemoteFiles['trees'] {
   const { transfers } = remote;
   return {
-    materialise: (parts, folder, signal, sharing = 'shared') => transfers.materialise(parts, folder, sharing, signal),
+    materialise: (...request) => transfers.materialise(...request),
     lendInputs: (parts, folder, signal, terms) => transfers.lendInputs(parts, folder, signal, terms),
     takeBackInputs: (loan, returned) => transfers.takeBackInputs(loan, returned),
     detachFolders: (overlay, paths) => transfers.detachFolders(overlay, paths),

@@ -52,6 +52,12 @@ export async function dateFolders(root: string, ofRoot: FolderRecord): Promise<v
   await date(root, ofRoot);
 }
 
+/** Drops the stamps of a folder and of all folders below it, whose files this process has changed. */
+export function dropStamps(record: FolderRecord): void {
+  record.stamps = null;
+  for (const inner of record.folders.values()) dropStamps(inner);
+}
+
 /**
  * Records the status of the entries in the folders that have no stamps. All folders above such a one have none either.
  * @throws a system error

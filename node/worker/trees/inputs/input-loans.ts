@@ -8,7 +8,8 @@ import { clockAt, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { createLru } from '../../../platform/lru.ts';
 import type { FileOwner, LoanTerms, TreePart } from '../../../blobs/index.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { dateFolders, type FolderRecord, stampFolders } from './folder-record.ts';
+import { dateFiles } from './file-times.ts';
+import { dateFolders, dropStamps, type FolderRecord, stampFolders } from './folder-record.ts';
 import { kindOf, mayShareInputs } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
@@ -85,6 +86,10 @@ export class InputLoans {
     const root = kept.newPath();
     try {
       const record = await this.#build(root, outline, { source, terms, signal });
+      if (terms.fileTime !== undefined) {
+        await dateFiles(root, terms.fileTime);
+        dropStamps(record);
+      }
       await dateFolders(root, record);
       await stampFolders(root, record);
       await untilNextTick(clockAt(root));
@@ -171,7 +176,8 @@ export class InputLoans {
 
     const files = update.missing.flatMap((entry) => (entry.kind === 'file' ? { ...entry, kind: kindOf(entry) } : []));
     const bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
-    if (mayShareInputs(terms.sharing, terms.owner)) this.#expectRoomForOptionalCopies(bytes, terms);
+    const areCopiesOptional = mayShareInputs(terms.sharing, terms.owner) && terms.fileTime === undefined;
+    if (areCopiesOptional) this.#expectRoomForOptionalCopies(bytes, terms);
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 
@@ -180,8 +186,8 @@ export class InputLoans {
   }
 }
 
-function styleOf({ borrowers, sharing, owner }: LoanTerms): string {
-  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid]);
+function styleOf({ borrowers, sharing, owner, fileTime }: LoanTerms): string {
+  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid, fileTime === undefined]);
 }
 
 async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer as createPlainServer } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -65,6 +66,41 @@ it('assumes a role at a service that has a certificate of the given authority', 
   };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
-  await expect(credentialSourceFor(env, 'us-east-1', undefined).find()).rejects.toThrow('certificate');
-  expect(await credentialSourceFor(env, 'us-east-1', cert).find()).toMatchObject({ accessKeyId: 'WEB' });
+  await expect(credentialSourceFor(env, ['us-east-1'], undefined).find()).rejects.toThrow('certificate');
+  expect(await credentialSourceFor(env, ['us-east-1'], cert).find()).toMatchObject({ accessKeyId: 'WEB' });
+});
+
+it('assumes the role of a profile in the region that the service accepts', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-role-'));
+  onTestFinished(() => removeFolder(folder));
+  const granted = `<AssumeRoleResponse><AssumeRoleResult><Credentials>
+    <AccessKeyId>ROLE</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
+  </Credentials></AssumeRoleResult></AssumeRoleResponse>`;
+  const refused =
+    '<ErrorResponse><Error><Code>AccessDenied</Code><Message>wrong region</Message></Error></ErrorResponse>';
+  const server = createPlainServer((request, response) => {
+    const isRight = request.headers.authorization?.includes('/us-east-1/') === true;
+    response.writeHead(isRight ? 200 : 403).end(isRight ? granted : refused);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const profiles = `[default]
+role_arn = arn:aws:iam::111122223333:role/quorate
+source_profile = key
+region = eu-north-1
+[profile key]
+aws_access_key_id = KEY
+aws_secret_access_key = secret`;
+  writeFileSync(join(folder, 'config'), profiles);
+  const env = {
+    HOME: folder,
+    AWS_CONFIG_FILE: join(folder, 'config'),
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_ENDPOINT_URL_STS: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  };
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(credentialSourceFor(env, ['eu-north-1'], undefined).find()).rejects.toThrow('wrong region');
+  const found = await credentialSourceFor(env, ['eu-north-1', 'us-east-1'], undefined).find();
+  expect(found).toMatchObject({ accessKeyId: 'ROLE' });
 });

@@ -78,6 +78,36 @@ describe('the inputs of an attempt', () => {
     });
   });
 
+  const caches = [{ key: 'lint', path: '.ruff_cache' }];
+  const jobOf = (spec: object, more = {}) =>
+    ({ ...live({}), spec: { ...live({ rootDigest: ROOT }).spec, ...spec }, ...more }) as LiveJob;
+
+  it.each([
+    ['nothing else', {}, {}, 'fixed'],
+    ['a cache', { caches }, {}, 'start'],
+    ['a cache that it only writes', { caches: [{ ...caches[0], mode: 'write' }] }, {}, 'fixed'],
+    ['an image', { image: 'debian' }, {}, 'start'],
+    ['an image, as an action of Bazel', { image: 'debian' }, { shared: { key: 'action', holders: 1 } }, 'fixed'],
+    ['a request', { env: { QUORATE_INPUT_TIME: 'start' } }, {}, 'start'],
+    ['a cache and a request for the fixed time', { caches, env: { QUORATE_INPUT_TIME: 'fixed' } }, {}, 'fixed'],
+  ])('of a job with %s have the right time', async (_name, spec, more, time) => {
+    vi.useFakeTimers({ toFake: ['Date'], now: 5_000_000 });
+    const materialise = vi.fn(trees.materialise);
+    await (await open({ trees: { materialise } })).prepare(jobOf(spec, more));
+    const [sharing, fileTime] = materialise.mock.calls[0]!.slice(3);
+    expect([sharing, fileTime]).toEqual(time === 'start' ? ['own', 4_999_000] : ['shared', undefined]);
+  });
+
+  it('that fit only as shared files come without caches, unless the job insists on their time', async () => {
+    const materialise: JobTreeStore['materialise'] = (_parts, folder, _signal, sharing) =>
+      sharing === 'shared' ? mkdir(folder) : isFull();
+    const restore = vi.fn();
+    const files = await open({ trees: { materialise }, caches: { restore, store: async () => null } });
+    expect(await files.prepare(jobOf({ env: { QUORATE_INPUT_TIME: 'start' } }))).toMatchObject({ kind: 'failed' });
+    expect(await files.prepare(jobOf({ caches }))).toMatchObject({ kind: 'ready' });
+    expect(restore).not.toHaveBeenCalled();
+  });
+
   it('are its tree and the outputs of other jobs, each at its path', async () => {
     const asked: unknown[] = [];
     const files = await open({

@@ -6,6 +6,7 @@ import { pino } from 'pino';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HelperImage } from '../../../../node/worker/images/helper-image.ts';
 import { copyMachinePrograms } from '../../../../node/worker/images/machine-programs.ts';
+import { MachineDisk } from '../../../../node/worker/machine/machine-disk.ts';
 import { HELPER_FOLDERS } from '../../../../src/jobs/isolation.ts';
 import { copyPrograms as copySmallSystem } from '../../../support/host-system.ts';
 import { needs } from '../../../support/needs/needs.ts';
@@ -20,12 +21,13 @@ async function newFolder(): Promise<string> {
 }
 
 const logger = pino({ level: 'silent' });
-const removeFolder = (path: string) => rm(path, { recursive: true });
+const removeFolder = (path: string) => rm(path, { recursive: true, force: true });
+const disk = { withRoom: <Result>(write: () => Promise<Result>) => write() };
 
 function openImage(dataDir: string, copyPrograms = async (folder: string) => mkdirSync(folder)) {
   // Other programs may install packages while the tests run.
   const readVersion = async () => 'unchanged';
-  return new HelperImage({ copyPrograms, readVersion, removeFolder, logger }, { dataDir });
+  return new HelperImage({ copyPrograms, readVersion, disk, removeFolder, logger }, { dataDir });
 }
 
 describe('the image of helpers', () => {
@@ -37,6 +39,27 @@ describe('the image of helpers', () => {
     expect(first).not.toBeNull();
     expect(second).toBe(first);
     expect(await helper.prepare()).toBe(first);
+  });
+
+  it('makes room on a full disk, and otherwise fails without leaving a part of the copy', async () => {
+    const dataDir = await newFolder();
+    let [free, idle] = [0, 0];
+    const giveWay = async () => void (free += idle);
+    const machine = new MachineDisk({
+      room: () => ({ free, total: 2 ** 40 }),
+      settle: async () => {},
+      idle: () => [{ giveWay }],
+      logger,
+    });
+    const copyPrograms = async (folder: string) => {
+      mkdirSync(folder);
+      if (free === 0) throw Object.assign(new Error('no space left'), { code: 'ENOSPC' });
+    };
+    const helper = new HelperImage({ copyPrograms, disk: machine, removeFolder, logger }, { dataDir });
+    await expect(helper.prepare()).rejects.toMatchObject({ code: 'diskFull' });
+    expect(readdirSync(join(dataDir, 'runner/helper-images'))).toEqual([]);
+    idle = 2 ** 39;
+    expect(await helper.prepare()).not.toBeNull();
   });
 
   it('is made again after a day, and removed a day after its last use', async () => {
@@ -58,7 +81,7 @@ describe('the image of helpers', () => {
     let version = 0;
     const copyPrograms = async (folder: string) => mkdirSync(folder);
     const readVersion = async () => String((version += 1));
-    const helper = new HelperImage({ copyPrograms, readVersion, removeFolder, logger }, { dataDir });
+    const helper = new HelperImage({ copyPrograms, readVersion, disk, removeFolder, logger }, { dataDir });
     const ids: string[] = [];
     while (ids.length < 10) ids.push((await helper.prepare())!.id);
     expect(readdirSync(join(dataDir, 'runner/helper-images')).toSorted()).toEqual(ids.slice(-5).toSorted());

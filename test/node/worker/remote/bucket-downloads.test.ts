@@ -68,7 +68,7 @@ async function memberWithBucket(bucketUrl: string) {
   };
   const expectLoaded = async (transfers: FileTransfers, content: Buffer): Promise<void> => {
     const folder = join(await memoryFolder(), 'work');
-    await transfers.materialise([{ root: assignFile(put(content)), at: '' }], folder, 'shared', signal);
+    await transfers.materialise([{ root: assignFile(put(content)), at: '' }], folder, signal, 'shared');
     expect(readFileSync(join(folder, 'file')).equals(content)).toBe(true);
   };
   return { ...member, served, put, assignFile, expectLoaded };
@@ -128,7 +128,7 @@ describe('a worker of a cluster with a bucket', () => {
     const member = await memberWithBucket(await bucketThat(sending(CONTENT)));
     const root = member.assignFile({ ...member.put(CONTENT), size: SIZE + 1 });
     const folder = join(await memoryFolder(), 'work');
-    const loading = (await member.transfers()).materialise([{ root, at: '' }], folder, 'shared', signal);
+    const loading = (await member.transfers()).materialise([{ root, at: '' }], folder, signal, 'shared');
     await expect(loading).rejects.toMatchObject({ code: 'invalidTree' });
     expect(member.pauses).toEqual([]);
   });

@@ -24,7 +24,7 @@ describe('while the bucket fails', () => {
     const work = await memoryFolder();
     const expected = { code: FAULT.code, message: FAULT.message, causedBy: null };
     const { signal } = new AbortController();
-    const fetching = transfers.materialise([{ root: ROOT, at: '' }], join(work, 'inputs'), 'shared', signal);
+    const fetching = transfers.materialise([{ root: ROOT, at: '' }], join(work, 'inputs'), signal, 'shared');
     await expect(fetching).rejects.toMatchObject(expected);
 
     await writeFile(join(work, 'file'), 'text');

@@ -93,7 +93,7 @@ function keep(transfers: FileTransfers, { id }: LiveJob, work: string) {
 
 async function fetchTree(transfers: FileTransfers, root: BlobName): Promise<string> {
   const folder = join(await memoryFolder(), 'work');
-  await transfers.materialise([{ root, at: '' }], folder, 'shared', signal);
+  await transfers.materialise([{ root, at: '' }], folder, signal, 'shared');
   return folder;
 }
 

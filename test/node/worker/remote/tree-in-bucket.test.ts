@@ -71,7 +71,7 @@ async function setUp(change: (bytes: Buffer) => Buffer | null = (bytes) => bytes
     const root = put(encodeDirectory({ files, directories: [], symlinks: [] }));
     member.assign(stored.size, { inputs: { rootDigest: formatName(root) } });
     const folder = join(await memoryFolder(), 'work');
-    await transfers.materialise([{ root, at: '' }], folder, 'shared', signal);
+    await transfers.materialise([{ root, at: '' }], folder, signal, 'shared');
     for (const [at, bytes] of contents.entries()) expect(readFileSync(join(folder, `${at}`)).equals(bytes)).toBe(true);
   };
   return { ...member, located, bucketReads, expectLoaded };

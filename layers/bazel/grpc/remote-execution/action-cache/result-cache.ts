@@ -1,6 +1,7 @@
+import { hash } from 'node:crypto';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
@@ -25,7 +26,7 @@ export interface ResultCacheDependencies {
   readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
 }
 
-/** Whether a client has waited for the end of an execution, or has asked for its result soon or long afterwards. */
+/** Whether a client gets the result of an execution at its end, or soon or long afterwards. */
 export type ClientArrival = 'waiting' | 'reconnected' | 'late';
 
 export interface EndedExecution {
@@ -40,8 +41,6 @@ export interface EndedExecution {
  * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
-/** An entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no success. */
-const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata: {} }));
 
 /**
  * Caches the results of actions by instance, section and digest. A result is returned only while all blobs that it
@@ -99,8 +98,19 @@ export class ResultCache {
     const cached = await results.get(name);
     const cachedAt = cached && completedAt(fromBinary(ActionResultSchema, cached));
     // Either result may be the replacement of the other, so neither is served.
-    if (cachedAt === null) await results.put(name, NO_RESULT);
+    if (cachedAt === null || cachedAt > Date.now()) await results.put(name, noResultSince(Date.now()));
     else if (cachedAt < (completedAt(result) ?? 0)) await this.put(place, action, result);
+  }
+
+  /**
+   * Returns the key under which requests share the execution of an action. A request after a discard must not get the
+   * result of a job from before it.
+   * @throws as `ProjectResults.lastDiscard`
+   */
+  async shareKey(place: CachePartition, action: Digest): Promise<string> {
+    const { project, key } = resultName(place, action);
+    const index = await this.#dependencies.results.lastDiscard(project);
+    return index === 0 ? key : hash('sha256', `${key} ${index}`);
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
@@ -149,6 +159,15 @@ export class ResultCache {
 
 const NOTHING = new Uint8Array(0);
 const PRODUCED_NOTHING_BYTES = new BinaryWriter().tag(PRODUCED_NOTHING, WireType.Varint).bool(true).finish();
+
+/**
+ * Returns an entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no
+ * success. Its time lets a later execution replace it.
+ */
+function noResultSince(time: number): Uint8Array {
+  const executionMetadata = { workerCompletedTimestamp: timestampFromMs(time) };
+  return toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata }));
+}
 
 function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult): boolean {
   const { outputSymlinks, outputFileSymlinks, outputDirectorySymlinks } = links;

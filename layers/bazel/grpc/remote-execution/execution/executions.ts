@@ -3,7 +3,7 @@ import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Logger } from 'pino';
 import type { Identity } from '../../../../../src/access/auth.ts';
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
-import { isFinalView } from '../../../../../src/api/views/views.ts';
+import { isFinalView, type JobView } from '../../../../../src/api/views/views.ts';
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
@@ -29,7 +29,7 @@ import type { OperationSchema } from '../../protocol/gen/google/longrunning/oper
 import { secondSpecOfAction, specOfAction } from '../../translation/action-spec.ts';
 import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
-import { resultKey, type ResultCache, type ClientArrival } from '../action-cache/result-cache.ts';
+import type { ClientArrival, ResultCache } from '../action-cache/result-cache.ts';
 import type { CasStore } from '../cas/cas-store.ts';
 import { MissingInputs } from '../cas/missing-inputs.ts';
 import { patientStore } from '../cas/patient-store.ts';
@@ -66,6 +66,8 @@ type Asked = Pick<Followed, 'action' | 'arrival'>;
 
 /** A client that follows an operation this soon after its end has probably waited for it, and lost its connection. */
 const RECONNECT_MS = 15 * 60_000;
+/** A response that is made later than this after the end of its job may follow a replacement of the result. */
+const PROMPT_MS = 1000;
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
 /** Runs actions as jobs. Concurrent requests for the same action share one job, which is followed until it is final. */
@@ -106,8 +108,7 @@ export class Executions {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
-    const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
-    const afterEnd = endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
+    const afterEnd = msSinceEnd(job) < RECONNECT_MS ? 'reconnected' : 'late';
     const arrival = isFinalView(job) ? afterEnd : 'waiting';
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
@@ -154,8 +155,9 @@ export class Executions {
     const spec = specOfAction(actionRequest, this.#dependencies);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
-    const key = isUnshared ? randomUUID() : resultKey(place, action.digest);
-    const { core } = this.#dependencies;
+    const { core, cache } = this.#dependencies;
+    // Nor does an action while this node cannot learn of discards. The submission then waits for a leader.
+    const key = isUnshared ? randomUUID() : await cache.shareKey(place, action.digest).catch(() => randomUUID());
     try {
       return await core.share(identity, spec, key, signal);
     } catch (error) {
@@ -203,7 +205,7 @@ export class Executions {
 
   async #makeResponse(
     job: FollowedJob,
-    { action: known, arrival }: Asked,
+    { action: known, arrival: asked }: Asked,
     section: CacheSection,
   ): Promise<ExecuteResponse> {
     const { store, cache, logger } = this.#dependencies;
@@ -218,6 +220,8 @@ export class Executions {
       const isGenuine = job.isShared === true;
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
         const place = { instance: job.spec.project ?? '', section };
+        // A node that was frozen or cut off learns of the end late, although its client has waited.
+        const arrival = asked === 'waiting' && msSinceEnd(job) > PROMPT_MS ? 'reconnected' : asked;
         // The client gets its result even if it is too large for the cache.
         await cache.putExecuted(place, action.digest, result, { index: job.index, arrival }).catch((err: unknown) => {
           logger.warn({ err, job: job.id }, 'the result of an action could not be cached');
@@ -229,6 +233,10 @@ export class Executions {
       return failedResponse(error);
     }
   }
+}
+
+function msSinceEnd({ attempts }: JobView): number {
+  return Date.now() - Date.parse(attempts.at(-1)?.endedAt ?? '');
 }
 
 /** Decodes the metadata of a request. Returns null if the client sent none or it is invalid. */

@@ -23,13 +23,13 @@ const BRANCH = { instance: '', section: 'unprotected' } as const;
 
 const DISCARD_INDEX = 100;
 
-function setUp({ isDisputed = false } = {}) {
+function setUp({ isDisputed = false, lastDiscard = DISCARD_INDEX } = {}) {
   const stored = new Map<string, Uint8Array>();
   const results = {
     get: async ({ key }: ResultName, lookUp?: string) =>
       isDisputed && lookUp !== 'any' ? null : (stored.get(key) ?? null),
     put: async ({ key }: ResultName, bytes: Uint8Array) => void stored.set(key, bytes),
-    lastDiscard: async () => DISCARD_INDEX,
+    lastDiscard: async () => lastDiscard,
   };
   const store = new MemoryStore();
   return { stored, store, cache: new ResultCache({ storeOf: () => store, results }) };
@@ -54,6 +54,12 @@ it('does not cache the result of a job that ended before a discard', async () =>
   expect(await cache.get(TRUSTED, ACTION)).toBeNull();
   await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX + 1, arrival: 'late' });
   expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 1 });
+});
+
+it('shares no execution across a discard', async () => {
+  const keyAfter = (lastDiscard: number) => setUp({ lastDiscard }).cache.shareKey(TRUSTED, ACTION);
+  expect(await keyAfter(0)).toBe(resultKey(TRUSTED, ACTION));
+  expect(new Set(await Promise.all([0, 7, 7, 9].map(keyAfter))).size).toBe(3);
 });
 
 it('replaces a result only for a client that has waited for the execution', async () => {

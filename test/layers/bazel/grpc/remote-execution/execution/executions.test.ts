@@ -1,15 +1,13 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { FollowedJob } from '../../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView } from '../../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../../src/content/cas/digest.ts';
 import { Fault, Rejection } from '../../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../../src/base/ids.ts';
-import {
-  type CachePartition,
-  CacheSections,
-} from '../../../../../../layers/bazel/grpc/remote-execution/action-cache/cache-sections.ts';
+import type { ResultCache } from '../../../../../../layers/bazel/grpc/remote-execution/action-cache/result-cache.ts';
+import { CacheSections } from '../../../../../../layers/bazel/grpc/remote-execution/action-cache/cache-sections.ts';
 import {
   Executions,
   type ExecutionsDependencies,
@@ -29,7 +27,11 @@ const START = '2026-01-01T00:00:00.000Z';
 const ACTION = digestOf(Buffer.from('action'));
 
 /** The response for an action whose job has succeeded. */
-async function responseWith(more: Partial<FollowedJob>, put: (place: CachePartition) => Promise<void>) {
+async function responseWith(
+  more: Partial<FollowedJob>,
+  put: ResultCache['putExecuted'],
+  first: Partial<FollowedJob> = {},
+) {
   const store = new MemoryStore();
   const command = store.add(toBinary(CommandSchema, create(CommandSchema, { arguments: ['true'] })));
   const inputRoot = store.add(toBinary(DirectorySchema, create(DirectorySchema)));
@@ -59,7 +61,7 @@ async function responseWith(more: Partial<FollowedJob>, put: (place: CachePartit
     ...more,
   };
   const core = {
-    job: async () => job,
+    job: async () => ({ ...job, ...first }),
     changedJob: async () => job,
     output: async () => ({ stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) }),
   };
@@ -83,6 +85,18 @@ it('caches no result of a job that only claims to be an action', async () => {
   };
   expect(await cached({ isShared: true })).toEqual(['']);
   expect(await cached({})).toEqual([]);
+});
+
+it.each([
+  { msLater: 100, arrival: 'waiting' },
+  { msLater: 5000, arrival: 'reconnected' },
+])('treats a client that learns of the end after $msLater ms as $arrival', async ({ msLater, arrival }) => {
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse(START) + msLater });
+  onTestFinished(() => void vi.useRealTimers());
+  const put = vi.fn<ResultCache['putExecuted']>(async () => {});
+  const running = { state: 'running', finalAt: null } as const;
+  await responseWith({ isShared: true }, put, running);
+  expect(put.mock.calls[0]?.[3]).toMatchObject({ arrival });
 });
 
 it('returns a result that is too large for the cache', async () => {
