@@ -45,14 +45,20 @@ export function credentialSourceFor(
   });
 }
 
-/** Returns a provider that asks the second one if a service has refused the first. It reports the first error. */
+/** Returns a provider that changes to the second one if a service refuses the first and accepts that one. */
 function withOtherRegion(first: Provider, second: Provider): Provider {
-  return () =>
-    first().catch((error: unknown) => {
+  let chosen = first;
+  return async () => {
+    try {
+      return await chosen();
+    } catch (error) {
       const isFromService = error instanceof Error && '$response' in error;
-      if (!isFromService) throw error;
-      return second().catch(() => Promise.reject(error));
-    });
+      if (!isFromService || chosen === second) throw error;
+      const credentials = await second().catch(() => Promise.reject(error));
+      chosen = second;
+      return credentials;
+    }
+  };
 }
 
 /** @throws Rejection `invalidRequest` */

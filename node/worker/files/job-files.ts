@@ -11,6 +11,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
+import { chooseInputTime } from './choose-input-time.ts';
 import {
   attemptEndForInputError,
   endWithoutOutputs,
@@ -25,7 +26,7 @@ import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import { asksForStartTime, getsStartTime, startTimeOfInputs } from '../../../src/jobs/input-time.ts';
+import { asksForStartTime } from '../../../src/jobs/input-time.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
   attemptLayout,
@@ -162,7 +163,7 @@ export class JobFiles {
   /** @throws as `JobTreeStore.materialise` */
   async #createInputs(job: LiveJob, { parts, folder, sharing, loan, signal }: InputsRequest): Promise<InputsState> {
     const { trees, idleBytes } = this.#dependencies;
-    const fileTime = getsStartTime(job) ? startTimeOfInputs(job.spec, Date.now()) : undefined;
+    const fileTime = chooseInputTime(job, parts, Date.now());
     if (sharing === 'shared' && fileTime === undefined) {
       await trees.materialise(parts, folder, signal, sharing);
       return 'asPlanned';

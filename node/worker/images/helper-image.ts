@@ -4,7 +4,6 @@ import { join, resolve } from 'node:path';
 import type { Logger } from 'pino';
 import { Fault } from '../../../src/base/errors.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
-import type { MachineDisk } from '../machine/machine-disk.ts';
 import { OWN_FOLDER_MODE, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { ContainerImage } from '../../runner/index.ts';
 import { imagesOfAttempts } from './image-eviction.ts';
@@ -15,7 +14,8 @@ export interface HelperImageDependencies {
   readonly copyPrograms?: (folder: string) => Promise<void>;
   /** Replaces `machineVersion`. */
   readonly readVersion?: () => Promise<string>;
-  readonly disk: Pick<MachineDisk, 'withRoom'>;
+  /** See `MachineDisk`. */
+  readonly disk: { withRoom(write: () => Promise<void>): Promise<void> };
   readonly removeFolder: (path: string) => Promise<void>;
   readonly logger: Logger;
 }

@@ -84,7 +84,7 @@ describe('the inputs of an attempt', () => {
 
   it.each([
     ['nothing else', {}, {}, 'fixed'],
-    ['a cache', { caches }, {}, 'start'],
+    ['a cache and an image', { caches, image: 'debian' }, {}, 'start'],
     ['a cache that it only writes', { caches: [{ ...caches[0], mode: 'write' }] }, {}, 'fixed'],
     ['an image', { image: 'debian' }, {}, 'start'],
     ['an image, as an action of Bazel', { image: 'debian' }, { shared: { key: 'action', holders: 1 } }, 'fixed'],
@@ -96,6 +96,16 @@ describe('the inputs of an attempt', () => {
     await (await open({ trees: { materialise } })).prepare(jobOf(spec, more));
     const [sharing, fileTime] = materialise.mock.calls[0]!.slice(3);
     expect([sharing, fileTime]).toEqual(time === 'start' ? ['own', 4_999_000] : ['shared', undefined]);
+  });
+
+  it('of a job with a cache have another second whenever they change', async () => {
+    const materialise = vi.fn<JobTreeStore['materialise']>(async () => {});
+    const files = await open({ trees: { materialise } });
+    for (const rootDigest of [ROOT, ROOT, OTHER]) await files.prepare(jobOf({ caches, inputs: { rootDigest } }));
+    const [first, same, changed] = materialise.mock.calls.map((call) => Math.floor(call[4]! / 1000));
+    expect(first).toBeGreaterThan(Date.UTC(2000, 0, 1) / 1000);
+    expect(same).toBe(first);
+    expect(changed).not.toBe(first);
   });
 
   it('that fit only as shared files come without caches, unless the job insists on their time', async () => {

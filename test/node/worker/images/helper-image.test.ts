@@ -43,7 +43,8 @@ describe('the image of helpers', () => {
 
   it('makes room on a full disk, and otherwise fails without leaving a part of the copy', async () => {
     const dataDir = await newFolder();
-    let [free, idle] = [0, 0];
+    let free = 0;
+    let idle = 0;
     const giveWay = async () => void (free += idle);
     const machine = new MachineDisk({
       room: () => ({ free, total: 2 ** 40 }),

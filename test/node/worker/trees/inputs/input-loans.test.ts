@@ -177,6 +177,22 @@ it('each job gets exactly its tree, whatever came before', async () => {
   );
 });
 
+it('each job gets the time that it asks for, also on kept files', async () => {
+  const machine = await Machine.start();
+  const parts = [{ root: machine.store({ src: folder({ main: file('1') }), ballast: BALLAST }), at: '' }];
+  const births: bigint[] = [];
+  for (const [at, fileTime] of [Date.UTC(2010, 0), Date.UTC(2020, 0), undefined].entries()) {
+    const loan = `job-${at}`;
+    const path = join(machine.root, loan);
+    await machine.trees.lendInputs(parts, path, never, { loan, borrowers: '', sharing: 'own', owner: null, fileTime });
+    const { mtimeMs, birthtimeNs } = lstatSync(join(path, 'src/main'), { bigint: true });
+    expect(Number(mtimeMs)).toBe(fileTime ?? Date.UTC(2000, 0));
+    births.push(birthtimeNs);
+    await machine.trees.takeBackInputs(loan, path);
+  }
+  expect(births[1]).toBe(births[0]);
+});
+
 describe('the work for a job follows what has changed', () => {
   const packages = (...names: readonly string[]) => ({
     packages: folder(Object.fromEntries(names.map((name) => [name, packageOf(name)]))),
