@@ -21,6 +21,7 @@ export type {
 } from './api/bucket.ts';
 export type {
   FileOwner,
+  CopyTerms,
   InputSharing,
   JobTreesOptions,
   JobTreeStore,

@@ -1,6 +1,7 @@
 import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isDockerDaemon } from '../../../src/content/images/docker-daemon.ts';
+import { INPUT_TIME_VARIABLE } from '../../../src/jobs/input-time.ts';
 import { BEFORE_IN_IMAGE, SHM_SIZE } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
@@ -66,6 +67,8 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   const shmSize = containers.fields.image === undefined ? '' : variables.expand(`$${SHM_SIZE}`);
   // The machine reads these before the script can define any variable.
   const forMachine = {
+    // The script dates the checkout and the artifacts itself.
+    [INPUT_TIME_VARIABLE]: 'fixed',
     ...(hasHooksInHelper && { [BEFORE_IN_IMAGE]: 'true' }),
     ...(shmSize !== '' && { [SHM_SIZE]: shmSize }),
   };
@@ -79,7 +82,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
       }),
     command: ['sh', '-c', SHELL],
     ...(containers.hasHelper && { helper: helperOf(job) }),
-    ...(Object.keys(forMachine).length > 0 && { env: { ...template.env, ...forMachine } }),
+    env: { ...template.env, ...forMachine },
     ...(project.isMounted && { buildsFolder: true }),
     stdin: jobScript(job, { variables, names, settings, project, containers, caches, warnings, level }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],

@@ -24,8 +24,19 @@ export interface FileOwner {
   readonly gid: number;
 }
 
+/** The settings for inputs that are copies. */
+export interface CopyTerms {
+  /** If set, the files are dated just before this time, in milliseconds since the epoch, and not at the fixed one. */
+  readonly start?: number | undefined;
+  /**
+   * Set if the job can do with shared files, so that copies are refused unless they leave ample room. The value is the
+   * size of what the machine can remove, besides input files.
+   */
+  readonly optionalBeside?: number | undefined;
+}
+
 /** How an attempt borrows a folder with its inputs. */
-export interface LoanTerms {
+export interface LoanTerms extends CopyTerms {
   /** Identifies the loan until the folder is taken back. */
   readonly loan: string;
   /** Names the jobs that trust each other. A folder passes only between jobs with the same value. */
@@ -34,10 +45,6 @@ export interface LoanTerms {
   readonly sharing: Extract<InputSharing, 'own' | 'writable'>;
   /** The owner of the files and folders. Null means the user of this process. */
   readonly owner: FileOwner | null;
-  /** The modification time of the files, as for `materialise`. */
-  readonly fileTime?: number | undefined;
-  /** The size of what the machine can remove to make room, besides input files. */
-  readonly idleBytes?: number;
 }
 
 /** The layers of a work folder that version 0.5 has mounted as an overlay. */
@@ -81,7 +88,6 @@ export interface JobTreeStore {
   /**
    * Creates a folder that contains these trees; it must not exist yet. Nothing is left after a failure or an abort.
    * @param sharing `shared` by default
-   * @param fileTime replaces the fixed modification time of copies, in milliseconds since the epoch
    * @throws Rejection `notFound` for a blob that no member has, `invalidTree`, `tooLarge`; Fault, with `causedBy` if
    *   this machine cannot write files
    */
@@ -90,8 +96,14 @@ export interface JobTreeStore {
     folder: string,
     signal: AbortSignal,
     sharing?: InputSharing,
-    fileTime?: number,
+    terms?: CopyTerms,
   ): Promise<void>;
+  /**
+   * Dates the copies in a folder that is not lent, after its caches were restored. It takes up to a second.
+   * @param caches the paths of the caches in the folder, without empty names and `.`
+   * @throws Fault `diskFull`, `diskFailed`
+   */
+  dateInputs(folder: string, caches: readonly string[]): Promise<void>;
   /**
    * Creates the folder as `materialise` does, but reuses the folder of an earlier job and writes only the difference.
    * The file system must show all changes: see `showsAllChanges`.

@@ -2,6 +2,7 @@ import { getCACertificates } from 'node:tls';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
 import { profileSourceIn } from './aws-profile.ts';
+import type { S3Location } from './s3-location.ts';
 
 const SEARCH_MS = 30_000;
 /** The minimum time between two searches after refusals. A search can start a program or ask a service. */
@@ -30,7 +31,7 @@ type Provider = () => Promise<S3Credentials>;
  */
 export function credentialSourceFor(
   env: NodeJS.ProcessEnv,
-  regions: readonly [string, ...string[]],
+  regions: S3Location['regions'],
   ca: string | undefined,
 ): CredentialSource {
   const given = s3CredentialsIn(env);
@@ -40,22 +41,24 @@ export function credentialSourceFor(
     const trust = ca === undefined ? {} : { requestHandler: { httpsAgent: { ca: [...getCACertificates(), ca] } } };
     const providerIn = (region: string): Provider =>
       defaultProvider({ ...profileSourceIn(env), clientConfig: { region, ...trust } });
-    const [first, ...others] = regions;
-    return others.map(providerIn).reduce(withOtherRegion, providerIn(first));
+    const [first, second] = regions;
+    return second === undefined ? providerIn(first) : eitherOf(providerIn(first), providerIn(second));
   });
 }
 
-/** Returns a provider that changes to the second one if a service refuses the first and accepts that one. */
-function withOtherRegion(first: Provider, second: Provider): Provider {
-  let chosen = first;
+/** Returns a provider that asks the one that has last succeeded, and the other one if a service refuses that. */
+function eitherOf(first: Provider, second: Provider): Provider {
+  let preferred = first;
   return async () => {
+    const tried = preferred;
     try {
-      return await chosen();
+      return await tried();
     } catch (error) {
       const isFromService = error instanceof Error && '$response' in error;
-      if (!isFromService || chosen === second) throw error;
-      const credentials = await second().catch(() => Promise.reject(error));
-      chosen = second;
+      if (!isFromService) throw error;
+      const other = tried === first ? second : first;
+      const credentials = await other().catch(() => Promise.reject(error));
+      preferred = other;
       return credentials;
     }
   };

@@ -14,7 +14,7 @@ export interface S3Location {
   /** The URL of the service, or null for AWS. */
   readonly endpoint: string | null;
   /** The regions to try, in order, until the service accepts one. */
-  readonly regions: readonly [string, ...string[]];
+  readonly regions: readonly [string] | readonly [string, string];
 }
 
 export interface NamedLocation {

@@ -193,7 +193,7 @@ export class Starter {
     this.#heldBack.delete(attemptName(attempt));
   }
 
-  /** Awaits the preparation of the inputs or of the image. If either fails, both preparations are aborted. */
+  /** Awaits one preparation. If it fails, those of the inputs and of the image are aborted. */
   async #stopIfFailed<Result extends PreparedInputs | PreparedImages | PreparedHelper>(
     job: LiveJob,
     preparing: Promise<Result>,

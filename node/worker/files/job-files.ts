@@ -11,7 +11,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
-import { chooseInputTime } from './choose-input-time.ts';
+import { chooseInputTime, type InputTime } from './choose-input-time.ts';
 import {
   attemptEndForInputError,
   endWithoutOutputs,
@@ -25,6 +25,7 @@ import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
+import { namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import { asksForStartTime } from '../../../src/jobs/input-time.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -68,12 +69,10 @@ interface InputsRequest {
   readonly parts: readonly TreePart[];
   readonly folder: string;
   readonly sharing: Exclude<InputSharing, 'cache'>;
+  readonly time: InputTime;
   readonly loan: LoanPlan | null;
   readonly signal: AbortSignal;
 }
-
-/** `tooOldForCaches`: only shared files have fitted on the disk, and their fixed time could hide a change from tools. */
-type InputsState = 'asPlanned' | 'tooOldForCaches';
 
 /** Missing blobs are retried, because their holder may return. After the last retry the attempt is lost. */
 const RETRIES = 2;
@@ -86,6 +85,7 @@ const HOLDERS_WAIT_MS = 60 * 60_000;
  * How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly.
  */
 const STORE_WAIT_MS = 60_000;
+const WITHOUT_CACHES = 'it ran without its caches, because copies of its inputs would take too much of the disk';
 
 /** The inputs and outputs of the attempts on this machine. */
 export class JobFiles {
@@ -96,6 +96,8 @@ export class JobFiles {
   readonly #mayKeepInputs: boolean;
   /** Attempts that prepare their inputs, or wait for members to store their outputs. */
   readonly #working = new Map<string, AbortController>();
+  /** The attempts that run without their caches. */
+  readonly #withoutCaches = new Set<string>();
   #isDiskFailing = false;
   #checking: Promise<void> | null = null;
 
@@ -135,12 +137,14 @@ export class JobFiles {
     try {
       const parts = await inputParts(job.spec, this.#dependencies.findJob);
       const { signal } = stopped;
-      const create = (): Promise<InputsState> => this.#createInputs(job, { parts, folder, sharing, loan, signal });
+      const request = { parts, folder, sharing, time: chooseInputTime(job), loan, signal };
+      const create = (): Promise<'copies' | 'shared'> => this.#createInputs(job, request);
       const onWait = this.#waitReporter(job);
       const delayMs = inputDelays(job, { signal, onWait });
-      const state = await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
-      if (state === 'asPlanned') await this.#dependencies.caches.restore(job, folder, signal);
-      else this.#dependencies.logger.warn(key, 'a job starts without caches, because copies of its inputs do not fit');
+      const files = await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
+      // The fixed time of shared files could hide a change from a tool that has its cache.
+      if (files === 'shared' && request.time === 'afterCaches') this.#withoutCaches.add(name);
+      else await this.#restoreCaches(job, request);
       signal.throwIfAborted();
       const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
       return { kind: 'ready', folder, hasOwner };
@@ -160,29 +164,45 @@ export class JobFiles {
     }
   }
 
-  /** @throws as `JobTreeStore.materialise` */
-  async #createInputs(job: LiveJob, { parts, folder, sharing, loan, signal }: InputsRequest): Promise<InputsState> {
+  /**
+   * Creates the inputs, and returns how the job has got them. It gets shared files if it needs no copies, or if it can
+   * do without them and they do not fit.
+   * @throws as `JobTreeStore.materialise`
+   */
+  async #createInputs(job: LiveJob, request: InputsRequest): Promise<'copies' | 'shared'> {
+    const { parts, folder, sharing, time, loan, signal } = request;
     const { trees, idleBytes } = this.#dependencies;
-    const fileTime = chooseInputTime(job, parts, Date.now());
-    if (sharing === 'shared' && fileTime === undefined) {
-      await trees.materialise(parts, folder, signal, sharing);
-      return 'asPlanned';
-    }
-    const copies = sharing === 'shared' ? 'own' : sharing;
-    try {
-      if (loan === null || !this.#mayKeepInputs) await trees.materialise(parts, folder, signal, copies, fileTime);
-      else {
-        const terms = { ...loan, sharing: copies, fileTime, idleBytes: idleBytes() };
-        await this.#kept.borrow(attemptOf(job), parts, folder, terms, signal);
-      }
-      return 'asPlanned';
-    } catch (error) {
-      const lacksRoom = error instanceof Fault && error.code === 'diskFull';
+    if (sharing !== 'shared' || time !== 'fixed') {
       const mayShare = sharing === 'shared' || mayShareInputs(sharing, loan?.owner ?? null);
-      if (!lacksRoom || !mayShare || asksForStartTime(job.spec)) throw error;
-      await trees.materialise(parts, folder, signal, 'shared');
-      return fileTime === undefined ? 'asPlanned' : 'tooOldForCaches';
+      const isOptional = mayShare && !asksForStartTime(job.spec);
+      const terms = {
+        sharing: sharing === 'shared' ? 'own' : sharing,
+        ...(time === 'start' && { start: Date.now() }),
+        ...(isOptional && { optionalBeside: idleBytes() }),
+      } as const;
+      // Files that are dated later would all count as changed, so keeping their folder gains nothing.
+      const isLent = loan !== null && this.#mayKeepInputs && time !== 'afterCaches';
+      try {
+        if (isLent) await this.#kept.borrow(attemptOf(job), parts, folder, { ...loan, ...terms }, signal);
+        else await trees.materialise(parts, folder, signal, terms.sharing, terms);
+        return 'copies';
+      } catch (error) {
+        const lacksRoom = error instanceof Fault && error.code === 'diskFull';
+        if (!lacksRoom || !isOptional) throw error;
+      }
     }
+    await trees.materialise(parts, folder, signal, 'shared');
+    return 'shared';
+  }
+
+  /** @throws as `JobTreeStore.dateInputs` */
+  async #restoreCaches(job: LiveJob, { folder, time, signal }: InputsRequest): Promise<void> {
+    const { caches, trees } = this.#dependencies;
+    await caches.restore(job, folder, signal);
+    if (time !== 'afterCaches' || signal.aborted) return;
+    const restored = (job.spec.caches ?? []).filter(({ mode }) => mode !== 'write');
+    const paths = restored.map(({ path }) => namesOfPath(path).join('/'));
+    await trees.dateInputs(folder, paths);
   }
 
   /** Aborts the preparation of an attempt's inputs, or its wait for members to store its outputs. */
@@ -192,6 +212,7 @@ export class JobFiles {
 
   /** Ends an attempt's loan of kept inputs: see `KeptInputs.giveBack`. */
   release(attempt: AttemptKey, end: LoanEnd): Promise<void> | null {
+    this.#withoutCaches.delete(attemptName(attempt));
     return this.#kept.giveBack(attempt, end);
   }
 
@@ -253,6 +274,7 @@ export class JobFiles {
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
     { outcome }: AttemptEnd,
   ): Promise<string | null> {
+    if (this.#withoutCaches.has(attemptName(attempt))) return WITHOUT_CACHES;
     const layout = attemptLayout(this.#attempts, attempt);
     try {
       await detachCaches(this.#dependencies.trees, layout, spec);

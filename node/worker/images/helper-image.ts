@@ -32,7 +32,7 @@ const KEPT_AFTER_USE_MS = 24 * 60 * 60_000;
  * images that no attempt names.
  */
 const EARLIER_IMAGES_MAX = 4;
-/** On a machine that lacks the programs, jobs run without their helper for this long before the next try. */
+/** After a failure, jobs get the earlier image for this long, or no helper if the machine lacks the programs. */
 const RETRY_AFTER_MS = 60_000;
 /** The room that is made for an image that has not fitted. One with git has about 45 MiB. */
 const IMAGE_BYTES = 128 * 1024 * 1024;
@@ -67,7 +67,7 @@ export class HelperImage {
 
   /**
    * Returns the current image, which is built if necessary, or null if the job has to run without its helper.
-   * @throws Fault if the machine is short of something, such as space
+   * @throws Fault if the machine is short of something, such as space, and has no earlier image
    */
   prepare(): Promise<ContainerImage | null> {
     this.#preparing ??= this.#prepare().finally(() => (this.#preparing = null));
@@ -78,8 +78,12 @@ export class HelperImage {
     const { readVersion = machineVersion } = this.#dependencies;
     const version = await readVersion();
     if (this.#built?.version !== version || performance.now() > this.#built.validUntil) {
-      const image = await this.#build();
-      const validUntil = performance.now() + (image === null ? RETRY_AFTER_MS : IMAGE_LIFETIME_MS);
+      const earlier = this.#built?.image ?? null;
+      const image = await this.#build().catch((error: unknown) => {
+        if (earlier === null || !this.#usedAt.has(earlier.id)) throw error;
+        return earlier;
+      });
+      const validUntil = performance.now() + (image === null || image === earlier ? RETRY_AFTER_MS : IMAGE_LIFETIME_MS);
       this.#built = { image, version, validUntil };
     }
     const { image } = this.#built;

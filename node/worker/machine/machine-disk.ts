@@ -170,6 +170,7 @@ export function makingRoom(trees: JobTreeStore, disk: Pick<MachineDisk, 'withRoo
   return {
     materialise: (...request) => disk.withRoom(() => trees.materialise(...request)),
     lendInputs: (...request) => disk.withRoom(() => trees.lendInputs(...request)),
+    dateInputs: (folder, caches) => trees.dateInputs(folder, caches),
     takeBackInputs: (loan, returned) => trees.takeBackInputs(loan, returned),
     detachFolders: (overlay, paths) => trees.detachFolders(overlay, paths),
     keep: (places) => trees.keep(places),

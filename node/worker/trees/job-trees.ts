@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { assert, Rejection } from '../../../src/base/errors.ts';
+import { assert, Fault, Rejection } from '../../../src/base/errors.ts';
 import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../src/content/cas/tree.ts';
@@ -10,6 +10,7 @@ import type { AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { AMPLE_FREE_SPACE, diskUsage, isFreeBelow, roomNow, roomWithInodes } from '../../platform/fs/disk-room.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import type {
+  CopyTerms,
   InputSharing,
   JobTreeStore,
   JobTreesOptions,
@@ -20,7 +21,7 @@ import type {
   TreePart,
 } from '../../blobs/index.ts';
 import { chooseSharing, type InputFile } from './inputs/file-kinds.ts';
-import { dateFiles } from './inputs/file-times.ts';
+import { dateBesideCaches, dateFiles } from './inputs/file-times.ts';
 import { findOutputs, jobFolders } from './outputs/find-outputs.ts';
 import { type InputBlobs, InputFiles } from './inputs/input-files.ts';
 import { InputLoans } from './inputs/input-loans.ts';
@@ -42,6 +43,12 @@ const MEASURE_MS = 2_000;
 
 /** Kept folders may occupy this fraction of the limit of input files. The cached files give way to them. */
 const KEPT_PART = 0.5;
+/** Copies that the job does not need take at most this part of the free space, so that running jobs can still write. */
+const OPTIONAL_COPIES_PART = 1 / 16;
+
+interface InputTerms extends CopyTerms {
+  readonly sharing: InputSharing;
+}
 
 /** Implements `JobTreeStore` with a cache of input files and kept input folders on this machine's disk. */
 export class DiskJobTrees implements JobTreeStore {
@@ -95,11 +102,15 @@ export class DiskJobTrees implements JobTreeStore {
     folder: string,
     signal: AbortSignal,
     sharing: InputSharing = 'shared',
-    fileTime?: number,
+    terms: CopyTerms = {},
   ): Promise<void> {
     await withStorageErrors('writing the inputs of a job', async () => {
-      await this.#materialise(await this.#selectSubtrees(parts), folder, signal, { sharing, fileTime });
+      await this.#materialise(await this.#selectSubtrees(parts), folder, signal, { ...terms, sharing });
     });
+  }
+
+  async dateInputs(folder: string, caches: readonly string[]): Promise<void> {
+    await withStorageErrors('dating the inputs of a job', () => dateBesideCaches(folder, caches));
   }
 
   async lendInputs(
@@ -108,7 +119,7 @@ export class DiskJobTrees implements JobTreeStore {
     signal: AbortSignal,
     terms: LoanTerms,
   ): Promise<boolean> {
-    const source = this.#sourceFor(terms.sharing);
+    const source = this.#sourceFor(terms);
     return await withStorageErrors('writing the inputs of a job', async () => {
       const selected = await this.#selectSubtrees(parts);
       if (await this.#loans.lend(selected, folder, { source, terms, signal })) return true;
@@ -183,13 +194,14 @@ export class DiskJobTrees implements JobTreeStore {
     parts: readonly TreePart[],
     folder: string,
     signal: AbortSignal,
-    { sharing, fileTime }: { readonly sharing: InputSharing; readonly fileTime?: number | undefined },
+    terms: InputTerms,
   ): Promise<void> {
-    assert(sharing !== 'shared' || fileTime === undefined, 'files that jobs share keep their time');
+    const { sharing, start } = terms;
+    assert(sharing !== 'shared' || start === undefined, 'files that jobs share keep their time');
     mkdirSync(folder, 0o755);
     try {
-      await materialise(parts, folder, this.#sourceFor(sharing), signal, sharing === 'writable' ? 'ordered' : 'any');
-      if (fileTime !== undefined) await dateFiles(folder, fileTime);
+      await materialise(parts, folder, this.#sourceFor(terms), signal, sharing === 'writable' ? 'ordered' : 'any');
+      if (start !== undefined) await dateFiles(folder, start);
     } catch (error) {
       await this.#files.settled();
       // The removal is retried, because a file that was being written may appear in the meantime.
@@ -199,12 +211,13 @@ export class DiskJobTrees implements JobTreeStore {
   }
 
   /** Returns the source of folders and files for one job. */
-  #sourceFor(sharing: InputSharing): TreeSource {
+  #sourceFor({ sharing, optionalBeside }: InputTerms): TreeSource {
     const sharingOf = (file: InputFile): InputSharing => chooseSharing(file, sharing);
     return {
       read: (name) => this.#blobs.readFolder(name),
       prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),
       expectRoom: async (most, files) => {
+        if (optionalBeside !== undefined) this.#expectRoomForOptionalCopies(most, optionalBeside);
         await this.#kept.giveWay(() => this.#files.hasRoom(most, sharing));
         await this.#files.expectRoom(most, files, sharing);
       },
@@ -214,6 +227,16 @@ export class DiskJobTrees implements JobTreeStore {
       },
       placeLarge: (file, stopped) => this.#files.placeLarge(file, sharingOf(file), stopped),
     };
+  }
+
+  /**
+   * Counts idle content as free space, because it gives way to running jobs.
+   * @throws Fault `diskFull`
+   */
+  #expectRoomForOptionalCopies(bytes: number, idleBytes: number): void {
+    const free = this.#files.room().free + this.#files.bytes + this.#kept.bytes + idleBytes;
+    if (bytes <= free * OPTIONAL_COPIES_PART) return;
+    throw new Fault('diskFull', 'copies of the inputs would take too much of the free space');
   }
 
   async #keep(places: OutputLocations): Promise<AttemptOutputTree | null> {

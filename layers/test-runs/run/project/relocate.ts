@@ -13,7 +13,7 @@ export const ORIGIN_FILE = 'origin';
 export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 /** A shell command that restores the times of the sources, if the work folder has the script for that. */
 export const RESTORE_TIMES = `[ ! -f ${TIMES_SCRIPT_FILE} ] || sh ${TIMES_SCRIPT_FILE} || exit`;
-/** The modification time that all input files of a job have. */
+/** The modification time that all input files have in the jobs of a test run. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;

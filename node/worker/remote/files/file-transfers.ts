@@ -36,7 +36,7 @@ export interface FileTransfersOptions extends MemberRequestsOptions {
 /** All that a worker does with the bytes of blobs. Arguments and results are plain data, for calls between threads. */
 export interface FileTransfers extends Pick<
   JobTreeStore,
-  'materialise' | 'lendInputs' | 'takeBackInputs' | 'detachFolders' | 'giveWay'
+  'materialise' | 'dateInputs' | 'lendInputs' | 'takeBackInputs' | 'detachFolders' | 'giveWay'
 > {
   /** Uploads outputs or a cache. For a cache, the seal is that of its folder. */
   keep(
@@ -111,16 +111,17 @@ export async function openFileTransfers(events: TransferEvents, options: FileTra
   }
 
   return {
-    async materialise(parts, folder, signal, sharing, fileTime) {
+    async materialise(parts, folder, signal, sharing, terms) {
       using entered = new DisposableStack();
       for (const { root } of parts) entered.use(blobs.admit(root));
-      await trees.materialise(parts, folder, signal, sharing, fileTime);
+      await trees.materialise(parts, folder, signal, sharing, terms);
     },
     async lendInputs(parts, folder, signal, terms) {
       using entered = new DisposableStack();
       for (const { root } of parts) entered.use(blobs.admit(root));
       return await trees.lendInputs(parts, folder, signal, terms);
     },
+    dateInputs: (folder, caches) => trees.dateInputs(folder, caches),
     takeBackInputs: (loan, returned) => trees.takeBackInputs(loan, returned),
     detachFolders: (overlay, paths) => trees.detachFolders(overlay, paths),
     keep: (outputs) => keep(outputs).catch(blameMachine),

@@ -130,6 +130,7 @@ function remoteTrees(remote: Remote): RemoteFiles['trees'] {
   return {
     materialise: (...request) => transfers.materialise(...request),
     lendInputs: (parts, folder, signal, terms) => transfers.lendInputs(parts, folder, signal, terms),
+    dateInputs: (folder, caches) => transfers.dateInputs(folder, caches),
     takeBackInputs: (loan, returned) => transfers.takeBackInputs(loan, returned),
     detachFolders: (overlay, paths) => transfers.detachFolders(overlay, paths),
     async keep(places) {

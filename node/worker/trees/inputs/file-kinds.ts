@@ -23,7 +23,7 @@ export interface InputFile {
 
 /**
  * All cached files have this modification time, in seconds. A job that runs as root can change them despite their
- * read-only mode, and then the time differs. Copies have it, too, because programs such as `make` compare times.
+ * read-only mode, and then the time differs. Copies have it, too, until they are dated: see `file-times.ts`.
  */
 const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
 /**

@@ -2,7 +2,6 @@ import { chownSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
-import { Fault } from '../../../../src/base/errors.ts';
 import { expectWithinTreeLimit } from '../../../../src/content/cas/tree.ts';
 import { clockAt, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { createLru } from '../../../platform/lru.ts';
@@ -10,7 +9,7 @@ import type { FileOwner, LoanTerms, TreePart } from '../../../blobs/index.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
 import { dateFiles } from './file-times.ts';
 import { dateFolders, dropStamps, type FolderRecord, stampFolders } from './folder-record.ts';
-import { kindOf, mayShareInputs } from './file-kinds.ts';
+import { kindOf } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
 import type { InputFiles } from './input-files.ts';
 import type { KeptFolders } from './kept-folders.ts';
@@ -20,7 +19,7 @@ import { salvageFolder } from './salvage-folder.ts';
 
 export interface InputLoansDependencies {
   readonly kept: KeptFolders;
-  readonly files: Pick<InputFiles, 'settled' | 'trim' | 'room' | 'bytes'>;
+  readonly files: Pick<InputFiles, 'settled' | 'trim'>;
 }
 
 /** A job that is about to take a kept folder of this style. */
@@ -35,8 +34,6 @@ interface Loan {
 
 /** The minimum size of inputs that are lent. Smaller inputs are created again for each job, which takes little time. */
 export const MIN_LENT_INPUTS = { entries: 256, bytes: 16 * 1024 * 1024 } as const;
-/** Copies that the job does not need take at most this part of the free space, so that running jobs can still write. */
-const OPTIONAL_COPIES_PART = 1 / 16;
 /** The maximum number of remembered loans. The folder of an attempt whose runner process has died is never returned. */
 const LOANS_MAX = 4096;
 /**
@@ -86,8 +83,8 @@ export class InputLoans {
     const root = kept.newPath();
     try {
       const record = await this.#build(root, outline, { source, terms, signal });
-      if (terms.fileTime !== undefined) {
-        await dateFiles(root, terms.fileTime);
+      if (terms.start !== undefined) {
+        await dateFiles(root, terms.start);
         dropStamps(record);
       }
       await dateFolders(root, record);
@@ -154,16 +151,6 @@ export class InputLoans {
     }
   }
 
-  /**
-   * Counts idle content as free space, because it gives way to running jobs.
-   * @throws Fault `diskFull`
-   */
-  #expectRoomForOptionalCopies(bytes: number, { idleBytes = 0 }: LoanTerms): void {
-    const { kept, files } = this.#dependencies;
-    if (bytes <= (files.room().free + files.bytes + kept.bytes + idleBytes) * OPTIONAL_COPIES_PART) return;
-    throw new Fault('diskFull', 'copies of the inputs would take too much of the free space');
-  }
-
   async #build(
     root: string,
     outline: Outline,
@@ -176,8 +163,6 @@ export class InputLoans {
 
     const files = update.missing.flatMap((entry) => (entry.kind === 'file' ? { ...entry, kind: kindOf(entry) } : []));
     const bytes = files.reduce((sum, { digest }) => sum + digest.size, 0);
-    const areCopiesOptional = mayShareInputs(terms.sharing, terms.owner) && terms.fileTime === undefined;
-    if (areCopiesOptional) this.#expectRoomForOptionalCopies(bytes, terms);
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 
@@ -186,8 +171,8 @@ export class InputLoans {
   }
 }
 
-function styleOf({ borrowers, sharing, owner, fileTime }: LoanTerms): string {
-  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid, fileTime === undefined]);
+function styleOf({ borrowers, sharing, owner, start }: LoanTerms): string {
+  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid, start === undefined]);
 }
 
 async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {

@@ -30,6 +30,7 @@ afterEach(async () => {
 
 const trees: JobTreeStore = {
   materialise: (_parts, folder) => mkdir(folder),
+  dateInputs: () => expect.unreachable(),
   lendInputs: () => expect.unreachable(),
   takeBackInputs: () => expect.unreachable(),
   detachFolders: () => expect.unreachable(),
@@ -78,44 +79,45 @@ describe('the inputs of an attempt', () => {
     });
   });
 
-  const caches = [{ key: 'lint', path: '.ruff_cache' }];
+  const caches = [{ key: 'lint', path: './.ruff_cache/' }];
   const jobOf = (spec: object, more = {}) =>
     ({ ...live({}), spec: { ...live({ rootDigest: ROOT }).spec, ...spec }, ...more }) as LiveJob;
 
   it.each([
-    ['nothing else', {}, {}, 'fixed'],
-    ['a cache and an image', { caches, image: 'debian' }, {}, 'start'],
-    ['a cache that it only writes', { caches: [{ ...caches[0], mode: 'write' }] }, {}, 'fixed'],
-    ['an image', { image: 'debian' }, {}, 'start'],
-    ['an image, as an action of Bazel', { image: 'debian' }, { shared: { key: 'action', holders: 1 } }, 'fixed'],
-    ['a request', { env: { QUORATE_INPUT_TIME: 'start' } }, {}, 'start'],
-    ['a cache and a request for the fixed time', { caches, env: { QUORATE_INPUT_TIME: 'fixed' } }, {}, 'fixed'],
-  ])('of a job with %s have the right time', async (_name, spec, more, time) => {
-    vi.useFakeTimers({ toFake: ['Date'], now: 5_000_000 });
-    const materialise = vi.fn(trees.materialise);
-    await (await open({ trees: { materialise } })).prepare(jobOf(spec, more));
-    const [sharing, fileTime] = materialise.mock.calls[0]!.slice(3);
-    expect([sharing, fileTime]).toEqual(time === 'start' ? ['own', 4_999_000] : ['shared', undefined]);
-  });
-
-  it('of a job with a cache have another second whenever they change', async () => {
-    const materialise = vi.fn<JobTreeStore['materialise']>(async () => {});
-    const files = await open({ trees: { materialise } });
-    for (const rootDigest of [ROOT, ROOT, OTHER]) await files.prepare(jobOf({ caches, inputs: { rootDigest } }));
-    const [first, same, changed] = materialise.mock.calls.map((call) => Math.floor(call[4]! / 1000));
-    expect(first).toBeGreaterThan(Date.UTC(2000, 0, 1) / 1000);
-    expect(same).toBe(first);
-    expect(changed).not.toBe(first);
+    ['nothing else', {}, {}, ['shared']],
+    ['a cache', { caches }, {}, ['own', 'restored', 'dated beside .ruff_cache']],
+    ['a cache that it only writes', { caches: [{ ...caches[0], mode: 'write' }] }, {}, ['shared']],
+    ['an image', { image: 'debian' }, {}, ['own from its start']],
+    ['an image, as an action of Bazel', { image: 'debian' }, { shared: { key: 'action', holders: 1 } }, ['shared']],
+    ['a request', { env: { QUORATE_INPUT_TIME: 'start' } }, {}, ['own from its start']],
+    ['a cache and the fixed time', { caches, env: { QUORATE_INPUT_TIME: 'fixed' } }, {}, ['shared', 'restored']],
+  ])('of a job with %s have the right time', async (_name, spec, more, expected) => {
+    const steps: string[] = [];
+    const files = await open({
+      trees: {
+        materialise: async (_parts, _folder, _signal, sharing, terms) =>
+          void steps.push(terms?.start === undefined ? sharing! : `${sharing} from its start`),
+        dateInputs: async (_folder, paths) => void steps.push(`dated beside ${paths}`),
+      },
+      caches: {
+        restore: async (job) => void (job.spec.caches?.some(({ mode }) => mode !== 'write') && steps.push('restored')),
+        store: async () => null,
+      },
+    });
+    await files.prepare(jobOf(spec, more));
+    expect(steps).toEqual(expected);
   });
 
   it('that fit only as shared files come without caches, unless the job insists on their time', async () => {
     const materialise: JobTreeStore['materialise'] = (_parts, folder, _signal, sharing) =>
       sharing === 'shared' ? mkdir(folder) : isFull();
-    const restore = vi.fn();
-    const files = await open({ trees: { materialise }, caches: { restore, store: async () => null } });
+    const unused = vi.fn();
+    const files = await open({ trees: { materialise }, caches: { restore: unused, store: unused } });
     expect(await files.prepare(jobOf({ env: { QUORATE_INPUT_TIME: 'start' } }))).toMatchObject({ kind: 'failed' });
     expect(await files.prepare(jobOf({ caches }))).toMatchObject({ kind: 'ready' });
-    expect(restore).not.toHaveBeenCalled();
+    const end = await files.withOutputs(key, jobWith({ caches }), FAILED);
+    expect(end.reason).toContain('it ran without its caches');
+    expect(unused).not.toHaveBeenCalled();
   });
 
   it('are its tree and the outputs of other jobs, each at its path', async () => {

@@ -3,9 +3,9 @@ import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Logger } from 'pino';
 import type { Identity } from '../../../../../src/access/auth.ts';
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
-import { isFinalView, type JobView } from '../../../../../src/api/views/views.ts';
+import { isFinalView } from '../../../../../src/api/views/views.ts';
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
-import { Rejection } from '../../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
@@ -108,7 +108,8 @@ export class Executions {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
-    const afterEnd = msSinceEnd(job) < RECONNECT_MS ? 'reconnected' : 'late';
+    const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
+    const afterEnd = endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
     const arrival = isFinalView(job) ? afterEnd : 'waiting';
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
@@ -155,9 +156,8 @@ export class Executions {
     const spec = specOfAction(actionRequest, this.#dependencies);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
-    const { core, cache } = this.#dependencies;
-    // Nor does an action while this node cannot learn of discards. The submission then waits for a leader.
-    const key = isUnshared ? randomUUID() : await cache.shareKey(place, action.digest).catch(() => randomUUID());
+    const key = isUnshared ? randomUUID() : await this.#shareKey(place, action.digest);
+    const { core } = this.#dependencies;
     try {
       return await core.share(identity, spec, key, signal);
     } catch (error) {
@@ -166,6 +166,14 @@ export class Executions {
       if (second === null) throw error;
       return await core.share(identity, second, key, signal);
     }
+  }
+
+  async #shareKey(place: CachePartition, action: Digest): Promise<string> {
+    return await this.#dependencies.cache.shareKey(place, action).catch((error: unknown) => {
+      // While this node cannot learn of discards, an action gets a job of its own.
+      if (error instanceof Fault) return randomUUID();
+      throw error;
+    });
   }
 
   async *#follow(
@@ -209,6 +217,9 @@ export class Executions {
     section: CacheSection,
   ): Promise<ExecuteResponse> {
     const { store, cache, logger } = this.#dependencies;
+    // A node that was frozen or cut off learns of the end late, although its client has waited.
+    const isBehind = Date.now() - Date.parse(job.finalAt ?? '') > PROMPT_MS;
+    const arrival = asked === 'waiting' && isBehind ? 'reconnected' : asked;
     try {
       const action = known ?? (await readAction(store, actionOfJob(job)));
       const response = await buildResponse(this.#dependencies, action, job);
@@ -220,8 +231,6 @@ export class Executions {
       const isGenuine = job.isShared === true;
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
         const place = { instance: job.spec.project ?? '', section };
-        // A node that was frozen or cut off learns of the end late, although its client has waited.
-        const arrival = asked === 'waiting' && msSinceEnd(job) > PROMPT_MS ? 'reconnected' : asked;
         // The client gets its result even if it is too large for the cache.
         await cache.putExecuted(place, action.digest, result, { index: job.index, arrival }).catch((err: unknown) => {
           logger.warn({ err, job: job.id }, 'the result of an action could not be cached');
@@ -233,10 +242,6 @@ export class Executions {
       return failedResponse(error);
     }
   }
-}
-
-function msSinceEnd({ attempts }: JobView): number {
-  return Date.now() - Date.parse(attempts.at(-1)?.endedAt ?? '');
 }
 
 /** Decodes the metadata of a request. Returns null if the client sent none or it is invalid. */

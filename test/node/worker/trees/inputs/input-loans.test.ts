@@ -181,16 +181,36 @@ it('each job gets the time that it asks for, also on kept files', async () => {
   const machine = await Machine.start();
   const parts = [{ root: machine.store({ src: folder({ main: file('1') }), ballast: BALLAST }), at: '' }];
   const births: bigint[] = [];
-  for (const [at, fileTime] of [Date.UTC(2010, 0), Date.UTC(2020, 0), undefined].entries()) {
+  for (const [at, start] of [Date.UTC(2010, 0), Date.UTC(2020, 0), undefined].entries()) {
     const loan = `job-${at}`;
     const path = join(machine.root, loan);
-    await machine.trees.lendInputs(parts, path, never, { loan, borrowers: '', sharing: 'own', owner: null, fileTime });
+    await machine.trees.lendInputs(parts, path, never, { loan, borrowers: '', sharing: 'own', owner: null, start });
     const { mtimeMs, birthtimeNs } = lstatSync(join(path, 'src/main'), { bigint: true });
-    expect(Number(mtimeMs)).toBe(fileTime ?? Date.UTC(2000, 0));
+    expect(Number(mtimeMs)).toBe(start === undefined ? Date.UTC(2000, 0) : start - 1000);
     births.push(birthtimeNs);
     await machine.trees.takeBackInputs(loan, path);
   }
   expect(births[1]).toBe(births[0]);
+});
+
+it('inputs beside a cache are newer than all in it, and a second older than what the job writes', async () => {
+  const machine = await Machine.start();
+  const work = join(machine.root, 'work');
+  await machine.trees.materialise(
+    [{ root: machine.store({ src: folder({ main: file('1') }) }), at: '' }],
+    work,
+    never,
+    'own',
+  );
+  mkdirSync(join(work, 'src/cache'));
+  writeFileSync(join(work, 'src/cache/result'), '');
+  utimesSync(join(work, 'src/cache/result'), 1_500_000_000, 1_500_000_000);
+  await machine.trees.dateInputs(work, ['src/cache']);
+  writeFileSync(join(work, 'written'), '');
+  const secondOf = (path: string) => Math.floor(lstatSync(join(work, path)).mtimeMs / 1000);
+  expect(secondOf('src/cache/result')).toBe(1_500_000_000);
+  expect(secondOf('src/main')).toBeGreaterThan(1_500_000_000);
+  expect(secondOf('written')).toBeGreaterThan(secondOf('src/main'));
 });
 
 describe('the work for a job follows what has changed', () => {
@@ -355,7 +375,7 @@ it('copies that links could replace take at most a sixteenth of the free space a
   const owner = { uid: process.getuid!(), gid: process.getgid!() };
   const terms = { loan: 'job', borrowers: 'team', sharing: 'own', owner } as const;
   const lend = (idleBytes: number) =>
-    machine.trees.lendInputs(parts, join(machine.root, 'job'), never, { ...terms, idleBytes });
+    machine.trees.lendInputs(parts, join(machine.root, 'job'), never, { ...terms, optionalBeside: idleBytes });
   await expect(lend(11_000_000)).rejects.toMatchObject({ code: 'diskFull', lackingBytes: null });
   expect(await lend(13_000_000)).toBe(true);
 });
