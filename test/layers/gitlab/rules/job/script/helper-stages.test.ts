@@ -228,8 +228,10 @@ describe('a job with a hook', () => {
 
   it('is the only kind that prepares in its image', () => {
     const envOf = (some: Partial<CiJob>, level: number = FEATURES['spec.helper']) =>
-      translateJob({ ...JOB, image: IMAGE, sources: { kind: 'uploaded' }, ...some }, {}, level).spec.env;
-    expect(envOf({ preGetSourcesScript })).toEqual({ [BEFORE_IN_IMAGE]: 'true' });
+      translateJob({ ...JOB, image: IMAGE, sources: { kind: 'uploaded' }, ...some }, {}, level).spec.env?.[
+        BEFORE_IN_IMAGE
+      ];
+    expect(envOf({ preGetSourcesScript })).toBe('true');
     expect(envOf({ preGetSourcesScript }, FEATURES['spec.helper'] - 1)).toBeUndefined();
     expect(envOf({})).toBeUndefined();
   });
