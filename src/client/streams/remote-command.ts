@@ -25,6 +25,9 @@ type Start = { readonly type: 'start' | 'connect' } & Readonly<Record<string, un
 
 /** The limit on unacknowledged output. */
 const WINDOW_BYTES = 1024 * 1024;
+/** How much output is acknowledged at once. It is far below what makes the machine wait: see `ReplaySender`. */
+const ACKNOWLEDGE_AT = { bytes: WINDOW_BYTES / 8, pieces: 128 } as const;
+const NOTHING_READ = { bytes: 0, pieces: 0 };
 /** The limit on input that the command has not accepted yet. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
@@ -81,6 +84,7 @@ export class RemoteCommand {
   /** The current connection, or null until the machine has answered on it. */
   #socket: ExecSocket | null = null;
   #usedBytes = 0;
+  #unreported = NOTHING_READ;
   #hasOutputEnded = false;
   #end: ExecEnd | Error | null = null;
   /** Resolves when everything that was written before is sent. */
@@ -142,8 +146,7 @@ export class RemoteCommand {
       if (received !== undefined) {
         const bytes = received.data.length;
         yield received;
-        this.#usedBytes += bytes;
-        this.#socket?.send({ type: 'read', bytes });
+        this.#acknowledge(bytes);
       } else if (this.#hasOutputEnded) {
         return;
       } else if (this.#end instanceof Error) {
@@ -154,6 +157,15 @@ export class RemoteCommand {
         await this.#readable.next();
       }
     }
+  }
+
+  /** Acknowledges output in batches, because each message passes through a member to the job's machine. */
+  #acknowledge(bytes: number): void {
+    this.#usedBytes += bytes;
+    this.#unreported = { bytes: this.#unreported.bytes + bytes, pieces: this.#unreported.pieces + 1 };
+    if (this.#unreported.bytes < ACKNOWLEDGE_AT.bytes && this.#unreported.pieces < ACKNOWLEDGE_AT.pieces) return;
+    this.#socket?.send({ type: 'read', bytes: this.#unreported.bytes });
+    this.#unreported = NOTHING_READ;
   }
 
   async #stayConnected(path: string, wanted: Start): Promise<never> {
@@ -237,6 +249,7 @@ export class RemoteCommand {
     this.#output.rewind(output);
     this.#input.acknowledge(input - this.#input.acknowledged);
     socket.send({ type: 'read', bytes: this.#usedBytes - output });
+    this.#unreported = NOTHING_READ;
     for (const { data } of this.#input.unacknowledged) socket.sendInput(data);
     for (const control of this.#controls.values()) socket.send(control);
     this.#writable.notify();
