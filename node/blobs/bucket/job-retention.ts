@@ -1,4 +1,5 @@
 import type { Timestamp } from '../../../src/base/time.ts';
+import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { ContentRoot } from '../../../src/content/cas/walk-content.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
 import type { BucketLog, OwnedContent } from '../api/bucket.ts';
@@ -13,8 +14,16 @@ export interface JobRetentionDependencies {
   readonly log: Pick<BucketLog, 'owners' | 'beginRelease' | 'endRelease'>;
   readonly journal: Pick<Journal, 'append' | 'catchUp' | 'findCurrent'>;
   readonly readFolder: ReadFolder;
+  /** Returns whether a member or the bucket has an intact copy of a blob. */
+  readonly exists: (name: BlobName) => Promise<boolean>;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
+}
+
+interface RenewOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Is called for each blob of a job that the catalog lacks. */
+  readonly onUnlisted?: (name: BlobName, owned: OwnedContent) => Promise<void>;
 }
 
 /**
@@ -58,14 +67,20 @@ export class JobRetention {
     if (releasedIn === undefined) return true;
     // Until that round is closed, a former leader could still commit a release.
     if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
-    await this.renew();
-    await this.#dependencies.log.endRelease(releasedIn);
+    let awaitsUpload = false;
+    await this.#renew(isOfJob, {
+      onUnlisted: async (name, { endedAt = 0 }) => {
+        awaitsUpload ||= endedAt < round - this.#limits.bucketUploadMs && (await this.#dependencies.exists(name));
+      },
+    });
+    // A copy on a disk may have lost its retention too, so each round repeats this step until it is uploaded.
+    if (!awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
     return true;
   }
 
   /** Records the retention of every job's outputs and logs where the catalog has a shorter one. */
   async renew(signal?: AbortSignal): Promise<void> {
-    await this.#renew(({ part }) => part === 'outputs' || part === 'log', signal);
+    await this.#renew(isOfJob, { signal });
   }
 
   /** Renews only logs, and the outputs of earlier attempts. Their retention counts from the job's end. */
@@ -73,8 +88,8 @@ export class JobRetention {
     await this.#renew(({ part, isExtended }) => part === 'log' || isExtended === true);
   }
 
-  async #renew(isWanted: (owned: OwnedContent) => boolean, signal?: AbortSignal): Promise<void> {
-    const { log, journal, now } = this.#dependencies;
+  async #renew(isWanted: (owned: OwnedContent) => boolean, { signal, onUnlisted }: RenewOptions = {}): Promise<void> {
+    const { log, journal, readFolder, now } = this.#dependencies;
     const changes: CatalogChange[] = [];
     const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
     for await (const owned of ownedContent(log, 'jobs')) {
@@ -82,9 +97,13 @@ export class JobRetention {
       const { project, part, roots, keepUntil } = owned;
       if (!isWanted(owned) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
       const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
-      for await (const entries of this.#entriesBelow(roots)) {
-        for (const entry of entries)
-          if (isNewUse(use, entry, this.#limits)) changes.push({ kind: 'use', name: entry.name, ...use });
+      for await (const names of blobsBelow(roots, readFolder)) {
+        const entries = await journal.findCurrent(names);
+        for (const [at, name] of names.entries()) {
+          const entry = entries[at] ?? null;
+          if (entry === null) await onUnlisted?.(name, owned);
+          else if (isNewUse(use, entry, this.#limits)) changes.push({ kind: 'use', name: entry.name, ...use });
+        }
         if (changes.length >= this.#limits.bucketSegmentChanges) await commit();
       }
     }
@@ -96,4 +115,8 @@ export class JobRetention {
     for await (const names of blobsBelow(roots, readFolder))
       yield (await journal.findCurrent(names)).filter((entry) => entry !== null);
   }
+}
+
+function isOfJob({ part }: OwnedContent): boolean {
+  return part === 'outputs' || part === 'log';
 }

@@ -20,7 +20,7 @@ export interface ObjectRepairDependencies {
   readonly logger: Logger;
 }
 
-/** A blob in an object that nothing refers to, with its entry in the catalog. */
+/** A blob in another object than the one that its entry in the catalog names. */
 interface UnusedCopy extends CatalogedBlob {
   readonly entry: CatalogEntry;
 }
@@ -47,12 +47,15 @@ export class ObjectRepair {
     this.#limits = limits;
   }
 
-  /** Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back. */
-  async repair(inventory: BucketInventory): Promise<RepairResult> {
+  /**
+   * Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back.
+   * @param searched the objects in which other copies of damaged blobs are looked for. Each costs a request
+   */
+  async repair(inventory: BucketInventory, searched: 'unused' | 'all' = 'unused'): Promise<RepairResult> {
     await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
     if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
     const healedInPlace = await this.read(inventory, idsOf(inventory, isDamagedButListed));
-    const { healed, unexamined } = await this.#recoverFromUnused(inventory);
+    const { healed, unexamined } = await this.#recoverFrom(objectsToSearch(inventory, searched));
     return { healed: healedInPlace + healed, unexamined };
   }
 
@@ -77,10 +80,10 @@ export class ObjectRepair {
     return healed;
   }
 
-  /** Returns the ids of the objects in use that have a blob of which an unused object has another copy. */
+  /** Returns the ids of the objects in use that have a blob of which another object has a copy. */
   async withUnusedCopies(inventory: BucketInventory): Promise<readonly string[]> {
     const ids = new Set<string>();
-    await this.#forEachUnused(inventory, async (copies) => {
+    await this.#forEachUnused(objectsToSearch(inventory, 'all'), async (copies) => {
       for (const { entry } of copies) ids.add(entry.object);
     });
     return [...ids];
@@ -122,14 +125,14 @@ export class ObjectRepair {
   }
 
   /**
-   * Looks for damaged blobs in the objects that nothing refers to, which would soon be deleted. A second upload or a
-   * pack that has been rewritten may hold the last copy.
+   * Looks for damaged blobs in other objects, above all in those that would soon be deleted. A second upload or a pack
+   * that has been rewritten may hold the last copy.
    */
-  async #recoverFromUnused(inventory: BucketInventory): Promise<RepairResult> {
+  async #recoverFrom(ids: readonly string[]): Promise<RepairResult> {
     const { catalog, journal } = this.#dependencies;
     if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    const unexamined = await this.#forEachUnused(inventory, async (copies) => {
+    const unexamined = await this.#forEachUnused(ids, async (copies) => {
       const { round } = journal;
       const wanted = copies.filter(({ entry }) => entry.isDamaged);
       const moves = await this.#copyOut(wanted, round);
@@ -139,7 +142,7 @@ export class ObjectRepair {
     return { healed: recovered.size, unexamined };
   }
 
-  /** Copies the intact blobs of an unused object into a new one. A leader may be about to delete the unused object. */
+  /** Copies intact blobs into a new object, because a leader may be about to delete or rewrite theirs. */
   async #copyOut(copies: readonly UnusedCopy[], round: Timestamp): Promise<readonly CatalogChange[]> {
     const { objects } = this.#dependencies;
     const large = copies.find(({ checksums }) => checksums !== null);
@@ -159,21 +162,21 @@ export class ObjectRepair {
   }
 
   /**
-   * Passes the listed blobs of each unused object to `visit`, as far as the object's index names them.
+   * Passes the unused copies in each object to `visit`, as far as the object's index names them.
    * @returns the objects for which a request has failed
    */
   async #forEachUnused(
-    { unused }: BucketInventory,
+    ids: readonly string[],
     visit: (copies: readonly UnusedCopy[]) => Promise<void>,
   ): Promise<ReadonlySet<string>> {
     const { objects, journal } = this.#dependencies;
-    const withContent = unused.filter(({ folder }) => folder === 'content');
     const unexamined = new Set<string>();
-    await forEachAtOnce(withContent, REQUESTS_AT_ONCE, async ({ id }) => {
+    await forEachAtOnce(ids, REQUESTS_AT_ONCE, async (id) => {
       try {
         const blobs = (await readIndex(objects, id)) ?? [];
         const entries = await journal.findLatest(blobs.map(({ name }) => name));
-        await visit(blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : [])));
+        const listed = blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : []));
+        await visit(listed.filter(({ entry }) => entry.object !== id));
       } catch (error) {
         await expectSingleFailure(objects, error);
         unexamined.add(id);
@@ -181,4 +184,9 @@ export class ObjectRepair {
     });
     return unexamined;
   }
+}
+
+function objectsToSearch(inventory: BucketInventory, searched: 'unused' | 'all'): readonly string[] {
+  const unused = inventory.unused.flatMap(({ folder, id }) => (folder === 'content' ? [id] : []));
+  return searched === 'unused' ? unused : [...unused, ...idsOf(inventory, ({ hasIndex }) => hasIndex)];
 }

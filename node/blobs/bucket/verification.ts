@@ -78,7 +78,7 @@ export class Verification {
     // A rebuild cannot know which of two copies is intact, and the unused one will be deleted.
     else if (ending.length > 0) toRead = await repair.withUnusedCopies(inventory);
     recoveredBlobs += await repair.read(inventory, toRead, signal);
-    recoveredBlobs += (await repair.repair(inventory)).healed;
+    recoveredBlobs += (await repair.repair(inventory, 'all')).healed;
     const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
     if (ending.length > 0 || recoveredBlobs > 0) await jobs.renew(signal);

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Logger } from 'pino';
-import { Fault } from '../../../src/base/errors.ts';
+import { errorCode, Fault } from '../../../src/base/errors.ts';
 import { withStorageErrors } from '../../platform/fs/storage-error.ts';
 import { OWN_FOLDER_MODE, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
 import type { ContainerImage } from '../../runner/index.ts';
@@ -67,7 +67,7 @@ export class HelperImage {
 
   /**
    * Returns the current image, which is built if necessary, or null if the job has to run without its helper.
-   * @throws Fault if the machine is short of something, such as space, and has no earlier image
+   * @throws Error if the machine is short of something, such as space, and has no earlier image
    */
   prepare(): Promise<ContainerImage | null> {
     this.#preparing ??= this.#prepare().finally(() => (this.#preparing = null));
@@ -103,7 +103,7 @@ export class HelperImage {
     try {
       await disk.withRoom(() => this.#copyTo(layer));
     } catch (err) {
-      if (err instanceof Fault && err.causedBy === 'machine') throw err;
+      if (mayPass(err)) throw err;
       logger.warn({ err }, 'jobs run without their helper, because the programs of this machine cannot be copied');
       return null;
     }
@@ -138,6 +138,13 @@ export class HelperImage {
       if (!running.has(id) && !this.#usedAt.has(id)) await this.#dependencies.removeFolder(join(this.#folder, id));
     }
   }
+}
+
+/** Returns whether an error comes from a shortage: a program could not be started, was killed, or took too long. */
+function mayPass(error: unknown): boolean {
+  if (error instanceof Fault) return error.causedBy === 'machine';
+  const end = error instanceof Error && 'kind' in error ? error.kind : null;
+  return errorCode(error) === 'EAGAIN' || end === 'signalled' || end === 'timedOut';
 }
 
 /** Returns a text that changes when a program or a certificate is installed, replaced or removed. */

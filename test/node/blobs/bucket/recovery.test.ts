@@ -424,6 +424,24 @@ describe('a verification', () => {
     expect(await cluster.verify()).toMatchObject({ objects: 1, lostBlobs: 1 });
   });
 
+  it('finds a copy of a lost blob in a pack that other blobs use', async () => {
+    const cluster = await BucketCluster.start();
+    const [lost = LARGE] = SMALL;
+    await cluster.store(SMALL);
+    const [old = ''] = cluster.objects;
+    await cluster.store([lost], Date.now() + YEAR_MS);
+    await cluster.collect(IDLE_MS);
+    await cluster.collect(2 * DAY_MS);
+    const rewritten = cluster.objects.filter((key) => key !== old);
+    await cluster.loseDisks();
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    const [key = ''] = rewritten;
+    cluster.bucket.objects.set(key, new Uint8Array(cluster.bucket.objects.get(key)!.length));
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: 0 });
+    await expectReadable(cluster.a, SMALL);
+  });
+
   it('has the copies on the disks uploaded again', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(BLOBS);
@@ -450,6 +468,24 @@ describe('a round of collection', () => {
     lose(cluster, rewritten.join());
     await cluster.collect(2 * DAY_MS);
     await expectReadable(cluster.a, [kept]);
+  });
+
+  it('renews the retention of outputs that reach the bucket days after a release', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf([LARGE]);
+    await cluster.store([folder]);
+    cluster.log.owned = [outputs('job', folder, Date.now() + YEAR_MS)];
+    cluster.log.deletedOutputs.push({ job: 'deleted', trees: [], deletedAt: Date.now() });
+    await cluster.collect();
+    cluster.bucket.maxObjectBytes = 2 * MIB;
+    await cluster.a.store.putMany([LARGE], { keepUntil: null });
+    await cluster.runRound(2 * DAY_MS);
+    cluster.bucket.maxObjectBytes = Infinity;
+    await cluster.uploaded();
+    for (const ms of [DAY_MS, IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+    expect(cluster.log.view.releasedIn).toBeUndefined();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, [LARGE]);
   });
 
   it('frees the outputs of a deleted job, except those that another job has too', async () => {

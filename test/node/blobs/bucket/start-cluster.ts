@@ -262,6 +262,11 @@ export class BucketCluster {
 
   /** Lets some time pass, and the first member lead for one round of collection. */
   async collect(afterMs: number = BLOB_LIMITS.bucketRoundMs): Promise<void> {
+    await this.runRound(afterMs);
+    await this.uploaded();
+  }
+
+  async runRound(afterMs: number): Promise<void> {
     const { requests } = this.bucket;
     const before = requests.removeUnfinished;
     this.pass(afterMs);
@@ -269,7 +274,6 @@ export class BucketCluster {
     // A round ends with this request.
     await expect.poll(() => requests.removeUnfinished).toBeGreaterThan(before);
     this.log.leader = null;
-    await this.uploaded();
   }
 
   async #report(): Promise<void> {

@@ -63,6 +63,26 @@ describe('the image of helpers', () => {
     expect(await helper.prepare()).not.toBeNull();
   });
 
+  it.each([{ code: 'EAGAIN' }, { kind: 'timedOut' }])(
+    'fails after %j, unless an earlier one exists',
+    async (fields) => {
+      vi.useFakeTimers({ toFake: ['performance'] });
+      let isShort = true;
+      const helper = openImage(await newFolder(), async (folder) => {
+        if (isShort) throw Object.assign(new Error('a shortage'), fields);
+        mkdirSync(folder);
+      });
+      await expect(helper.prepare()).rejects.toThrow('a shortage');
+      isShort = false;
+      const earlier = await helper.prepare();
+      vi.advanceTimersByTime(DAY_MS - 1000);
+      await helper.prepare();
+      vi.advanceTimersByTime(2000);
+      isShort = true;
+      expect(await helper.prepare()).toBe(earlier);
+    },
+  );
+
   it('is made again after a day, and removed a day after its last use', async () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     const helper = openImage(await newFolder());

@@ -1,7 +1,6 @@
 import { hash } from 'node:crypto';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
@@ -26,8 +25,14 @@ export interface ResultCacheDependencies {
   readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
 }
 
-/** Whether a client gets the result of an execution at its end, or soon or long afterwards. */
-export type ClientArrival = 'waiting' | 'reconnected' | 'late';
+/**
+ * How a client has come to the result of an execution.
+ * - `replacing`: it has started the execution without a look at the cache, and has waited for it.
+ * - `waiting`: it has asked for the action after a cache miss, and has waited for it.
+ * - `reconnected`: it follows an execution of either kind, which runs or has just ended.
+ * - `late`: it reads an execution that has ended long ago.
+ */
+export type ClientArrival = 'replacing' | 'waiting' | 'reconnected' | 'late';
 
 export interface EndedExecution {
   /** The index of the log entry that has made the job final. */
@@ -41,6 +46,8 @@ export interface EndedExecution {
  * a cache miss.
  */
 const PRODUCED_NOTHING = 15_000;
+/** An entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no success. */
+const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata: {} }));
 
 /**
  * Caches the results of actions by instance, section and digest. A result is returned only while all blobs that it
@@ -66,10 +73,7 @@ export class ResultCache {
   }
 
   async put(place: CachePartition, action: Digest, result: ActionResult): Promise<void> {
-    // Inlined file contents are not cached, because only one client requested them and the blobs have them too.
-    const outputFiles = result.outputFiles.map((file) => ({ ...file, contents: NOTHING }));
-    const message = toBinary(ActionResultSchema, { ...result, outputFiles });
-    const bytes = hasOutputs(result) ? message : Buffer.concat([message, PRODUCED_NOTHING_BYTES]);
+    const bytes = encodeResult(result);
     const { resultBytes } = GRPC_LIMITS;
     if (bytes.length > resultBytes) {
       const limit = { name: 'resultBytes', value: resultBytes };
@@ -79,8 +83,8 @@ export class ResultCache {
   }
 
   /**
-   * Caches the result of an execution. Clients can read a final job for days, which must not
-   * bring back a result that was discarded or replaced since.
+   * Caches the result of an execution. Clients can read a final job for days, and a node that was away learns late of
+   * its end. Neither must bring back a result that was discarded or replaced since. No clock decides that.
    */
   async putExecuted(
     place: CachePartition,
@@ -91,15 +95,14 @@ export class ResultCache {
     const { results } = this.#dependencies;
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
-    if (arrival === 'waiting' || (await results.get(name, 'any')) === null)
-      return await this.put(place, action, result);
-    if (arrival === 'late') return;
-    // This is null if the members disagree.
-    const cached = await results.get(name);
-    const cachedAt = cached && completedAt(fromBinary(ActionResultSchema, cached));
-    // Either result may be the replacement of the other, so neither is served.
-    if (cachedAt === null || cachedAt > Date.now()) await results.put(name, noResultSince(Date.now()));
-    else if (cachedAt < (completedAt(result) ?? 0)) await this.put(place, action, result);
+    const cached = arrival === 'replacing' ? null : await results.get(name, 'any');
+    if (cached === null) return await this.put(place, action, result);
+    if (arrival === 'waiting') {
+      if ((await this.#getIn(place, action, 'first')) === null) await this.put(place, action, result);
+    } else if (arrival === 'reconnected' && Buffer.compare(cached, encodeResult(result)) !== 0) {
+      // Either result may be the replacement of the other, so neither is served.
+      await results.put(name, NO_RESULT);
+    }
   }
 
   /**
@@ -160,13 +163,11 @@ export class ResultCache {
 const NOTHING = new Uint8Array(0);
 const PRODUCED_NOTHING_BYTES = new BinaryWriter().tag(PRODUCED_NOTHING, WireType.Varint).bool(true).finish();
 
-/**
- * Returns an entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no
- * success. Its time lets a later execution replace it.
- */
-function noResultSince(time: number): Uint8Array {
-  const executionMetadata = { workerCompletedTimestamp: timestampFromMs(time) };
-  return toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata }));
+function encodeResult(result: ActionResult): Uint8Array {
+  // Inlined file contents are not cached, because only one client requested them and the blobs have them too.
+  const outputFiles = result.outputFiles.map((file) => ({ ...file, contents: NOTHING }));
+  const message = toBinary(ActionResultSchema, { ...result, outputFiles });
+  return hasOutputs(result) ? message : Buffer.concat([message, PRODUCED_NOTHING_BYTES]);
 }
 
 function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult): boolean {
@@ -183,10 +184,4 @@ export function resultKey(place: CachePartition, action: Digest): string {
 
 function resultName(place: CachePartition, action: Digest): ResultName {
   return entryName(place, formatDigest(action));
-}
-
-/** Returns when the execution of a result has ended, or null if the result does not say so. */
-function completedAt({ executionMetadata }: ActionResult): number | null {
-  const time = executionMetadata?.workerCompletedTimestamp;
-  return time === undefined ? null : timestampMs(time);
 }

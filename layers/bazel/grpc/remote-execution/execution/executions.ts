@@ -66,8 +66,6 @@ type Asked = Pick<Followed, 'action' | 'arrival'>;
 
 /** A client that follows an operation this soon after its end has probably waited for it, and lost its connection. */
 const RECONNECT_MS = 15 * 60_000;
-/** A response that is made later than this after the end of its job may follow a replacement of the result. */
-const PROMPT_MS = 1000;
 const METADATA_HEADER = 'build.bazel.remote.execution.v2.requestmetadata-bin';
 
 /** Runs actions as jobs. Concurrent requests for the same action share one job, which is followed until it is final. */
@@ -97,7 +95,8 @@ export class Executions {
       return yield endedOperation(digest, failedResponse(error));
     }
     const { id, job } = await this.#submit(request, action, place, call);
-    yield* this.#follow({ id, job, digest, action, hasHold: true, arrival: 'waiting' }, call);
+    const arrival = skipCacheLookup ? 'replacing' : 'waiting';
+    yield* this.#follow({ id, job, digest, action, hasHold: true, arrival }, call);
   }
 
   /**
@@ -109,8 +108,7 @@ export class Executions {
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
     const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
-    const afterEnd = endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
-    const arrival = isFinalView(job) ? afterEnd : 'waiting';
+    const arrival = !isFinalView(job) || endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
 
@@ -213,13 +211,10 @@ export class Executions {
 
   async #makeResponse(
     job: FollowedJob,
-    { action: known, arrival: asked }: Asked,
+    { action: known, arrival }: Asked,
     section: CacheSection,
   ): Promise<ExecuteResponse> {
     const { store, cache, logger } = this.#dependencies;
-    // A node that was frozen or cut off learns of the end late, although its client has waited.
-    const isBehind = Date.now() - Date.parse(job.finalAt ?? '') > PROMPT_MS;
-    const arrival = asked === 'waiting' && isBehind ? 'reconnected' : asked;
     try {
       const action = known ?? (await readAction(store, actionOfJob(job)));
       const response = await buildResponse(this.#dependencies, action, job);

@@ -62,37 +62,29 @@ it('shares no execution across a discard', async () => {
   expect(new Set(await Promise.all([0, 7, 7, 9].map(keyAfter))).size).toBe(3);
 });
 
-it('replaces a result only for a client that has waited for the execution', async () => {
-  const { cache } = setUp();
-  const index = DISCARD_INDEX + 1;
-  const executed = create(ActionResultSchema, { exitCode: 2 });
-  await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { exitCode: 1 }));
-  await cache.putExecuted(TRUSTED, ACTION, executed, { index, arrival: 'late' });
-  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 1 });
-  await cache.putExecuted(TRUSTED, ACTION, executed, { index, arrival: 'waiting' });
-  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 2 });
-});
+const resultWith = (text: string) => create(ActionResultSchema, { stdoutRaw: Buffer.from(text) });
 
 it.each([
-  { endedAt: 1n, kept: 1 },
-  { endedAt: 3n, kept: 2 },
-])('replaces a result for a client that has reconnected only by a newer one: $endedAt', async ({ endedAt, kept }) => {
+  { arrival: 'replacing', cached: 'other', served: 'executed' },
+  { arrival: 'waiting', cached: 'other', served: 'other' },
+  { arrival: 'reconnected', cached: 'other', served: undefined },
+  { arrival: 'reconnected', cached: 'executed', served: 'executed' },
+  { arrival: 'late', cached: 'other', served: 'other' },
+] as const)('serves $served after a $arrival client has found $cached', async ({ arrival, cached, served }) => {
   const { cache } = setUp();
-  const resultOf = (exitCode: number, seconds: bigint) =>
-    create(ActionResultSchema, { exitCode, executionMetadata: { workerCompletedTimestamp: { seconds } } });
-  await cache.put(TRUSTED, ACTION, resultOf(1, 2n));
-  await cache.putExecuted(TRUSTED, ACTION, resultOf(2, endedAt), { index: DISCARD_INDEX + 1, arrival: 'reconnected' });
-  expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: kept });
+  await cache.put(TRUSTED, ACTION, resultWith(cached));
+  await cache.putExecuted(TRUSTED, ACTION, resultWith('executed'), { index: DISCARD_INDEX + 1, arrival });
+  const found = await cache.get(TRUSTED, ACTION);
+  expect(found === null ? undefined : Buffer.from(found.stdoutRaw).toString()).toBe(served);
 });
 
-it('serves neither result after a client has reconnected, if their order is unknown', async () => {
+it('lets a waiting client replace an entry that is not served', async () => {
   const { cache } = setUp();
-  await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { exitCode: 1 }));
-  const executed = create(ActionResultSchema, { executionMetadata: { workerCompletedTimestamp: { seconds: 1n } } });
-  for (const arrival of ['reconnected', 'late'] as const) {
-    await cache.putExecuted(TRUSTED, ACTION, executed, { index: DISCARD_INDEX + 1, arrival });
-    expect(await cache.get(TRUSTED, ACTION)).toBeNull();
-  }
+  const index = DISCARD_INDEX + 1;
+  await cache.put(TRUSTED, ACTION, resultWith('first'));
+  await cache.putExecuted(TRUSTED, ACTION, resultWith('second'), { index, arrival: 'reconnected' });
+  await cache.putExecuted(TRUSTED, ACTION, resultWith('third'), { index, arrival: 'waiting' });
+  expect(Buffer.from((await cache.get(TRUSTED, ACTION))!.stdoutRaw).toString()).toBe('third');
 });
 
 it.each(['reconnected', 'late'] as const)(

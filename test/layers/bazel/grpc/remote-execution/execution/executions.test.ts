@@ -1,6 +1,6 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { FollowedJob } from '../../../../../../node/server/service/jobs/job-service.ts';
 import type { JobView } from '../../../../../../src/api/views/views.ts';
 import { formatName } from '../../../../../../src/content/cas/digest.ts';
@@ -87,16 +87,10 @@ it('caches no result of a job that only claims to be an action', async () => {
   expect(await cached({})).toEqual([]);
 });
 
-it.each([
-  { msLater: 100, arrival: 'waiting' },
-  { msLater: 5000, arrival: 'reconnected' },
-])('treats a client that learns of the end after $msLater ms as $arrival', async ({ msLater, arrival }) => {
-  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse(START) + msLater });
-  onTestFinished(() => void vi.useRealTimers());
+it('lets no client that follows an operation replace a result, because its node may have been away', async () => {
   const put = vi.fn<ResultCache['putExecuted']>(async () => {});
-  const running = { state: 'running', finalAt: null } as const;
-  await responseWith({ isShared: true }, put, running);
-  expect(put.mock.calls[0]?.[3]).toMatchObject({ arrival });
+  await responseWith({ isShared: true }, put, { state: 'running', finalAt: null });
+  expect(put.mock.calls[0]?.[3]).toMatchObject({ arrival: 'reconnected' });
 });
 
 it('returns a result that is too large for the cache', async () => {
