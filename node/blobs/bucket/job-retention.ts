@@ -1,3 +1,5 @@
+import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BlobName } from '../../../src/content/cas/digest.ts';
 import type { ContentRoot } from '../../../src/content/cas/walk-content.ts';
@@ -20,10 +22,12 @@ export interface JobRetentionDependencies {
   readonly now: () => number;
 }
 
+const QUESTIONS_AT_ONCE = 16;
+
 interface RenewOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Is called for each blob of a job that the catalog lacks. */
-  readonly onUnlisted?: (name: BlobName, owned: OwnedContent) => Promise<void>;
+  /** The time before which a job must have ended for its upload to be overdue. By default none is. */
+  readonly uploadedBefore?: Timestamp;
 }
 
 /**
@@ -62,17 +66,12 @@ export class JobRetention {
     }
   }
 
-  /** Takes the second step if it is due. Returns whether the catalog has the retention of all jobs. */
+  /** Takes the second step if it is due. Returns whether the blobs in the catalog have the retention of all jobs. */
   async endRelease({ round, releasedIn }: JournalView): Promise<boolean> {
     if (releasedIn === undefined) return true;
     // Until that round is closed, a former leader could still commit a release.
     if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
-    let awaitsUpload = false;
-    await this.#renew(isOfJob, {
-      onUnlisted: async (name, { endedAt = 0 }) => {
-        awaitsUpload ||= endedAt < round - this.#limits.bucketUploadMs && (await this.#dependencies.exists(name));
-      },
-    });
+    const awaitsUpload = await this.#renew(isOfJob, { uploadedBefore: round - this.#limits.bucketUploadMs });
     // A copy on a disk may have lost its retention too, so each round repeats this step until it is uploaded.
     if (!awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
     return true;
@@ -88,26 +87,46 @@ export class JobRetention {
     await this.#renew(({ part, isExtended }) => part === 'log' || isExtended === true);
   }
 
-  async #renew(isWanted: (owned: OwnedContent) => boolean, { signal, onUnlisted }: RenewOptions = {}): Promise<void> {
+  /** Returns whether a blob whose upload is overdue may still be on a disk. */
+  async #renew(
+    isWanted: (owned: OwnedContent) => boolean,
+    { signal, uploadedBefore = 0 }: RenewOptions = {},
+  ): Promise<boolean> {
+    let awaitsUpload = false;
     const { log, journal, readFolder, now } = this.#dependencies;
     const changes: CatalogChange[] = [];
     const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
     for await (const owned of ownedContent(log, 'jobs')) {
       signal?.throwIfAborted();
-      const { project, part, roots, keepUntil } = owned;
+      const { project, part, roots, keepUntil, endedAt = 0 } = owned;
       if (!isWanted(owned) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
       const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
       for await (const names of blobsBelow(roots, readFolder)) {
         const entries = await journal.findCurrent(names);
-        for (const [at, name] of names.entries()) {
-          const entry = entries[at] ?? null;
-          if (entry === null) await onUnlisted?.(name, owned);
-          else if (isNewUse(use, entry, this.#limits)) changes.push({ kind: 'use', name: entry.name, ...use });
-        }
+        for (const entry of entries)
+          if (entry !== null && isNewUse(use, entry, this.#limits))
+            changes.push({ kind: 'use', name: entry.name, ...use });
+        const unlisted = names.filter((_, at) => entries[at] === null);
+        if (!awaitsUpload && endedAt < uploadedBefore) awaitsUpload = await this.#mayAnyExist(unlisted);
         if (changes.length >= this.#limits.bucketSegmentChanges) await commit();
       }
     }
     await commit();
+    return awaitsUpload;
+  }
+
+  async #mayAnyExist(names: readonly BlobName[]): Promise<boolean> {
+    let mayExist = false;
+    await forEachAtOnce(names, QUESTIONS_AT_ONCE, async (name) => {
+      if (mayExist) return;
+      // The question fails while a member that may have the blob is away.
+      const exists = await this.#dependencies.exists(name).catch((error: unknown) => {
+        if (error instanceof Fault) return true;
+        throw error;
+      });
+      mayExist ||= exists;
+    });
+    return mayExist;
   }
 
   async *#entriesBelow(roots: readonly ContentRoot[]): AsyncGenerator<readonly CatalogEntry[], void> {

@@ -21,14 +21,14 @@ export interface ObjectRepairDependencies {
 }
 
 /** A blob in another object than the one that its entry in the catalog names. */
-interface UnusedCopy extends CatalogedBlob {
+interface SpareCopy extends CatalogedBlob {
   readonly entry: CatalogEntry;
 }
 
 export interface RepairResult {
   /** The number of damaged blobs that were found intact. */
   readonly healed: number;
-  /** The unused objects that may have the last copy of a damaged blob, because they could not be read or copied. */
+  /** The searched objects that may have the last copy of a damaged blob, because they could not be read or copied. */
   readonly unexamined: ReadonlySet<string>;
 }
 
@@ -51,11 +51,15 @@ export class ObjectRepair {
    * Repairs what the sizes of the objects show, and reads the damaged ones in case they have been brought back.
    * @param searched the objects in which other copies of damaged blobs are looked for. Each costs a request
    */
-  async repair(inventory: BucketInventory, searched: 'unused' | 'all' = 'unused'): Promise<RepairResult> {
+  async repair(
+    inventory: BucketInventory,
+    searched: 'unused' | 'all' = 'unused',
+    signal?: AbortSignal,
+  ): Promise<RepairResult> {
     await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
     if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
     const healedInPlace = await this.read(inventory, idsOf(inventory, isDamagedButListed));
-    const { healed, unexamined } = await this.#recoverFrom(objectsToSearch(inventory, searched));
+    const { healed, unexamined } = await this.#recoverFrom(objectsToSearch(inventory, searched), signal);
     return { healed: healedInPlace + healed, unexamined };
   }
 
@@ -81,9 +85,9 @@ export class ObjectRepair {
   }
 
   /** Returns the ids of the objects in use that have a blob of which another object has a copy. */
-  async withUnusedCopies(inventory: BucketInventory): Promise<readonly string[]> {
+  async withSpareCopies(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
     const ids = new Set<string>();
-    await this.#forEachUnused(objectsToSearch(inventory, 'all'), async (copies) => {
+    await this.#forEachSpare(objectsToSearch(inventory, 'all'), signal, async (copies) => {
       for (const { entry } of copies) ids.add(entry.object);
     });
     return [...ids];
@@ -128,11 +132,11 @@ export class ObjectRepair {
    * Looks for damaged blobs in other objects, above all in those that would soon be deleted. A second upload or a pack
    * that has been rewritten may hold the last copy.
    */
-  async #recoverFrom(ids: readonly string[]): Promise<RepairResult> {
+  async #recoverFrom(ids: readonly string[], signal: AbortSignal | undefined): Promise<RepairResult> {
     const { catalog, journal } = this.#dependencies;
     if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    const unexamined = await this.#forEachUnused(ids, async (copies) => {
+    const unexamined = await this.#forEachSpare(ids, signal, async (copies) => {
       const { round } = journal;
       const wanted = copies.filter(({ entry }) => entry.isDamaged);
       const moves = await this.#copyOut(wanted, round);
@@ -143,7 +147,7 @@ export class ObjectRepair {
   }
 
   /** Copies intact blobs into a new object, because a leader may be about to delete or rewrite theirs. */
-  async #copyOut(copies: readonly UnusedCopy[], round: Timestamp): Promise<readonly CatalogChange[]> {
+  async #copyOut(copies: readonly SpareCopy[], round: Timestamp): Promise<readonly CatalogChange[]> {
     const { objects } = this.#dependencies;
     const large = copies.find(({ checksums }) => checksums !== null);
     if (large !== undefined)
@@ -162,16 +166,18 @@ export class ObjectRepair {
   }
 
   /**
-   * Passes the unused copies in each object to `visit`, as far as the object's index names them.
+   * Passes the spare copies in each object to `visit`, as far as the object's index names them.
    * @returns the objects for which a request has failed
    */
-  async #forEachUnused(
+  async #forEachSpare(
     ids: readonly string[],
-    visit: (copies: readonly UnusedCopy[]) => Promise<void>,
+    signal: AbortSignal | undefined,
+    visit: (copies: readonly SpareCopy[]) => Promise<void>,
   ): Promise<ReadonlySet<string>> {
     const { objects, journal } = this.#dependencies;
     const unexamined = new Set<string>();
     await forEachAtOnce(ids, REQUESTS_AT_ONCE, async (id) => {
+      signal?.throwIfAborted();
       try {
         const blobs = (await readIndex(objects, id)) ?? [];
         const entries = await journal.findLatest(blobs.map(({ name }) => name));

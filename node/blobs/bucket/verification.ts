@@ -75,10 +75,10 @@ export class Verification {
     const inventory = await takeInventory(this.#dependencies);
     let toRead: readonly string[] = [];
     if (readsAll) toRead = [...inventory.used.keys()];
-    // A rebuild cannot know which of two copies is intact, and the unused one will be deleted.
-    else if (ending.length > 0) toRead = await repair.withUnusedCopies(inventory);
+    // A rebuild cannot know which of two copies is intact, and the spare one will be deleted.
+    else if (ending.length > 0) toRead = await repair.withSpareCopies(inventory, signal);
     recoveredBlobs += await repair.read(inventory, toRead, signal);
-    recoveredBlobs += (await repair.repair(inventory, 'all')).healed;
+    recoveredBlobs += (await repair.repair(inventory, 'all', signal)).healed;
     const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);
     if (ending.length > 0 || recoveredBlobs > 0) await jobs.renew(signal);

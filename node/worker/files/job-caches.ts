@@ -50,18 +50,21 @@ export class JobCaches {
   /**
    * Adds the caches of a job to its work folder, which nobody else changes meanwhile. The folder of a cache that does
    * not exist is not created, so that the job can see that.
+   * @returns the caches that were added
    */
-  async restore(job: JobWithCaches, work: string, signal: AbortSignal): Promise<void> {
+  async restore(job: JobWithCaches, work: string, signal: AbortSignal): Promise<readonly JobCache[]> {
+    const added: JobCache[] = [];
     for (const cache of job.spec.caches ?? []) {
       if (cache.mode === 'write') continue;
       try {
-        await this.#restore({ job, cache, work }, signal);
+        await this.#restore({ job, cache, work }, signal, () => added.push(cache));
       } catch (err) {
-        if (signal.aborted) return;
+        if (signal.aborted) break;
         const about = { err, job: job.id, cache: cache.key };
         this.#dependencies.logger.warn(about, 'a job starts without a cache, which could not be restored');
       }
     }
+    return added;
   }
 
   /**
@@ -108,7 +111,7 @@ export class JobCaches {
     void folders.trim(Date.now());
   }
 
-  async #restore(used: CacheOfJob, signal: AbortSignal): Promise<void> {
+  async #restore(used: CacheOfJob, signal: AbortSignal, onAdded: () => void): Promise<void> {
     const { names, removeFolder } = this.#dependencies;
     const { job, cache, work } = used;
     expectInside(cache.path);
@@ -119,6 +122,7 @@ export class JobCaches {
     const staging = `${work}.cache`;
     try {
       await this.#policyOf(cache).restore(used, found, staging, signal);
+      onAdded();
     } finally {
       await removeFolder(staging);
     }

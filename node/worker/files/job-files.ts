@@ -150,10 +150,8 @@ export class JobFiles {
       return { kind: 'ready', folder, hasOwner };
     } catch (error) {
       await this.release(key, 'abandoned');
-      if (stopped.signal.aborted) {
-        await this.discard(folder);
-        return { kind: 'stopped' };
-      }
+      await this.discard(folder);
+      if (stopped.signal.aborted) return { kind: 'stopped' };
       const end = attemptEndForInputError(error, job);
       if (end.outcome === 'lost')
         this.#dependencies.logger.warn({ err: error }, 'the inputs of a job could not be fetched');
@@ -170,37 +168,40 @@ export class JobFiles {
    * @throws as `JobTreeStore.materialise`
    */
   async #createInputs(job: LiveJob, request: InputsRequest): Promise<'copies' | 'shared'> {
-    const { parts, folder, sharing, time, loan, signal } = request;
-    const { trees, idleBytes } = this.#dependencies;
-    if (sharing !== 'shared' || time !== 'fixed') {
-      const mayShare = sharing === 'shared' || mayShareInputs(sharing, loan?.owner ?? null);
-      const isOptional = mayShare && !asksForStartTime(job.spec);
-      const terms = {
-        sharing: sharing === 'shared' ? 'own' : sharing,
-        ...(time === 'start' && { start: Date.now() }),
-        ...(isOptional && { optionalBeside: idleBytes() }),
-      } as const;
-      // Files that are dated later would all count as changed, so keeping their folder gains nothing.
-      const isLent = loan !== null && this.#mayKeepInputs && time !== 'afterCaches';
+    const { parts, folder, signal } = request;
+    if (request.sharing !== 'shared' || request.time !== 'fixed') {
+      const isOptional = mayShare(request) && !asksForStartTime(job.spec);
       try {
-        if (isLent) await this.#kept.borrow(attemptOf(job), parts, folder, { ...loan, ...terms }, signal);
-        else await trees.materialise(parts, folder, signal, terms.sharing, terms);
+        await this.#createCopies(attemptOf(job), request, isOptional);
         return 'copies';
       } catch (error) {
         const lacksRoom = error instanceof Fault && error.code === 'diskFull';
         if (!lacksRoom || !isOptional) throw error;
       }
     }
-    await trees.materialise(parts, folder, signal, 'shared');
+    await this.#dependencies.trees.materialise(parts, folder, signal, 'shared');
     return 'shared';
+  }
+
+  async #createCopies(attempt: AttemptKey, request: InputsRequest, isOptional: boolean): Promise<void> {
+    const { parts, folder, time, loan, signal } = request;
+    const { trees, idleBytes } = this.#dependencies;
+    const sharing = request.sharing === 'shared' ? 'own' : request.sharing;
+    const terms = {
+      ...(time === 'start' && { start: Date.now() }),
+      ...(isOptional && { optionalBeside: idleBytes() }),
+    };
+    // Files that are dated later would all count as changed, so keeping their folder gains nothing.
+    if (loan === null || !this.#mayKeepInputs || time === 'afterCaches')
+      await trees.materialise(parts, folder, signal, sharing, terms);
+    else await this.#kept.borrow(attempt, parts, folder, { ...loan, ...terms, sharing }, signal);
   }
 
   /** @throws as `JobTreeStore.dateInputs` */
   async #restoreCaches(job: LiveJob, { folder, time, signal }: InputsRequest): Promise<void> {
     const { caches, trees } = this.#dependencies;
-    await caches.restore(job, folder, signal);
+    const restored = await caches.restore(job, folder, signal);
     if (time !== 'afterCaches' || signal.aborted) return;
-    const restored = (job.spec.caches ?? []).filter(({ mode }) => mode !== 'write');
     const paths = restored.map(({ path }) => namesOfPath(path).join('/'));
     await trees.dateInputs(folder, paths);
   }
@@ -274,14 +275,18 @@ export class JobFiles {
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
     { outcome }: AttemptEnd,
   ): Promise<string | null> {
-    if (this.#withoutCaches.has(attemptName(attempt))) return WITHOUT_CACHES;
     const layout = attemptLayout(this.#attempts, attempt);
     try {
       await detachCaches(this.#dependencies.trees, layout, spec);
     } catch (error) {
       return `its caches were not stored: ${errorMessage(error)}`;
     }
-    return await this.#dependencies.caches.store({ id: attempt.job, spec, plan }, layout.work, outcome);
+    const store = (some: JobSpec): Promise<string | null> =>
+      this.#dependencies.caches.store({ id: attempt.job, spec: some, plan }, layout.work, outcome);
+    if (!this.#withoutCaches.has(attemptName(attempt))) return await store(spec);
+    // A folder that was built from nothing must not replace a cache that has grown over many jobs.
+    const problem = await store({ ...spec, caches: (spec.caches ?? []).filter(({ mode }) => mode === 'write') });
+    return problem === null ? WITHOUT_CACHES : `${WITHOUT_CACHES}; ${problem}`;
   }
 
   /**
@@ -409,4 +414,8 @@ function inputDelays(
  */
 function digestFunctionOf({ inputs }: JobSpec): Pick<OutputLocations, 'digestFunction'> {
   return inputs?.rootDigest === undefined ? {} : { digestFunction: parseName(inputs.rootDigest).function };
+}
+
+function mayShare({ sharing, loan }: InputsRequest): boolean {
+  return sharing === 'shared' || mayShareInputs(sharing, loan?.owner ?? null);
 }

@@ -103,7 +103,7 @@ export class HelperImage {
     try {
       await disk.withRoom(() => this.#copyTo(layer));
     } catch (err) {
-      if (mayPass(err)) throw err;
+      if (isShortage(err)) throw err;
       logger.warn({ err }, 'jobs run without their helper, because the programs of this machine cannot be copied');
       return null;
     }
@@ -141,10 +141,10 @@ export class HelperImage {
 }
 
 /** Returns whether an error comes from a shortage: a program could not be started, was killed, or took too long. */
-function mayPass(error: unknown): boolean {
+function isShortage(error: unknown): boolean {
   if (error instanceof Fault) return error.causedBy === 'machine';
-  const end = error instanceof Error && 'kind' in error ? error.kind : null;
-  return errorCode(error) === 'EAGAIN' || end === 'signalled' || end === 'timedOut';
+  const { kind, signal } = error as { readonly kind?: unknown; readonly signal?: unknown };
+  return errorCode(error) === 'EAGAIN' || signal === 'SIGKILL' || kind === 'timedOut';
 }
 
 /** Returns a text that changes when a program or a certificate is installed, replaced or removed. */

@@ -78,7 +78,7 @@ async function listFiles({ print }: ActionContext, client: QuorateClient, found:
   return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
 }
 
-/** Gives the files the time that they have in a job. */
+/** Gives the files the time that a restored cache has in a job, unless that keeps its times. */
 function dateAsRestored(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);

@@ -44,7 +44,7 @@ const isFull = () => Promise.reject(DISK_FULL);
 function open(some: Partial<Omit<JobFilesDependencies, 'trees'>> & { readonly trees?: Partial<JobTreeStore> } = {}) {
   const logger = pino({ level: 'silent' });
   const waits = { set() {}, clear() {} };
-  const caches = { restore: async () => undefined, store: async () => null };
+  const caches = { restore: async () => [], store: async () => null };
   const all = {
     findJob: async () => null,
     caches,
@@ -86,6 +86,7 @@ describe('the inputs of an attempt', () => {
   it.each([
     ['nothing else', {}, {}, ['shared']],
     ['a cache', { caches }, {}, ['own', 'restored', 'dated beside .ruff_cache']],
+    ['a missing cache', { caches: [{ key: 'missing', path: 'vendor' }] }, {}, ['own', 'dated beside ']],
     ['a cache that it only writes', { caches: [{ ...caches[0], mode: 'write' }] }, {}, ['shared']],
     ['an image', { image: 'debian' }, {}, ['own from its start']],
     ['an image, as an action of Bazel', { image: 'debian' }, { shared: { key: 'action', holders: 1 } }, ['shared']],
@@ -100,7 +101,11 @@ describe('the inputs of an attempt', () => {
         dateInputs: async (_folder, paths) => void steps.push(`dated beside ${paths}`),
       },
       caches: {
-        restore: async (job) => void (job.spec.caches?.some(({ mode }) => mode !== 'write') && steps.push('restored')),
+        async restore({ spec }) {
+          const restored = (spec.caches ?? []).filter(({ key, mode }) => mode !== 'write' && key !== 'missing');
+          if (restored.length > 0) steps.push('restored');
+          return restored;
+        },
         store: async () => null,
       },
     });
@@ -111,13 +116,15 @@ describe('the inputs of an attempt', () => {
   it('that fit only as shared files come without caches, unless the job insists on their time', async () => {
     const materialise: JobTreeStore['materialise'] = (_parts, folder, _signal, sharing) =>
       sharing === 'shared' ? mkdir(folder) : isFull();
-    const unused = vi.fn();
-    const files = await open({ trees: { materialise }, caches: { restore: unused, store: unused } });
+    const restore = vi.fn();
+    const store = vi.fn<JobFilesDependencies['caches']['store']>(async () => null);
+    const files = await open({ trees: { materialise }, caches: { restore, store } });
     expect(await files.prepare(jobOf({ env: { QUORATE_INPUT_TIME: 'start' } }))).toMatchObject({ kind: 'failed' });
     expect(await files.prepare(jobOf({ caches }))).toMatchObject({ kind: 'ready' });
     const end = await files.withOutputs(key, jobWith({ caches }), FAILED);
     expect(end.reason).toContain('it ran without its caches');
-    expect(unused).not.toHaveBeenCalled();
+    expect(restore).not.toHaveBeenCalled();
+    expect(store.mock.calls[0]?.[0].spec.caches).toEqual([]);
   });
 
   it('are its tree and the outputs of other jobs, each at its path', async () => {

@@ -1,6 +1,4 @@
 import { hash } from 'node:crypto';
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
@@ -8,10 +6,10 @@ import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
 import type { ProjectResults, ResultLookUp, ResultName } from '../../../../../node/blobs/index.ts';
 import { isBucketFault } from '../../../../../node/platform/object-storage/await-bucket.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
+import { decodeEntry, encodeEntry, encodeMiss, executionOf } from './cache-entry.ts';
 import { type CachePartition, entryName } from './cache-sections.ts';
 import {
   type ActionResult,
-  ActionResultSchema,
   type Digest as DigestMessage,
   TreeSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
@@ -41,15 +39,6 @@ export interface EndedExecution {
 }
 
 /**
- * The number of a field that is added to cached results without outputs. Version 0.1.0 also cached actions whose
- * outputs could not be stored, as successes without outputs. A result with neither outputs nor this field is therefore
- * a cache miss.
- */
-const PRODUCED_NOTHING = 15_000;
-/** An entry that counts as a cache miss: see `PRODUCED_NOTHING`. Version 0.1.0 serves it, so it must be no success. */
-const NO_RESULT = toBinary(ActionResultSchema, create(ActionResultSchema, { exitCode: 1, executionMetadata: {} }));
-
-/**
  * Caches the results of actions by instance, section and digest. A result is returned only while all blobs that it
  * refers to exist.
  */
@@ -72,8 +61,9 @@ export class ResultCache {
     return null;
   }
 
-  async put(place: CachePartition, action: Digest, result: ActionResult): Promise<void> {
-    const bytes = encodeResult(result);
+  /** @param executedAt the index of the execution that has produced the result, if it was not uploaded */
+  async put(place: CachePartition, action: Digest, result: ActionResult, executedAt?: number): Promise<void> {
+    const bytes = encodeEntry(result, executedAt);
     const { resultBytes } = GRPC_LIMITS;
     if (bytes.length > resultBytes) {
       const limit = { name: 'resultBytes', value: resultBytes };
@@ -84,7 +74,7 @@ export class ResultCache {
 
   /**
    * Caches the result of an execution. Clients can read a final job for days, and a node that was away learns late of
-   * its end. Neither must bring back a result that was discarded or replaced since. No clock decides that.
+   * its end. Neither must bring back a result that was discarded or replaced since. The order of the log decides that.
    */
   async putExecuted(
     place: CachePartition,
@@ -95,14 +85,19 @@ export class ResultCache {
     const { results } = this.#dependencies;
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
-    const cached = arrival === 'replacing' ? null : await results.get(name, 'any');
-    if (cached === null) return await this.put(place, action, result);
-    if (arrival === 'waiting') {
-      if ((await this.#getIn(place, action, 'first')) === null) await this.put(place, action, result);
-    } else if (arrival === 'reconnected' && Buffer.compare(cached, encodeResult(result)) !== 0) {
-      // Either result may be the replacement of the other, so neither is served.
-      await results.put(name, NO_RESULT);
-    }
+    const store = (): Promise<void> => this.put(place, action, result, index);
+    // Either result may be the replacement of the other, so neither is served until the next execution.
+    const storeMiss = (): Promise<void> => results.put(name, encodeMiss(index));
+    const found = await results.get(name, 'any');
+    if (found === null) return await store();
+    if (arrival === 'late' || executionOf(found) === index) return;
+    // This is null if the members disagree.
+    const cached = await results.get(name);
+    if (cached === null) return await storeMiss();
+    const cachedAt = executionOf(cached);
+    if (cachedAt !== null && cachedAt >= index) return;
+    if (arrival === 'reconnected' && cachedAt === null) return await storeMiss();
+    if (arrival !== 'waiting' || (await this.#getIn(place, action, 'first')) === null) await store();
   }
 
   /**
@@ -119,8 +114,8 @@ export class ResultCache {
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {
     const bytes = await this.#dependencies.results.get(resultName(place, action), lookUp);
     if (bytes === null) return null;
-    const { $unknown: added, ...result } = fromBinary(ActionResultSchema, bytes);
-    if (!hasOutputs(result) && added?.some(({ no }) => no === PRODUCED_NOTHING) !== true) return null;
+    const result = decodeEntry(bytes);
+    if (result === null) return null;
     // A result counts as missing if its references are invalid, or cannot be checked until the bucket works.
     const hasAllBlobs = await this.#hasAllBlobs(result, action, place.instance || DEFAULT_NAME).catch(
       (error: unknown) => {
@@ -158,23 +153,6 @@ export class ResultCache {
     }
     return true;
   }
-}
-
-const NOTHING = new Uint8Array(0);
-const PRODUCED_NOTHING_BYTES = new BinaryWriter().tag(PRODUCED_NOTHING, WireType.Varint).bool(true).finish();
-
-function encodeResult(result: ActionResult): Uint8Array {
-  // Inlined file contents are not cached, because only one client requested them and the blobs have them too.
-  const outputFiles = result.outputFiles.map((file) => ({ ...file, contents: NOTHING }));
-  const message = toBinary(ActionResultSchema, { ...result, outputFiles });
-  return hasOutputs(result) ? message : Buffer.concat([message, PRODUCED_NOTHING_BYTES]);
-}
-
-function hasOutputs({ outputFiles, outputDirectories, ...links }: ActionResult): boolean {
-  const { outputSymlinks, outputFileSymlinks, outputDirectorySymlinks } = links;
-  return [outputFiles, outputDirectories, outputSymlinks, outputFileSymlinks, outputDirectorySymlinks].some(
-    (outputs) => outputs.length > 0,
-  );
 }
 
 /** Returns a key that stands for an action in a part of the cache. */

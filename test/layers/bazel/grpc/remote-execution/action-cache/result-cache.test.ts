@@ -64,30 +64,40 @@ it('shares no execution across a discard', async () => {
 
 const resultWith = (text: string) => create(ActionResultSchema, { stdoutRaw: Buffer.from(text) });
 
+const INDEX = DISCARD_INDEX + 10;
+const EXECUTED_AT = { uploaded: undefined, earlier: INDEX - 1, later: INDEX + 1 };
+
 it.each([
-  { arrival: 'replacing', cached: 'other', served: 'executed' },
-  { arrival: 'waiting', cached: 'other', served: 'other' },
-  { arrival: 'reconnected', cached: 'other', served: undefined },
-  { arrival: 'reconnected', cached: 'executed', served: 'executed' },
-  { arrival: 'late', cached: 'other', served: 'other' },
+  { arrival: 'replacing', cached: 'uploaded', served: 'executed' },
+  { arrival: 'replacing', cached: 'earlier', served: 'executed' },
+  { arrival: 'replacing', cached: 'later', served: 'later' },
+  { arrival: 'waiting', cached: 'uploaded', served: 'uploaded' },
+  { arrival: 'waiting', cached: 'later', served: 'later' },
+  { arrival: 'reconnected', cached: 'uploaded', served: undefined },
+  { arrival: 'reconnected', cached: 'earlier', served: 'executed' },
+  { arrival: 'reconnected', cached: 'later', served: 'later' },
+  { arrival: 'late', cached: 'uploaded', served: 'uploaded' },
 ] as const)('serves $served after a $arrival client has found $cached', async ({ arrival, cached, served }) => {
   const { cache } = setUp();
-  await cache.put(TRUSTED, ACTION, resultWith(cached));
-  await cache.putExecuted(TRUSTED, ACTION, resultWith('executed'), { index: DISCARD_INDEX + 1, arrival });
+  await cache.put(TRUSTED, ACTION, resultWith(cached), EXECUTED_AT[cached]);
+  await cache.putExecuted(TRUSTED, ACTION, resultWith('executed'), { index: INDEX, arrival });
   const found = await cache.get(TRUSTED, ACTION);
   expect(found === null ? undefined : Buffer.from(found.stdoutRaw).toString()).toBe(served);
 });
 
-it('lets a waiting client replace an entry that is not served', async () => {
-  const { cache } = setUp();
-  const index = DISCARD_INDEX + 1;
-  await cache.put(TRUSTED, ACTION, resultWith('first'));
-  await cache.putExecuted(TRUSTED, ACTION, resultWith('second'), { index, arrival: 'reconnected' });
-  await cache.putExecuted(TRUSTED, ACTION, resultWith('third'), { index, arrival: 'waiting' });
-  expect(Buffer.from((await cache.get(TRUSTED, ACTION))!.stdoutRaw).toString()).toBe('third');
-});
+it.each(['waiting', 'reconnected'] as const)(
+  'lets a %s client replace a miss of an earlier execution',
+  async (arrival) => {
+    const { cache } = setUp();
+    const index = DISCARD_INDEX + 1;
+    await cache.put(TRUSTED, ACTION, resultWith('first'));
+    await cache.putExecuted(TRUSTED, ACTION, resultWith('second'), { index, arrival: 'reconnected' });
+    await cache.putExecuted(TRUSTED, ACTION, resultWith('third'), { index: index + 1, arrival });
+    expect(Buffer.from((await cache.get(TRUSTED, ACTION))!.stdoutRaw).toString()).toBe('third');
+  },
+);
 
-it.each(['reconnected', 'late'] as const)(
+it.each(['waiting', 'reconnected', 'late'] as const)(
   'stores no result for a %s client while members disagree',
   async (arrival) => {
     const { cache, stored } = setUp({ isDisputed: true });
