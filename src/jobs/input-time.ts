@@ -3,12 +3,6 @@ import type { JobSpec } from './spec.ts';
 /** The variable with which a job chooses the modification time of its input files: `start` or `fixed`. */
 export const INPUT_TIME_VARIABLE = 'QUORATE_INPUT_TIME';
 
-/**
- * The modification time of restored cache files, in seconds since the epoch. It is older than that of any input, so that
- * programs such as `make` do not mistake a cached result for newer than its source.
- */
-export const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
-
 /** Returns whether a job insists on input files that have the time of its start. That is the safe reading of a typo. */
 export function asksForStartTime({ inputs, env }: JobSpec): boolean {
   const value = env?.[INPUT_TIME_VARIABLE] ?? '';

@@ -26,8 +26,8 @@ export interface FileOwner {
 
 /** The settings for inputs that are copies. */
 export interface CopyTerms {
-  /** If set, the files are dated just before this time, in milliseconds since the epoch, and not at the fixed one. */
-  readonly start?: number | undefined;
+  /** Gives the files the present time instead of the fixed one, as `JobTreeStore.dateInputs` does. */
+  readonly isDated?: boolean | undefined;
   /**
    * Set if the job can do with shared files, so that copies are refused unless they leave ample room. The value is the
    * size of what the machine can remove, besides input files.

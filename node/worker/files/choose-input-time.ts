@@ -4,7 +4,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 /**
  * The modification time of a job's input files.
  * - `fixed`: the same in every job, which lets jobs share files.
- * - `start`: just before the inputs are written.
+ * - `start`: when the inputs have been written.
  * - `afterCaches`: after the caches are restored, which may have results that another job has made meanwhile.
  */
 export type InputTime = 'fixed' | 'start' | 'afterCaches';

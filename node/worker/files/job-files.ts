@@ -188,7 +188,7 @@ export class JobFiles {
     const { trees, idleBytes } = this.#dependencies;
     const sharing = request.sharing === 'shared' ? 'own' : request.sharing;
     const terms = {
-      ...(time === 'start' && { start: Date.now() }),
+      isDated: time === 'start',
       ...(isOptional && { optionalBeside: idleBytes() }),
     };
     // Files that are dated later would all count as changed, so keeping their folder gains nothing.

@@ -21,7 +21,7 @@ import type {
   TreePart,
 } from '../../blobs/index.ts';
 import { chooseSharing, type InputFile } from './inputs/file-kinds.ts';
-import { dateBesideCaches, dateFiles } from './inputs/file-times.ts';
+import { dateInputs } from './inputs/file-times.ts';
 import { findOutputs, jobFolders } from './outputs/find-outputs.ts';
 import { type InputBlobs, InputFiles } from './inputs/input-files.ts';
 import { InputLoans } from './inputs/input-loans.ts';
@@ -110,7 +110,7 @@ export class DiskJobTrees implements JobTreeStore {
   }
 
   async dateInputs(folder: string, caches: readonly string[]): Promise<void> {
-    await withStorageErrors('dating the inputs of a job', () => dateBesideCaches(folder, caches));
+    await withStorageErrors('dating the inputs of a job', () => dateInputs(folder, caches));
   }
 
   async lendInputs(
@@ -196,12 +196,12 @@ export class DiskJobTrees implements JobTreeStore {
     signal: AbortSignal,
     terms: InputTerms,
   ): Promise<void> {
-    const { sharing, start } = terms;
-    assert(sharing !== 'shared' || start === undefined, 'files that jobs share keep their time');
+    const { sharing, isDated = false } = terms;
+    assert(sharing !== 'shared' || !isDated, 'files that jobs share keep their time');
     mkdirSync(folder, 0o755);
     try {
       await materialise(parts, folder, this.#sourceFor(terms), signal, sharing === 'writable' ? 'ordered' : 'any');
-      if (start !== undefined) await dateFiles(folder, start);
+      if (isDated) await dateInputs(folder);
     } catch (error) {
       await this.#files.settled();
       // The removal is retried, because a file that was being written may appear in the meantime.

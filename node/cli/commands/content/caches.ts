@@ -1,12 +1,9 @@
-import { lutimesSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import type { ContentNameView } from '../../../../src/api/views/content-name-view.ts';
 import { formatSize } from '../../../../src/api/wording/format.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../../src/content/content-name.ts';
-import { CACHE_TIME } from '../../../../src/jobs/input-time.ts';
 import { StoredFolder } from '../../../client/stored-folder.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -38,10 +35,8 @@ export const cache: Action<typeof CACHE> = {
       if (output === undefined) return await listFiles(context, client, found);
       await downloadFolder(context, output, {
         count: async () => null,
-        async writeTo(folder, signal, onWritten) {
-          await new StoredFolder(client, parseName(found.digest), { signal }).writeTo(folder, onWritten);
-          dateAsRestored(folder);
-        },
+        writeTo: (folder, signal, onWritten) =>
+          new StoredFolder(client, parseName(found.digest), { signal }).writeTo(folder, onWritten),
       });
       // Scripts compare the key, so control characters are removed only for a terminal.
       return { value: found, text: context.stdout.isTerminal ? plain(found.name) : found.name };
@@ -76,13 +71,4 @@ async function listFiles({ print }: ActionContext, client: QuorateClient, found:
   }
   await print({ note: `quorate: found ${plain(found.name)}` });
   return { text: (columns) => table(['SIZE', 'PATH'], rows, columns) };
-}
-
-/** Gives the files the time that a restored cache has in a job, unless that keeps its times. */
-function dateAsRestored(folder: string): void {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) dateAsRestored(path);
-    else if (entry.isFile()) lutimesSync(path, CACHE_TIME, CACHE_TIME);
-  }
 }

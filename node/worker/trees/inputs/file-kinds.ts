@@ -2,7 +2,6 @@ import { closeSync, fchmodSync, futimesSync, openSync, writeSync } from 'node:fs
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
 import type { FileNode } from '../../../../src/content/cas/directory.ts';
-import { CACHE_TIME } from '../../../../src/jobs/input-time.ts';
 import type { FileOwner, InputSharing } from '../../../blobs/index.ts';
 
 /**
@@ -27,6 +26,11 @@ export interface InputFile {
  * read-only mode, and then the time differs. Copies have it, too, until they are dated: see `file-times.ts`.
  */
 const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
+/**
+ * The modification time of the files of a job's caches. It is older than that of the inputs, so that programs such as
+ * `make` do not mistake a cached result for newer than its source.
+ */
+const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
 const OWNER_MAY_WRITE = 0o200;
 const OTHERS_MAY_READ = 0o004;
 

@@ -7,7 +7,7 @@ import { clockAt, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { createLru } from '../../../platform/lru.ts';
 import type { FileOwner, LoanTerms, TreePart } from '../../../blobs/index.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { dateFiles } from './file-times.ts';
+import { dateInputs } from './file-times.ts';
 import { dateFolders, dropStamps, type FolderRecord, stampFolders } from './folder-record.ts';
 import { kindOf } from './file-kinds.ts';
 import { FolderUpdate } from './folder-update.ts';
@@ -83,8 +83,8 @@ export class InputLoans {
     const root = kept.newPath();
     try {
       const record = await this.#build(root, outline, { source, terms, signal });
-      if (terms.start !== undefined) {
-        await dateFiles(root, terms.start);
+      if (terms.isDated === true) {
+        await dateInputs(root);
         dropStamps(record);
       }
       await dateFolders(root, record);
@@ -171,8 +171,8 @@ export class InputLoans {
   }
 }
 
-function styleOf({ borrowers, sharing, owner, start }: LoanTerms): string {
-  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid, start === undefined]);
+function styleOf({ borrowers, sharing, owner, isDated = false }: LoanTerms): string {
+  return JSON.stringify([borrowers, sharing, owner?.uid, owner?.gid, isDated]);
 }
 
 async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {

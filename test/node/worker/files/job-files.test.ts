@@ -97,7 +97,7 @@ describe('the inputs of an attempt', () => {
     const files = await open({
       trees: {
         materialise: async (_parts, _folder, _signal, sharing, terms) =>
-          void steps.push(terms?.start === undefined ? sharing! : `${sharing} from its start`),
+          void steps.push(terms?.isDated !== true ? sharing! : `${sharing} from its start`),
         dateInputs: async (_folder, paths) => void steps.push(`dated beside ${paths}`),
       },
       caches: {

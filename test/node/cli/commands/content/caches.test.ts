@@ -47,7 +47,6 @@ describe('quorate cache', () => {
     expect((await lstat(join(target, 'run'))).mode & 0o100).toBe(0o100);
     expect((await lstat(join(target, 'key'))).mode & 0o777).toBe(0o600);
     expect((await lstat(join(target, 'none'))).size).toBe(0);
-    expect((await lstat(join(target, 'run'))).mtimeMs).toBe(Date.UTC(1999, 0));
     expect(await cache('get', 'deps', '-o', target)).toMatchObject({ code: 2 });
   });
 

@@ -181,12 +181,14 @@ it('each job gets the time that it asks for, also on kept files', async () => {
   const machine = await Machine.start();
   const parts = [{ root: machine.store({ src: folder({ main: file('1') }), ballast: BALLAST }), at: '' }];
   const births: bigint[] = [];
-  for (const [at, start] of [Date.UTC(2010, 0), Date.UTC(2020, 0), undefined].entries()) {
+  for (const [at, isDated] of [true, true, false].entries()) {
+    const start = Date.now();
     const loan = `job-${at}`;
     const path = join(machine.root, loan);
-    await machine.trees.lendInputs(parts, path, never, { loan, borrowers: '', sharing: 'own', owner: null, start });
+    await machine.trees.lendInputs(parts, path, never, { loan, borrowers: '', sharing: 'own', owner: null, isDated });
     const { mtimeMs, birthtimeNs } = lstatSync(join(path, 'src/main'), { bigint: true });
-    expect(Number(mtimeMs)).toBe(start === undefined ? Date.UTC(2000, 0) : start - 1000);
+    if (isDated) expect(Number(mtimeMs)).toBeGreaterThanOrEqual(start - 1);
+    else expect(Number(mtimeMs)).toBe(Date.UTC(2000, 0));
     births.push(birthtimeNs);
     await machine.trees.takeBackInputs(loan, path);
   }
@@ -205,10 +207,11 @@ it('inputs beside a cache are newer than all in it, and a second older than what
   mkdirSync(join(work, 'src/cache'));
   writeFileSync(join(work, 'src/cache/result'), '');
   utimesSync(join(work, 'src/cache/result'), 1_500_000_000, 1_500_000_000);
+  utimesSync(join(work, 'src'), 1_500_000_000, 1_500_000_000);
   await machine.trees.dateInputs(work, ['src/cache']);
   writeFileSync(join(work, 'written'), '');
   const secondOf = (path: string) => Math.floor(lstatSync(join(work, path)).mtimeMs / 1000);
-  expect(secondOf('src/cache/result')).toBe(1_500_000_000);
+  expect(['src', 'src/cache/result'].map(secondOf)).toEqual([1_500_000_000, 1_500_000_000]);
   expect(secondOf('src/main')).toBeGreaterThan(1_500_000_000);
   expect(secondOf('written')).toBeGreaterThan(secondOf('src/main'));
 });
