@@ -15,6 +15,8 @@ const CLOCK_TICK_MS = 10;
  * @throws a system error
  */
 export async function dateInputs(root: string, caches: readonly string[] = []): Promise<void> {
+  // `Date.now` drops the fraction of a millisecond, and the time must be later than all that was written before.
+  await sleep(2);
   const time = Date.now();
   const skipped = caches.map((path) => `${root}/${path}`);
   const dateFolder = folderDater();
