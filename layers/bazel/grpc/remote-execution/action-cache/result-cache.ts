@@ -27,7 +27,7 @@ export interface ResultCacheDependencies {
  * How a client has come to the result of an execution.
  * - `replacing`: it has started the execution without a look at the cache, and has waited for it.
  * - `waiting`: it has asked for the action after a cache miss, and has waited for it.
- * - `reconnected`: it follows an execution of either kind, which runs or has just ended.
+ * - `reconnected`: it follows or polls an execution of either kind, which runs or has just ended.
  * - `late`: it reads an execution that has ended long ago.
  */
 export type ClientArrival = 'replacing' | 'waiting' | 'reconnected' | 'late';
@@ -86,18 +86,18 @@ export class ResultCache {
     const name = resultName(place, action);
     if (index <= (await results.lastDiscard(name.project))) return;
     const store = (): Promise<void> => this.put(place, action, result, index);
-    // Either result may be the replacement of the other, so neither is served until the next execution.
-    const storeMiss = (): Promise<void> => results.put(name, encodeMiss(index));
     const found = await results.get(name, 'any');
     if (found === null) return await store();
-    if (arrival === 'late' || executionOf(found) === index) return;
+    if (executionOf(found) === index) return;
     // This is null if the members disagree.
     const cached = await results.get(name);
-    if (cached === null) return await storeMiss();
-    const cachedAt = executionOf(cached);
+    const cachedAt = cached && executionOf(cached);
     if (cachedAt !== null && cachedAt >= index) return;
-    if (arrival === 'reconnected' && cachedAt === null) return await storeMiss();
-    if (arrival !== 'waiting' || (await this.#getIn(place, action, 'first')) === null) await store();
+    const isFollower = arrival === 'reconnected' || arrival === 'late';
+    if (cached === null || (cachedAt === null && isFollower)) {
+      // Either result may be the replacement of the other, so neither is served until the next execution.
+      if (arrival !== 'late') await results.put(name, encodeMiss(index));
+    } else if (arrival !== 'waiting' || (await this.#getIn(place, action, 'first')) === null) await store();
   }
 
   /**

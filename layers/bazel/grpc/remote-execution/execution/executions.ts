@@ -3,7 +3,7 @@ import { fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import type { Logger } from 'pino';
 import type { Identity } from '../../../../../src/access/auth.ts';
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
-import { isFinalView } from '../../../../../src/api/views/views.ts';
+import { isFinalView, type JobView } from '../../../../../src/api/views/views.ts';
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
@@ -107,8 +107,7 @@ export class Executions {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
     const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
-    const endedMsAgo = Date.now() - Date.parse(job.attempts.at(-1)?.endedAt ?? '');
-    const arrival = !isFinalView(job) || endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
+    const arrival = arrivalOfFollower(job);
     yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
   }
 
@@ -121,7 +120,8 @@ export class Executions {
     const job = await core.job(id);
     // A final job never changes, so `changedJob` returns at once and needs no real signal.
     const followed = isFinalView(job) ? await core.changedJob(id, null, new AbortController().signal) : null;
-    const response = followed && (await this.#respond(followed, { action: null, arrival: 'late' }, reader));
+    const asked = { action: null, arrival: arrivalOfFollower(job) };
+    const response = followed && (await this.#respond(followed, asked, reader));
     return operationOfJob(job, actionOfJob(job), response);
   }
 
@@ -237,6 +237,11 @@ export class Executions {
       return failedResponse(error);
     }
   }
+}
+
+function arrivalOfFollower(job: JobView): ClientArrival {
+  const endedMsAgo = Date.now() - Date.parse(job.finalAt ?? '');
+  return !isFinalView(job) || endedMsAgo < RECONNECT_MS ? 'reconnected' : 'late';
 }
 
 /** Decodes the metadata of a request. Returns null if the client sent none or it is invalid. */

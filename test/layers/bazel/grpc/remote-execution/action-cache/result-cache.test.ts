@@ -76,6 +76,8 @@ it.each([
   { arrival: 'reconnected', cached: 'uploaded', served: undefined },
   { arrival: 'reconnected', cached: 'earlier', served: 'executed' },
   { arrival: 'reconnected', cached: 'later', served: 'later' },
+  { arrival: 'late', cached: 'earlier', served: 'executed' },
+  { arrival: 'late', cached: 'later', served: 'later' },
   { arrival: 'late', cached: 'uploaded', served: 'uploaded' },
 ] as const)('serves $served after a $arrival client has found $cached', async ({ arrival, cached, served }) => {
   const { cache } = setUp();
