@@ -71,7 +71,10 @@ export class JobRetention {
     if (releasedIn === undefined) return true;
     // Until that round is closed, a former leader could still commit a release.
     if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
-    const awaitsUpload = await this.#renew(isOfJob, { uploadedBefore: round - this.#limits.bucketUploadMs });
+    const uploadedBefore = round - this.#limits.bucketUploadMs;
+    const awaitsUpload = await this.#renew(isOfJob, { uploadedBefore }).catch(nullIfMemberIsAway);
+    // A folder that only the absent member may have can contain any released blob.
+    if (awaitsUpload === null) return false;
     // A copy on a disk may have lost its retention too, so each round repeats this step until it is uploaded.
     if (!awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
     return true;
@@ -138,4 +141,9 @@ export class JobRetention {
 
 function isOfJob({ part }: OwnedContent): boolean {
   return part === 'outputs' || part === 'log';
+}
+
+function nullIfMemberIsAway(error: unknown): null {
+  if (error instanceof Fault && (error.code === 'blobUnavailable' || error.code === 'peerUnreachable')) return null;
+  throw error;
 }
