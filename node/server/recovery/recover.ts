@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { newId } from '../../platform/new-id.ts';
 import type { Configuration, Index, NodeId, Term } from '../../../raft/index.ts';
 import { ONLY_RECORD_KEY } from '../../../src/backups/backups.ts';
@@ -137,6 +138,8 @@ async function readState(
 async function recover(folder: DataFolder, log: LogStore, survivor: Survivor): Promise<string> {
   const { nodeId, lastIndex, commitIndex } = survivor;
   const clusterId = newId();
+  // Cached results name entries of the log, which may be lost, and other members may have replaced or discarded them.
+  await rm(folder.parts.results, { recursive: true, force: true });
   await folder.rebind(clusterId, nodeId);
   // Remove the files that describe the old cluster.
   await folder.removeSecret('join.token');

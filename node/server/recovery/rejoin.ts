@@ -126,12 +126,17 @@ async function finishRejoin(folder: DataFolder): Promise<void> {
   await folder.writeSecret('node.key', rejoining.nodeKey);
 }
 
-async function setAside({ path }: DataFolder, rejoining: Rejoining): Promise<void> {
+async function setAside({ path, parts }: DataFolder, rejoining: Rejoining): Promise<void> {
   try {
     const aside = join(path, rejoining.aside);
     await mkdir(aside, { recursive: true, mode: 0o700 });
     const present = new Set(await readdir(path));
     for (const name of SET_ASIDE) if (present.has(name)) await rename(join(path, name), join(aside, name));
+    // Members that rejoin could otherwise outvote the results that have replaced theirs.
+    if (existsSync(parts.results)) {
+      await rename(parts.results, join(aside, 'results'));
+      await syncFolder(parts.blobs);
+    }
     if (present.has('node.key')) await copyFile(join(path, 'node.key'), join(aside, 'node.key'));
     await syncFolder(aside);
     await syncFolder(path);

@@ -37,7 +37,7 @@ export interface DataFolder {
   readonly path: string;
   readonly format: FolderFormat;
   /** The folder of each component. */
-  readonly parts: Readonly<Record<'log' | 'state' | 'blobs' | 'inputs' | 'runner', string>>;
+  readonly parts: Readonly<Record<'log' | 'state' | 'blobs' | 'results' | 'inputs' | 'runner', string>>;
   /**
    * Records the node that owns the folder.
    * @throws Rejection `conflict` when the folder is another node's
@@ -191,6 +191,7 @@ function createDataFolder(path: string, lock: FolderLock, read: FolderFormat): D
       log: join(path, 'log'),
       state: join(path, 'state'),
       blobs: join(path, 'blobs'),
+      results: join(path, 'blobs', 'results'),
       inputs: join(path, 'inputs'),
       runner: join(path, 'runner'),
     },

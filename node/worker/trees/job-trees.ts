@@ -46,6 +46,8 @@ const KEPT_PART = 0.5;
 /** Copies that the job does not need take at most this part of the free space, so that running jobs can still write. */
 const OPTIONAL_COPIES_PART = 1 / 16;
 
+const FOLDER_TIMES = { shared: 'any', own: 'any', writable: 'ordered', cache: 'cached' } as const;
+
 interface InputTerms extends CopyTerms {
   readonly sharing: InputSharing;
 }
@@ -200,7 +202,7 @@ export class DiskJobTrees implements JobTreeStore {
     assert(sharing !== 'shared' || !isDated, 'files that jobs share keep their time');
     mkdirSync(folder, 0o755);
     try {
-      await materialise(parts, folder, this.#sourceFor(terms), signal, sharing === 'writable' ? 'ordered' : 'any');
+      await materialise(parts, folder, this.#sourceFor(terms), signal, FOLDER_TIMES[sharing]);
       if (isDated) await dateInputs(folder);
     } catch (error) {
       await this.#files.settled();

@@ -19,7 +19,10 @@ const HOST_NAME_LENGTH = 64;
 const PORTS_MAX = 20;
 const HIGHEST_PORT = 65_535;
 const LOOPBACK = ['127.0.0.1', '::1'];
-/** The name by which services reach their job, as with gitlab-runner. */
+/**
+ * The name by which services with their own address reach their job, as with gitlab-runner. The job's network lacks it,
+ * because it would hide a host of that name from the job.
+ */
 const JOB_ALIAS = 'build';
 
 /** A container that runs beside that of the job. */
@@ -116,14 +119,14 @@ function namesOfImage(image: string): readonly string[] {
 /**
  * Returns the contents of /etc/hosts. Each name has its own lines, because musl reads only 511 bytes of a line.
  * @param jobNames the names of the job
- * @param reader the service whose file it is, or null for the job
+ * @param reader the service with its own address whose file it is, or null for the job's network
  */
 export function hostsFileOf(
   jobNames: readonly string[],
   services: readonly ServiceContainer[],
   reader: ServiceContainer | null,
 ): string {
-  const ofJob = reader === null || reader.address === null ? LOOPBACK : [JOB_ADDRESS];
+  const ofJob = reader === null ? LOOPBACK : [JOB_ADDRESS];
   const hosts = new Map([['localhost', LOOPBACK]]);
   // A name that several services have leads to the first.
   for (const { hostNames, address } of services)

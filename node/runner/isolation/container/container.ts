@@ -294,7 +294,8 @@ function makeStage(dependencies: ContainerDependencies, all: Wanted): ContainerS
     helpers: helpers.map((helper) => ({ ...helper, shared: [...helper.shared, ...ofJob] })),
     services: services.map((reader) => {
       const { container, kind } = reader;
-      const shared = sharedWith(reader);
+      // The containers of one network have one file, so a service sees the names that its job adds.
+      const shared = reader.address === null ? ofJob : sharedWith(reader);
       const group = kind === 'privileged' || kind === 'daemon' ? wanted.delegateGroup?.(container.name) : undefined;
       if (group === undefined) return { ...container, shared };
       const service = { ...container, shared: [...ofDaemon, ...shared], privileged: { group } };

@@ -32,6 +32,8 @@ export interface FollowedJob extends JobView {
   readonly isSilent?: true;
   /** Set if the job was submitted with a `shareKey`, which clients of the HTTP API cannot set. */
   readonly isShared?: true;
+  /** The index of the last log entry that this node had applied when it read the job. */
+  readonly readAt?: number;
 }
 
 export interface JobServiceDependencies {
@@ -118,7 +120,7 @@ export class JobService {
         return undefined;
       });
       signal.throwIfAborted();
-      return toFollowedJob(final ?? (await this.#jobs.get(id)));
+      return toFollowedJob(final ?? (await this.#jobs.get(id)), this.#replica.applier.applied);
     } finally {
       clearTimeout(timer);
       signal.removeEventListener('abort', end);
@@ -257,7 +259,7 @@ export class JobService {
   }
 }
 
-function toFollowedJob(job: Job): FollowedJob {
+function toFollowedJob(job: Job, readAt: number): FollowedJob {
   const isSilent = isFinal(job) && job.past.at(-1)?.silent === true;
-  return { ...toJobView(job), ...(isSilent && { isSilent }), ...(job.shared && { isShared: true }) };
+  return { ...toJobView(job), readAt, ...(isSilent && { isSilent }), ...(job.shared && { isShared: true }) };
 }

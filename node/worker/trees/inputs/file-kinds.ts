@@ -1,4 +1,4 @@
-import { closeSync, fchmodSync, futimesSync, openSync, writeSync } from 'node:fs';
+import { closeSync, fchmodSync, futimesSync, lutimesSync, openSync, writeSync } from 'node:fs';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
 import type { FileNode } from '../../../../src/content/cas/directory.ts';
@@ -56,6 +56,14 @@ export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing)
 /** Returns the modification time that input files get, in seconds since the epoch. */
 export function modificationTime(sharing: InputSharing): number {
   return sharing === 'cache' ? CACHE_TIME : INPUT_TIME;
+}
+
+/**
+ * Gives a folder the time of cached files. A folder can be the result of a step too, as `node_modules` is.
+ * @throws a system error
+ */
+export function dateAsCached(folder: string): void {
+  lutimesSync(folder, CACHE_TIME, CACHE_TIME);
 }
 
 /** Returns the name of a file in the cache. Files with the same name can be hard links to each other. */

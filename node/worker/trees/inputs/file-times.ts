@@ -1,6 +1,7 @@
 import { lutimesSync, readdirSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { sleep } from '../../../../src/async/sleep.ts';
+import { dateAsCached } from './file-kinds.ts';
 import { Pace } from './folder-record.ts';
 import { folderDater } from './folder-times.ts';
 
@@ -11,7 +12,8 @@ const CLOCK_TICK_MS = 10;
  * Gives the files below a folder the present time, and then its folders, in the order of their paths. The files must be
  * copies, which no job uses yet. It returns in a later second, so a tool that compares whole seconds, as Python does,
  * sees each edit of this job, and each input of the next one.
- * @param caches the paths of restored caches, relative to the root. They and the folders above them stay older
+ * @param caches the paths of restored caches, relative to the root. They keep their times, and the folders above
+ *   them count as cached
  * @throws a system error
  */
 export async function dateInputs(root: string, caches: readonly string[] = []): Promise<void> {
@@ -22,7 +24,9 @@ export async function dateInputs(root: string, caches: readonly string[] = []): 
   const dateFolder = folderDater();
   const pace = new Pace();
   async function date(folder: string): Promise<void> {
-    if (folder === root || !skipped.some((cache) => cache.startsWith(`${folder}/`))) dateFolder(folder);
+    const isAboveCache = folder !== root && skipped.some((cache) => cache.startsWith(`${folder}/`));
+    if (isAboveCache) dateAsCached(folder);
+    else dateFolder(folder);
     for (const entry of readdirSync(folder, { withFileTypes: true })) {
       const path = `${folder}/${entry.name}`;
       if (entry.isFile()) lutimesSync(path, time / 1000, time / 1000);

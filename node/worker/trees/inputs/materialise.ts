@@ -15,7 +15,7 @@ import {
 import type { TreePart } from '../../../blobs/index.ts';
 import { BlobBatch, inBatches } from '../../../blobs/bytes/index.ts';
 import { FILES_PER_TURN } from './file-cache.ts';
-import { type InputFile, kindOf } from './file-kinds.ts';
+import { dateAsCached, type InputFile, kindOf } from './file-kinds.ts';
 import { folderDater } from './folder-times.ts';
 import type { PlacedFile } from './input-files.ts';
 
@@ -49,7 +49,8 @@ export const DECODED_FOLDERS = 100_000;
 
 /**
  * Creates trees in an empty folder. Symbolic links are created last, so that nothing is written through one.
- * @param times `ordered` dates the folders in the order of their paths, and `any` leaves them the times of the writes
+ * @param times `ordered` dates the folders in the order of their paths, `cached` as those of a cache, and `any` leaves
+ *   them the times of the writes
  * @throws Rejection `invalidTree`, also when two trees contain the same path, `tooLarge`; the errors of the source; a
  *   system error. After an error, entries that were already created stay, and only copies in progress are still added
  */
@@ -58,7 +59,7 @@ export async function materialise(
   folder: string,
   source: TreeSource,
   signal: AbortSignal,
-  times: 'ordered' | 'any' = 'any',
+  times: 'ordered' | 'cached' | 'any' = 'any',
 ): Promise<void> {
   const folders = new TreeFolders((name) => source.read(name), DECODED_FOLDERS);
   await readLevels(parts, { decoded: folders, source }, signal);
@@ -78,7 +79,8 @@ export async function materialise(
     throw isTaken ? invalidTreeError(`${relative(folder, dest)} exists twice among the inputs`) : error;
   }
   if (times === 'any') return;
-  const date = folderDater();
+  if (times === 'cached') dateAsCached(folder);
+  const date = times === 'cached' ? dateAsCached : folderDater();
   let seen = 0;
   for await (const { kind, path } of entriesOf(parts, folder, folders)) {
     if (kind === 'directory') date(path);

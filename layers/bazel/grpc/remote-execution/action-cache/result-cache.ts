@@ -35,6 +35,8 @@ export type ClientArrival = 'replacing' | 'waiting' | 'reconnected' | 'late';
 export interface EndedExecution {
   /** The index of the log entry that has made the job final. */
   readonly index: number;
+  /** The index of the last log entry that this node knew when it read the job. */
+  readonly readAt: number;
   readonly arrival: ClientArrival;
 }
 
@@ -80,7 +82,7 @@ export class ResultCache {
     place: CachePartition,
     action: Digest,
     result: ActionResult,
-    { index, arrival }: EndedExecution,
+    { index, readAt, arrival }: EndedExecution,
   ): Promise<void> {
     const { results } = this.#dependencies;
     const name = resultName(place, action);
@@ -95,8 +97,8 @@ export class ResultCache {
     if (cachedAt !== null && cachedAt >= index) return;
     const isFollower = arrival === 'reconnected' || arrival === 'late';
     if (cached === null || (cachedAt === null && isFollower)) {
-      // Either result may be the replacement of the other, so neither is served until the next execution.
-      if (arrival !== 'late') await results.put(name, encodeMiss(index));
+      // Either result may be the replacement of the other, so neither is served until an execution that has yet to end.
+      if (arrival !== 'late') await results.put(name, encodeMiss(Math.max(index, readAt)));
     } else if (arrival !== 'waiting' || (await this.#getIn(place, action, 'first')) === null) await store();
   }
 

@@ -227,7 +227,8 @@ export class Executions {
       if (result !== undefined && isComplete && isGenuine && !action.action.doNotCache) {
         const place = { instance: job.spec.project ?? '', section };
         // The client gets its result even if it is too large for the cache.
-        await cache.putExecuted(place, action.digest, result, { index: job.index, arrival }).catch((err: unknown) => {
+        const ended = { index: job.index, readAt: job.readAt ?? job.index, arrival };
+        await cache.putExecuted(place, action.digest, result, ended).catch((err: unknown) => {
           logger.warn({ err, job: job.id }, 'the result of an action could not be cached');
         });
       }

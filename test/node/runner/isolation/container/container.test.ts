@@ -229,6 +229,15 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     await until(() => processesOf(['perl', ...db.command.slice(1), ''].join('\0')).length === 0);
   });
 
+  test('shares /etc/hosts with a service in its network', async () => {
+    const waiting = 'until grep -q shop.test /etc/hosts; do sleep 0.1; done; echo 127.0.0.1 seen.test >>/etc/hosts';
+    const services = [{ image: 'browser', command: ['sh', '-c', `${waiting}; sleep 600`] }];
+    const script = 'echo 127.0.0.1 shop.test >>/etc/hosts; until grep seen.test /etc/hosts; do sleep 0.1; done';
+    const images = { job: imageOf(system), services: [imageOf(system)] };
+    const { lines } = await run({ command: ['sh', '-c', script], services }, { isolation: 'image', images });
+    expect(lines).toEqual(['127.0.0.1 seen.test']);
+  });
+
   test.each(['outgoing', 'none'] as const)('has two servers on one port, with the network %s', async (network) => {
     const afterOthers = `until ${reading('two', 5432)} && ${reading('build', 5432)}; do sleep 0.1; done; exec "$@"`;
     const services = [

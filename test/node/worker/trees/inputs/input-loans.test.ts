@@ -195,6 +195,14 @@ it('each job gets the time that it asks for, also on kept files', async () => {
   expect(births[1]).toBe(births[0]);
 });
 
+it('the folders of a cache are as old as its files', async () => {
+  const machine = await Machine.start();
+  const cache = join(machine.root, 'cache');
+  const parts = [{ root: machine.store({ deps: folder({ main: file('1') }) }), at: '' }];
+  await machine.trees.materialise(parts, cache, never, 'cache');
+  for (const path of ['.', 'deps', 'deps/main']) expect(lstatSync(join(cache, path)).mtimeMs).toBe(Date.UTC(1999, 0));
+});
+
 it('inputs beside a cache are newer than all in it, and a second older than what the job writes', async () => {
   const machine = await Machine.start();
   const work = join(machine.root, 'work');
@@ -207,11 +215,10 @@ it('inputs beside a cache are newer than all in it, and a second older than what
   mkdirSync(join(work, 'src/cache'));
   writeFileSync(join(work, 'src/cache/result'), '');
   utimesSync(join(work, 'src/cache/result'), 1_500_000_000, 1_500_000_000);
-  utimesSync(join(work, 'src'), 1_500_000_000, 1_500_000_000);
   await machine.trees.dateInputs(work, ['src/cache']);
   writeFileSync(join(work, 'written'), '');
   const secondOf = (path: string) => Math.floor(lstatSync(join(work, path)).mtimeMs / 1000);
-  expect(['src', 'src/cache/result'].map(secondOf)).toEqual([1_500_000_000, 1_500_000_000]);
+  expect(['src', 'src/cache/result'].map(secondOf)).toEqual([Date.UTC(1999, 0) / 1000, 1_500_000_000]);
   expect(secondOf('src/main')).toBeGreaterThan(1_500_000_000);
   expect(secondOf('written')).toBeGreaterThan(secondOf('src/main'));
 });

@@ -50,9 +50,9 @@ it('does not trust a result without outputs that version 0.1.0 cached', async ()
 it('does not cache the result of a job that ended before a discard', async () => {
   const { cache } = setUp();
   const result = create(ActionResultSchema, { exitCode: 1 });
-  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX - 1, arrival: 'late' });
+  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX - 1, readAt: 0, arrival: 'late' });
   expect(await cache.get(TRUSTED, ACTION)).toBeNull();
-  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX + 1, arrival: 'late' });
+  await cache.putExecuted(TRUSTED, ACTION, result, { index: DISCARD_INDEX + 1, readAt: 0, arrival: 'late' });
   expect(await cache.get(TRUSTED, ACTION)).toMatchObject({ exitCode: 1 });
 });
 
@@ -82,9 +82,17 @@ it.each([
 ] as const)('serves $served after a $arrival client has found $cached', async ({ arrival, cached, served }) => {
   const { cache } = setUp();
   await cache.put(TRUSTED, ACTION, resultWith(cached), EXECUTED_AT[cached]);
-  await cache.putExecuted(TRUSTED, ACTION, resultWith('executed'), { index: INDEX, arrival });
+  await cache.putExecuted(TRUSTED, ACTION, resultWith('executed'), { index: INDEX, readAt: 0, arrival });
   const found = await cache.get(TRUSTED, ACTION);
   expect(found === null ? undefined : Buffer.from(found.stdoutRaw).toString()).toBe(served);
+});
+
+it('lets no earlier execution follow a miss that has replaced an upload', async () => {
+  const { cache } = setUp();
+  await cache.put(TRUSTED, ACTION, resultWith('uploaded'));
+  for (const index of [INDEX, INDEX + 1])
+    await cache.putExecuted(TRUSTED, ACTION, resultWith('old'), { index, readAt: INDEX + 1, arrival: 'reconnected' });
+  expect(await cache.get(TRUSTED, ACTION)).toBeNull();
 });
 
 it.each(['waiting', 'reconnected'] as const)(
@@ -93,8 +101,8 @@ it.each(['waiting', 'reconnected'] as const)(
     const { cache } = setUp();
     const index = DISCARD_INDEX + 1;
     await cache.put(TRUSTED, ACTION, resultWith('first'));
-    await cache.putExecuted(TRUSTED, ACTION, resultWith('second'), { index, arrival: 'reconnected' });
-    await cache.putExecuted(TRUSTED, ACTION, resultWith('third'), { index: index + 1, arrival });
+    await cache.putExecuted(TRUSTED, ACTION, resultWith('second'), { index, readAt: 0, arrival: 'reconnected' });
+    await cache.putExecuted(TRUSTED, ACTION, resultWith('third'), { index: index + 1, readAt: 0, arrival });
     expect(Buffer.from((await cache.get(TRUSTED, ACTION))!.stdoutRaw).toString()).toBe('third');
   },
 );
@@ -105,7 +113,7 @@ it.each(['waiting', 'reconnected', 'late'] as const)(
     const { cache, stored } = setUp({ isDisputed: true });
     await cache.put(TRUSTED, ACTION, create(ActionResultSchema, { stdoutRaw: Buffer.from('replacement') }));
     const earlier = create(ActionResultSchema, { stdoutRaw: Buffer.from('earlier') });
-    await cache.putExecuted(TRUSTED, ACTION, earlier, { index: DISCARD_INDEX + 1, arrival });
+    await cache.putExecuted(TRUSTED, ACTION, earlier, { index: DISCARD_INDEX + 1, readAt: 0, arrival });
     expect(Buffer.concat([...stored.values()]).toString()).not.toContain('earlier');
   },
 );
