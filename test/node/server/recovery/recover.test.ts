@@ -53,6 +53,13 @@ describe('a recovery', () => {
     expect(secrets).toEqual([null, null, null]);
   });
 
+  test('removes the cached results, which may belong to lost entries of the log', async () => {
+    const { path } = await survivorFolder();
+    await mkdir(join(path, 'blobs', 'results'), { recursive: true });
+    await recover(path);
+    expect(await readdir(join(path, 'blobs'))).not.toContain('results');
+  });
+
   test('changes nothing before it is confirmed, and can be repeated', async () => {
     const { path } = await survivorFolder();
     const before = await logOf(path);

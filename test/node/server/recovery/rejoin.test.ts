@@ -62,6 +62,14 @@ describe('a rejoin', () => {
     await folder.close();
   });
 
+  test('moves the cached results, which the cluster may have replaced', async () => {
+    const { path } = await nodeFolder();
+    await mkdir(join(path, 'blobs', 'results'), { recursive: true });
+    const { aside } = await prepareRejoin(path, tokenOf());
+    expect(await readdir(aside)).toContain('results');
+    expect(await readdir(join(path, 'blobs'))).not.toContain('results');
+  });
+
   test('of a copy does not sign the replacement of its original', async () => {
     const { path } = await nodeFolder();
     await writeFile(join(path, 'copied.json'), '{}');

@@ -324,8 +324,18 @@ describe('resident caches', () => {
     const busy = await begin();
     const idle = await begin();
     await writeFile(join(busy.deps, 'a'), 'x'.repeat(100));
-    await Promise.all([busy.end(), idle.end({ b: 1 })]);
+    await busy.end();
+    await idle.end({ b: 1 });
     expect((await begin()).files).toEqual(['a']);
+    expect((await begin()).files).toEqual(['a']);
+  });
+
+  it('pass on the larger folder of two jobs that end together', async () => {
+    const { begin } = await openMachine();
+    const busy = await begin();
+    const idle = await begin();
+    await writeFile(join(busy.deps, 'a'), 'x'.repeat(100));
+    await Promise.all([busy.end(), idle.end({ b: 1 })]);
     expect((await begin()).files).toEqual(['a']);
   });
 

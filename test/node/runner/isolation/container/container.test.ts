@@ -230,12 +230,14 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   });
 
   test('shares /etc/hosts with a service in its network', async () => {
-    const waiting = 'until grep -q shop.test /etc/hosts; do sleep 0.1; done; echo 127.0.0.1 seen.test >>/etc/hosts';
-    const services = [{ image: 'browser', command: ['sh', '-c', `${waiting}; sleep 600`] }];
-    const script = 'echo 127.0.0.1 shop.test >>/etc/hosts; until grep seen.test /etc/hosts; do sleep 0.1; done';
+    const awaiting = (name: string) =>
+      `until case $(cat /etc/hosts) in *${name}*) ;; *) false ;; esac; do sleep 0.1; done`;
+    const answering = `${awaiting('shop.test')}; echo 127.0.0.1 seen.test >>/etc/hosts; sleep 600`;
+    const services = [{ image: 'browser', command: ['sh', '-c', answering] }];
+    const script = `echo 127.0.0.1 shop.test >>/etc/hosts; ${awaiting('seen.test')}; echo answered`;
     const images = { job: imageOf(system), services: [imageOf(system)] };
     const { lines } = await run({ command: ['sh', '-c', script], services }, { isolation: 'image', images });
-    expect(lines).toEqual(['127.0.0.1 seen.test']);
+    expect(lines).toEqual(['answered']);
   });
 
   test.each(['outgoing', 'none'] as const)('has two servers on one port, with the network %s', async (network) => {
