@@ -98,7 +98,7 @@ describe('the inputs of an attempt', () => {
       trees: {
         materialise: async (_parts, _folder, _signal, sharing, terms) =>
           void steps.push(terms?.isDated !== true ? sharing! : `${sharing} from its start`),
-        dateInputs: async (_folder, paths) => void steps.push(`dated beside ${paths}`),
+        dateInputs: async (_folder, paths) => void steps.push(`dated beside ${paths.join()}`),
       },
       caches: {
         async restore({ spec }) {
