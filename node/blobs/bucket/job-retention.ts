@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
@@ -18,6 +19,7 @@ export interface JobRetentionDependencies {
   readonly readFolder: ReadFolder;
   /** Returns whether a member or the bucket has an intact copy of a blob. */
   readonly exists: (name: BlobName) => Promise<boolean>;
+  readonly logger: Pick<Logger, 'warn'>;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
 }
@@ -73,8 +75,11 @@ export class JobRetention {
     if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
     const uploadedBefore = round - this.#limits.bucketUploadMs;
     const awaitsUpload = await this.#renew(isOfJob, { uploadedBefore }).catch(nullIfMemberIsAway);
-    // A folder that only the absent member may have can contain any released blob.
-    if (awaitsUpload === null) return false;
+    if (awaitsUpload === null) {
+      // A folder that only the absent member may have can contain any released blob.
+      this.#dependencies.logger.warn('nothing leaves the bucket until an absent member has returned or is removed');
+      return false;
+    }
     // A copy on a disk may have lost its retention too, so each round repeats this step until it is uploaded.
     if (!awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
     return true;

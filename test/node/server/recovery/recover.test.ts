@@ -1,5 +1,4 @@
-import { mkdir, readdir } from 'node:fs/promises';
-import { chown, rm } from 'node:fs/promises';
+import { chown, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { openSurvivor } from '../../../../node/server/recovery/recover.ts';
