@@ -272,7 +272,8 @@ describe('a followed job', () => {
     const replica = TestReplica.withRunner();
     const watch = new JobWatch();
     const store = { get: async () => replica.job(1) } as unknown as JobStore;
-    const jobs = new JobService(testMember(), { jobs: store, watch, inquiry: NO_INQUIRY });
+    const member = testMember({ replica: { applier: { applied: 7 } } as Replica });
+    const jobs = new JobService(member, { jobs: store, watch, inquiry: NO_INQUIRY });
     const happen = (...commands: readonly Command[]): void => {
       replica.system(...commands);
       watch.changed(replica.last.events);
@@ -290,7 +291,7 @@ describe('a followed job', () => {
     happen(started(1, 1));
     await vi.advanceTimersByTimeAsync(50);
     happen(ended(1, 1, ending({ silent: true })));
-    expect(await followed).toMatchObject({ state: 'succeeded', isSilent: true });
+    expect(await followed).toMatchObject({ state: 'succeeded', isSilent: true, readAt: 7 });
     expect(await next(null)).toMatchObject({ state: 'succeeded' });
   });
 
