@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, readdir, rename } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { PrivateKey } from '@libp2p/interface';
 import { z } from 'zod';
@@ -44,7 +44,8 @@ export interface PreparedRejoin {
 const SET_ASIDE = ['log', 'state', 'introduction.json', 'removed.json', 'wrong-state.json', COPIED_FILE] as const;
 
 /**
- * Prepares the folder of a stopped node, so that it starts as a new node of the same cluster. Nothing is deleted.
+ * Prepares the folder of a stopped node, so that it starts as a new node of the same cluster. Only its copies of
+ * cached results are deleted.
  * @throws Rejection `notFound`, `conflict`, `forbidden`, `wrongCluster`, `invalidRequest`, `tokenExpired`
  */
 export async function prepareRejoin(
@@ -132,11 +133,10 @@ async function setAside({ path, parts }: DataFolder, rejoining: Rejoining): Prom
     await mkdir(aside, { recursive: true, mode: 0o700 });
     const present = new Set(await readdir(path));
     for (const name of SET_ASIDE) if (present.has(name)) await rename(join(path, name), join(aside, name));
-    // Members that rejoin could otherwise outvote the results that have replaced theirs.
-    if (existsSync(parts.results)) {
-      await rename(parts.results, join(aside, 'results'));
-      await syncFolder(parts.blobs);
-    }
+    // Members that rejoin could otherwise outvote the results that have replaced theirs. These may be on another disk,
+    // so they cannot be moved.
+    await rm(parts.results, { recursive: true, force: true });
+    if (existsSync(parts.blobs)) await syncFolder(parts.blobs);
     if (present.has('node.key')) await copyFile(join(path, 'node.key'), join(aside, 'node.key'));
     await syncFolder(aside);
     await syncFolder(path);

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import { diskUsage } from '../../../platform/fs/disk-room.ts';
 import { type CachePolicy, type CachePolicyDependencies, type EndedCache, cacheIdentityOf } from './cache-policy.ts';
-import { cacheFolderOf, moveInto, statFolder } from './cache-place.ts';
+import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
 import { listFolder } from './folder-listing.ts';
 import { copyHardLinks } from './set-attributes.ts';
 import type { CacheOfJob } from './stored-caches.ts';
@@ -78,7 +78,9 @@ export class ResidentCaches implements CachePolicy {
       await stored.store(ended, null);
       current = await stored.current(ended);
     } finally {
-      if (isToStore && mayStay) mayStay = await detachFromBlobs(folder);
+      // Outputs in the folder were linked to their blobs too. If they cannot be listed, some may have been.
+      const mayHaveLinks = isToStore || (await hasOutputs(ended).catch(() => true));
+      if (mayHaveLinks && mayStay) mayStay = await detachFromBlobs(folder);
       if (current !== null && mayStay) await folders.keep(cacheIdentityOf(ended, current), { bytes }, folder);
     }
   }

@@ -5,6 +5,7 @@ import { chmodSync, constants, createReadStream, lstatSync, type Stats, utimesSy
 import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { dateAsCached } from '../../trees/inputs/file-kinds.ts';
 import {
   CACHE_ATTRIBUTES,
   type FileAttributes,
@@ -121,6 +122,7 @@ export async function applyAttributeList(folder: string, listing: CacheListing):
   const list = join(folder, CACHE_ATTRIBUTES);
   const listed = await parseAttributes(createReadStream(list), listing);
   await rm(list);
+  dateAsCached(folder);
   const rest = new Map(listing);
   rest.delete(CACHE_ATTRIBUTES);
   return await setAttributes(folder, rest, (_, path) => listed.get(path));

@@ -62,11 +62,10 @@ describe('a rejoin', () => {
     await folder.close();
   });
 
-  test('moves the cached results, which the cluster may have replaced', async () => {
+  test('removes the cached results, which the cluster may have replaced', async () => {
     const { path } = await nodeFolder();
     await mkdir(join(path, 'blobs', 'results'), { recursive: true });
-    const { aside } = await prepareRejoin(path, tokenOf());
-    expect(await readdir(aside)).toContain('results');
+    await prepareRejoin(path, tokenOf());
     expect(await readdir(join(path, 'blobs'))).not.toContain('results');
   });
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import {
   chmod,
   chown,
+  link,
   lstat,
   mkdir,
   readdir,
@@ -317,6 +318,15 @@ describe('resident caches', () => {
     await (await begin()).end({ large: 500_000 });
     const { deps } = await begin();
     expect((await lstat(join(deps, 'large'))).nlink).toBe(1);
+  });
+
+  it('share no file with the blobs of outputs, also if the cache is not stored', async () => {
+    const { begin, caches } = await openMachine();
+    await (await begin()).end({ large: 500_000 });
+    const { deps, end } = await begin('web', caches, { outputs: ['deps/large'] });
+    await link(join(deps, 'large'), join(deps, '..', 'blob'));
+    await end();
+    expect((await lstat(join((await begin()).deps, 'large'))).nlink).toBe(1);
   });
 
   it('are not replaced by the folder of a job that had nothing to do', async () => {

@@ -272,7 +272,7 @@ describe('a followed job', () => {
     const replica = TestReplica.withRunner();
     const watch = new JobWatch();
     const store = { get: async () => replica.job(1) } as unknown as JobStore;
-    const member = testMember({ replica: { applier: { applied: 7 } } as Replica });
+    const member = testMember({ replica: { applier: { applied: 7 } } });
     const jobs = new JobService(member, { jobs: store, watch, inquiry: NO_INQUIRY });
     const happen = (...commands: readonly Command[]): void => {
       replica.system(...commands);

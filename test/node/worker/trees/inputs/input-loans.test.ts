@@ -213,13 +213,14 @@ it('inputs beside a cache are newer than all in it, and a second older than what
     'own',
   );
   mkdirSync(join(work, 'src/cache'));
+  mkdirSync(join(work, 'deps/cache'), { recursive: true });
   writeFileSync(join(work, 'src/cache/result'), '');
   utimesSync(join(work, 'src/cache/result'), 1_500_000_000, 1_500_000_000);
-  await machine.trees.dateInputs(work, ['src/cache']);
+  await machine.trees.dateInputs(work, ['src/cache', 'deps/cache']);
   writeFileSync(join(work, 'written'), '');
   const secondOf = (path: string) => Math.floor(lstatSync(join(work, path)).mtimeMs / 1000);
-  expect(['src', 'src/cache/result'].map(secondOf)).toEqual([Date.UTC(1999, 0) / 1000, 1_500_000_000]);
-  expect(secondOf('src/main')).toBeGreaterThan(1_500_000_000);
+  expect(['deps', 'src/cache/result'].map(secondOf)).toEqual([Date.UTC(1999, 0) / 1000, 1_500_000_000]);
+  for (const input of ['src', 'src/main']) expect(secondOf(input)).toBeGreaterThan(1_500_000_000);
   expect(secondOf('written')).toBeGreaterThan(secondOf('src/main'));
 });
 
