@@ -5,14 +5,13 @@ import { chmodSync, constants, createReadStream, lstatSync, type Stats, utimesSy
 import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { dateAsCached } from '../../trees/inputs/file-kinds.ts';
 import {
   CACHE_ATTRIBUTES,
   type FileAttributes,
   formatAttributes,
   parseAttributes,
 } from '../../../../src/content/file-attributes.ts';
-import { type FileKind, fileMode, modificationTime } from '../../trees/inputs/file-kinds.ts';
+import { dateAsCached, type FileKind, fileMode, modificationTime } from '../../trees/inputs/file-kinds.ts';
 import { ENTRIES_PER_TURN, type CacheListing } from './folder-listing.ts';
 
 /** Returns the attributes that a file or folder is to have, or undefined if it stays as it is. */
