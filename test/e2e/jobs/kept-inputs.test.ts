@@ -137,7 +137,9 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     const place = await placeOf(isolation);
     const command = ['perl', '-e', 'print join " ", (stat "key")[1, 10]'];
     const tree = { ...PROJECT, key: file(isolation, 0o600) };
-    const identityOfFile = async (spec: object) => (await run('', { ...place, command, ...spec }, tree)).log;
+    // A new time for the inputs would change the ctime by which the file is recognised.
+    const env = { QUORATE_INPUT_TIME: 'fixed' };
+    const identityOfFile = async (spec: object) => (await run('', { ...place, command, env, ...spec }, tree)).log;
     // The folder returns after the end of its job is committed, so the next job may come before it.
     const seen = new Set<string>();
     await waitUntil('a job to get the files of an earlier one', async () => {
