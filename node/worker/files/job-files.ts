@@ -284,7 +284,7 @@ export class JobFiles {
     const store = (some: JobSpec): Promise<string | null> =>
       this.#dependencies.caches.store({ id: attempt.job, spec: some, plan }, layout.work, outcome);
     if (!this.#withoutCaches.has(attemptName(attempt))) return await store(spec);
-    // A folder that was built from nothing must not replace a cache that has grown over many jobs.
+    // The caches were not restored, so their folders must not replace the stored ones, which may have much more.
     const problem = await store({ ...spec, caches: (spec.caches ?? []).filter(({ mode }) => mode === 'write') });
     return problem === null ? WITHOUT_CACHES : `${WITHOUT_CACHES}; ${problem}`;
   }

@@ -97,7 +97,7 @@ export class ResultCache {
     if (cachedAt !== null && cachedAt >= index) return;
     const isFollower = arrival === 'reconnected' || arrival === 'late';
     if (cached === null || (cachedAt === null && isFollower)) {
-      // Either result may be the replacement of the other, so neither is served until an execution that has yet to end.
+      // The cached result and this one have no known order, so both count as a miss until the action runs again.
       if (arrival !== 'late') await results.put(name, encodeMiss(Math.max(index, readAt)));
     } else if (arrival !== 'waiting' || (await this.#getIn(place, action, 'first')) === null) await store();
   }
