@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { createReadStream, lstatSync, mkdirSync, readFileSync, unlinkSync } from 'node:fs';
+import { createReadStream, lstatSync, mkdirSync, readFileSync, type Stats, unlinkSync } from 'node:fs';
 import { mkdir, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -16,6 +16,7 @@ import {
 } from '../../../platform/fs/disk-room.ts';
 import type { HeldBlob } from '../../../blobs/index.ts';
 import { blobHash, digester } from '../../../blobs/bytes/index.ts';
+import { hasContentMark, keepsContentMarks, markContent } from './content-marks.ts';
 import { type InputFile, fileMode, cacheFileName, cacheFileNames, modificationTime } from './file-kinds.ts';
 import { FilePacks } from './file-packs.ts';
 
@@ -38,7 +39,7 @@ export const FILES_PER_TURN = 128;
 
 /**
  * The input files that a machine keeps between jobs, by `cacheFileName` or in packs. A file that a job has changed is
- * detected by its time, size and mode. Nothing is synced, so the files of an earlier process are used only after their
+ * detected by its times, size and mode. Nothing is synced, so the files of an earlier process are used only after their
  * hash was checked.
  */
 export class FileCache {
@@ -50,6 +51,7 @@ export class FileCache {
   readonly #sizes = new Map<string, number>();
   readonly #unverified = new Set<string>();
   readonly #packs = new FilePacks((name) => this.pathOf(name));
+  readonly #hasMarks: boolean;
   #bytes = 0;
   #removed = 0;
 
@@ -58,6 +60,7 @@ export class FileCache {
     { maxBytes, spaceBytes = Infinity, keptBytes = () => 0, room = () => roomNow(folder) }: FileCacheOptions,
   ) {
     this.#folder = folder;
+    this.#hasMarks = keepsContentMarks(`${folder}-probe`);
     this.#maxBytes = () => maxBytes - keptBytes();
     this.room = () => {
       const { free, total } = room();
@@ -67,8 +70,8 @@ export class FileCache {
 
   /** Lists the files of an earlier process and removes incomplete ones. */
   static async open(folder: string, options: FileCacheOptions): Promise<FileCache> {
-    const cache = new FileCache(folder, options);
     await mkdir(folder, { recursive: true, mode: 0o700 });
+    const cache = new FileCache(folder, options);
     for (const shard of await readdir(folder)) await cache.#load(join(folder, shard));
     return cache;
   }
@@ -100,7 +103,8 @@ export class FileCache {
     const { size } = file.digest;
     if (this.#sizes.get(name) !== size || this.#unverified.has(name)) return null;
     const path = this.pathOf(name);
-    if (!isUnchanged(path, file)) return null;
+    const stats = statIfUnchanged(path, file);
+    if (stats === null || (this.#hasMarks && !hasContentMark(stats, file.digest))) return null;
     this.#recordUse(name);
     return path;
   }
@@ -130,10 +134,12 @@ export class FileCache {
   async verify(file: InputFile): Promise<boolean> {
     const name = cacheFileName(file);
     const path = this.pathOf(name);
-    if (!this.#unverified.has(name) || !isUnchanged(path, file)) return false;
+    if (!this.#unverified.has(name) || statIfUnchanged(path, file) === null) return false;
     // A file that cannot be read is replaced like a wrong one.
     const hash = await hashOf(path, file.digest).catch(() => null);
-    return hash === file.digest.hash && this.#unverified.delete(name);
+    if (hash !== file.digest.hash || !this.#unverified.delete(name)) return false;
+    if (this.#hasMarks) markContent(path, file.digest);
+    return true;
   }
 
   /**
@@ -153,6 +159,7 @@ export class FileCache {
       else throw error;
       create(path);
     }
+    if (this.#hasMarks) markContent(path, file.digest);
     this.#list(name, file.digest.size);
   }
 
@@ -275,10 +282,11 @@ export class FileCache {
   }
 }
 
-function isUnchanged(path: string, { digest, kind }: InputFile): boolean {
+/** Returns null unless the file has the mode, the size and the modification time that it was given. */
+function statIfUnchanged(path: string, { digest, kind }: InputFile): Stats | null {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  if (stats === undefined || (stats.mode & 0o7777) !== fileMode(kind, 'shared')) return false;
-  return stats.size === digest.size && stats.mtimeMs === modificationTime('shared') * 1000;
+  if (stats === undefined || (stats.mode & 0o7777) !== fileMode(kind, 'shared')) return null;
+  return stats.size === digest.size && stats.mtimeMs === modificationTime('shared') * 1000 ? stats : null;
 }
 
 async function hashOf(path: string, digest: Digest): Promise<string> {

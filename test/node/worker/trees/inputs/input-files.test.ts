@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { globSync, linkSync } from 'node:fs';
 import { chmod, lstat, readdir, readFile, rm, truncate, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -194,8 +195,31 @@ describe('the files of inputs', () => {
     const path = await place(files, 'text');
     await chmod(path, 0o644);
     await change(path);
+    await chmod(path, 0o444);
     expect(await readFile(await place(files, 'text'), 'utf8')).toBe('text');
     expect(written).toEqual(['text', 'text']);
+  });
+
+  it.each([
+    ['small', 'shared', ''],
+    ['small', 'own', ''],
+    ['large', 'shared', LARGE],
+    ['large', 'own', LARGE],
+  ] as const)('are replaced after cp -p of one of equal size: %s, %s', async (_what, sharing, padding) => {
+    const files = await open(1e6);
+    const target = await place(files, `${padding}good`);
+    await chmod(target, 0o644);
+    execFileSync('cp', ['-p', await place(files, `${padding}evil`), target]);
+    const path = join(temp.path, 'next');
+    await placeAt(files, { digest: blob(`${padding}good`), kind: 'plain', path }, sharing);
+    expect((await readFile(path, 'utf8')).slice(-4)).toBe('good');
+  });
+
+  it('are not replaced because a job has read them', async () => {
+    const files = await open();
+    await readFile(await place(files, 'text'));
+    await place(files, 'text');
+    expect(written).toEqual(['text']);
   });
 
   it.each(['plain', 'executable'] as const)('are replaced when a job has changed the mode of one: %s', async (kind) => {
