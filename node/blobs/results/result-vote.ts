@@ -25,13 +25,15 @@ export function provenResult({ holders, requiredCopies, votes }: ResultBallot): 
 /**
  * Returns the result that no member contradicts, or null if members disagree or too few of them know it. A write goes
  * to every reachable holder, so a majority of holders that are silent or have dropped results may hide a later one.
+ * While one is silent, a holder without a result proves nothing either: it may have joined after that write.
  */
 export function undisputedResult({ holders, votes }: ResultBallot): Uint8Array | null {
   const [first, ...others] = [...votes.values()].flatMap(({ bytes }) => bytes ?? []);
   if (first === undefined || !others.every((other) => isSame(first, other))) return null;
+  const isAnySilent = holders.some((id) => !votes.has(id));
   const unsure = holders.filter((id) => {
     const vote = votes.get(id);
-    return vote === undefined || (vote.bytes === null && vote.isNearlyFull);
+    return vote === undefined || (vote.bytes === null && (vote.isNearlyFull || isAnySilent));
   });
   return unsure.length < majorityOf(holders) ? first : null;
 }

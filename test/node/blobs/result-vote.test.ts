@@ -26,6 +26,8 @@ test.each([
   ['a member is down, and the others agree', 'xx?', 2, 'x'],
   ['no other member answers', 'x??', 2, null],
   ['the others have joined since it was stored', 'x--', 2, 'x'],
+  ['two have joined since two silent ones may have replaced it', 'x??--', 2, null],
+  ['one has rejoined without its data, and the other is down', 'x-?', 2, null],
   ['the others may have dropped its replacement', 'x!!', 2, null],
   ['one member may have dropped its replacement, and one is down', 'x!?', 2, null],
   ['a minority of five may have acknowledged a replacement', 'xxxyy', 2, null],
