@@ -15,7 +15,7 @@ import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
 
 export interface JobRetentionDependencies {
   readonly log: Pick<BucketLog, 'owners' | 'beginRelease' | 'endRelease'>;
-  readonly journal: Pick<Journal, 'append' | 'catchUp' | 'findCurrent'>;
+  readonly journal: Pick<Journal, 'append' | 'catchUp' | 'findCurrent' | 'round'>;
   readonly readFolder: ReadFolder;
   /** Returns whether a member or the bucket has an intact copy of a blob. */
   readonly exists: (name: BlobName) => Promise<boolean>;
@@ -102,12 +102,14 @@ export class JobRetention {
   ): Promise<boolean> {
     let awaitsUpload = false;
     const { log, journal, readFolder, now } = this.#dependencies;
+    // Blobs expire by this time, so a clock that is ahead must not skip a job whose blobs are still wanted.
+    const time = Math.min(journal.round, now());
     const changes: CatalogChange[] = [];
     const commit = async (): Promise<void> => await journal.append(changes.splice(0), (await journal.catchUp()).round);
     for await (const owned of ownedContent(log, 'jobs')) {
       signal?.throwIfAborted();
       const { project, part, roots, keepUntil, endedAt = 0 } = owned;
-      if (!isWanted(owned) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < now()) continue;
+      if (!isWanted(owned) || keepUntil === null || keepUntil + this.#limits.bucketIdleMs < time) continue;
       const use = { lastUse: keepUntil, account: part === 'log' ? logsAccount(project) : project };
       for await (const names of blobsBelow(roots, readFolder)) {
         const entries = await journal.findCurrent(names);

@@ -159,14 +159,16 @@ export class Verification {
     completeSince: Timestamp,
     signal: AbortSignal,
   ): Promise<Pick<VerifyReport, 'affected' | 'affectedCount'>> {
-    const { log, catalog, now } = this.#dependencies;
+    const { log, catalog, journal, now } = this.#dependencies;
+    // Blobs expire by this time, which a clock that is ahead does not change.
+    const time = Math.min(journal.round, now());
     const affected: VerifyReport['affected'][number][] = [];
     let affectedCount = 0;
     for (const owners of ['names', 'jobs'] as const) {
       for await (const owned of ownedContent(log, owners)) {
         signal.throwIfAborted();
         const { kind, project, name, part, keepUntil, isNeeded = false, endedAt = 0 } = owned;
-        const isOld = keepUntil !== null && keepUntil + this.#limits.bucketIdleMs <= now();
+        const isOld = keepUntil !== null && keepUntil + this.#limits.bucketIdleMs <= time;
         // Old outputs may have expired before they were needed, so they count as missing only after a rebuild.
         const mustBeListed = isOld
           ? completeSince === -Infinity

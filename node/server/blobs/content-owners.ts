@@ -68,10 +68,10 @@ async function contentOfJob(
   const owned: OwnedContent[] = isFinal(job)
     ? []
     : [{ ...owner, part: 'inputs', roots: inputsOf(job.spec), keepUntil: null }];
-  for (const { attempt, outputs, outputsLost, endedAt } of job.past) {
+  for (const { attempt, outputs, outputsLost, assignedAt, endedAt } of job.past) {
     if (outputs !== undefined && outputsLost !== true) {
       const roots = [{ content: 'tree', digest: outputs.rootDigest }] as const;
-      const storedUntil = keepOutputsUntil(job, endedAt);
+      const storedUntil = keepOutputsUntil({ ...job, current: { assignedAt } }, endedAt);
       const wantedUntil = job.spec.outputsRetention === undefined && job.shared === undefined ? retainedUntil : 0;
       const keeping =
         wantedUntil > storedUntil + EXTENSION_MIN_MS

@@ -9,7 +9,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
-import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
+import { type JobStoringOutputs, keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
 import { chooseInputTime, type InputTime } from './choose-input-time.ts';
 import {
@@ -230,14 +230,15 @@ export class JobFiles {
    */
   async withOutputs(
     { job, attempt }: AttemptKey,
-    { spec, plan, shared, cancel = null }: Pick<Job, 'spec' | 'plan' | 'shared'> & Partial<Pick<LiveJob, 'cancel'>>,
+    ended: JobStoringOutputs & Partial<Pick<LiveJob, 'cancel'>>,
     end: AttemptEnd,
     isolation: 'isolated' | 'plain' = 'plain',
   ): Promise<AttemptEnd> {
+    const { spec, plan, shared, cancel = null } = ended;
     const layout = attemptLayout(this.#attempts, { job, attempt });
     const { work, outputs, tmp, overlay } = layout;
     const patterns = spec.outputs ?? [];
-    const keepUntil = keepOutputsUntil({ spec, plan, ...(shared && { shared }) }, Date.now());
+    const keepUntil = keepOutputsUntil(ended, Date.now());
     // A shared job is run again when its outputs are gone, so they need not be durable.
     const acknowledge = shared === undefined ? 'durable' : 'written';
     let kept: AttemptOutputTree | null;

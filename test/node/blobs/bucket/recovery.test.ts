@@ -488,23 +488,28 @@ describe('a round of collection', () => {
     await expectReadable(cluster.a, [LARGE]);
   });
 
-  it('frees the outputs of a deleted job, except those that another job has too', async () => {
-    const cluster = await BucketCluster.start();
-    const deleted = folderOf(SMALL);
-    const other = folderOf(SMALL.slice(0, 1));
-    await cluster.a.store.putMany([...SMALL, deleted, other], { keepUntil: Date.now() + YEAR_MS, project: 'team' });
-    await cluster.uploaded();
-    cluster.log.owned = [outputs('other', other, Date.now() + YEAR_MS)];
-    cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
-    await cluster.loseDisks();
-    await cluster.collect();
-    await cluster.collect(2 * DAY_MS);
-    expect(cluster.log.view.releasedIn).toBeUndefined();
-    for (const ms of [IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
-    expect((await statusOf(cluster.a)).blobs).toBe(2);
-    await cluster.loseDisks();
-    await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
-  });
+  it.each([0, 2])(
+    'frees the outputs of a deleted job, except shared ones, with a clock %i years ahead',
+    async (years) => {
+      const cluster = await BucketCluster.start();
+      const deleted = folderOf(SMALL);
+      const other = folderOf(SMALL.slice(0, 1));
+      await cluster.a.store.putMany([...SMALL, deleted, other], { keepUntil: Date.now() + YEAR_MS, project: 'team' });
+      await cluster.uploaded();
+      cluster.log.owned = [outputs('other', other, Date.now() + YEAR_MS)];
+      cluster.log.deletedOutputs.push({ job: 'deleted', trees: [formatName(deleted.name)], deletedAt: Date.now() });
+      await cluster.loseDisks();
+      await cluster.collect();
+      cluster.setClocksAhead(years * YEAR_MS);
+      await cluster.collect(2 * DAY_MS);
+      cluster.setClocksAhead(0);
+      expect(cluster.log.view.releasedIn).toBeUndefined();
+      for (const ms of [IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
+      expect((await statusOf(cluster.a)).blobs).toBe(2);
+      await cluster.loseDisks();
+      await expectReadable(cluster.a, [other, ...SMALL.slice(0, 1)]);
+    },
+  );
 
   it.each(['round', 'read before a restart'])(
     'keeps the files of a folder that was away, and is found by a %s',

@@ -96,7 +96,8 @@ export class BucketCluster {
   bucket = new MemoryBucket();
   readonly #buckets = new Map([[FIRST_ADDRESS, this.bucket]]);
   readonly network = new MemoryNetwork();
-  readonly log = new MemoryLog(() => Date.now());
+  #clockErrorMs = 0;
+  readonly log = new MemoryLog(() => Date.now() - this.#clockErrorMs);
   readonly #hosts = new Map<string, BlobHost>();
   readonly #folder: string;
   readonly #options: Required<ClusterOptions>;
@@ -264,6 +265,12 @@ export class BucketCluster {
   async collect(afterMs: number = BLOB_LIMITS.bucketRoundMs): Promise<void> {
     await this.runRound(afterMs);
     await this.uploaded();
+  }
+
+  /** Sets the clocks of the members ahead of the time of the log. */
+  setClocksAhead(ms: number): void {
+    this.#aheadMs += ms - this.#clockErrorMs;
+    this.#clockErrorMs = ms;
   }
 
   async runRound(afterMs: number): Promise<void> {
