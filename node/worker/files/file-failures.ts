@@ -8,6 +8,9 @@ import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 /** How long an ended attempt waits for enough members to store its outputs and its log. */
 export const COPIES_WAIT_MS = 10 * 60_000;
 
+/** The pauses between retries. They grow, because each retry may write many files again. */
+export const RETRY_PAUSES = { minMs: 2_000, maxMs: 30_000 } as const;
+
 const GONE_INPUTS =
   'it has expired, gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
 

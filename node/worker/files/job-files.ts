@@ -1,33 +1,30 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { retry, type RetryOptions } from '../../../src/async/retry.ts';
 import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
-import { errorMessage, Fault } from '../../../src/base/errors.ts';
+import { errorMessage } from '../../../src/base/errors.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
 import { type JobStoringOutputs, keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
-import { chooseInputTime, type InputTime } from './choose-input-time.ts';
 import {
   attemptEndForInputError,
   endWithoutOutputs,
   isMachineFault,
-  isRetryable,
   isUnavailable,
+  RETRY_PAUSES,
   storingWaitMs,
 } from './file-failures.ts';
-import { inputParts, type JobWithOutputs } from './input-parts.ts';
+import type { JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
+import { InputWriter } from './input-writer.ts';
 import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
-import { namesOfPath } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
-import { asksForStartTime } from '../../../src/jobs/input-time.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
   attemptLayout,
@@ -37,9 +34,8 @@ import {
   type AttemptKey,
 } from '../../platform/attempts/attempt-layout.ts';
 import { showsAllChanges } from '../../platform/fs/change-times.ts';
-import { awaitBucket, isBucketFault } from '../../platform/object-storage/await-bucket.ts';
-import type { InputSharing, JobTreeStore, OutputLocations, TreePart } from '../../blobs/index.ts';
-import { mayShareInputs } from '../trees/inputs/file-kinds.ts';
+import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
+import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
 
 export interface JobFilesDependencies {
   readonly trees: JobTreeStore;
@@ -65,22 +61,6 @@ export type PreparedInputs =
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
 
-interface InputsRequest {
-  readonly parts: readonly TreePart[];
-  readonly folder: string;
-  readonly sharing: Exclude<InputSharing, 'cache'>;
-  readonly time: InputTime;
-  readonly loan: LoanPlan | null;
-  readonly signal: AbortSignal;
-}
-
-/** Missing blobs are retried, because their holder may return. After the last retry the attempt is lost. */
-const RETRIES = 2;
-const RETRY_MS = 2_000;
-/** The longest pause between two retries. The pauses grow, because each retry may write many files again. */
-const LONGEST_PAUSE_MS = 30_000;
-/** How long an attempt waits for inputs that are on unreachable members, before another attempt is made. */
-const HOLDERS_WAIT_MS = 60 * 60_000;
 /**
  * How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly.
  */
@@ -93,7 +73,7 @@ export class JobFiles {
   readonly #staging: string;
   readonly #attempts: string;
   readonly #kept: KeptInputs;
-  readonly #mayKeepInputs: boolean;
+  readonly #writer: InputWriter;
   /** Attempts that prepare their inputs, or wait for members to store their outputs. */
   readonly #working = new Map<string, AbortController>();
   /** The attempts that run without their caches. */
@@ -106,7 +86,8 @@ export class JobFiles {
     this.#staging = folders.staging;
     this.#attempts = folders.attempts;
     this.#kept = new KeptInputs(dependencies, folders.attempts);
-    this.#mayKeepInputs = showsAllChanges(folders.staging);
+    const mayKeepInputs = showsAllChanges(folders.staging);
+    this.#writer = new InputWriter({ ...dependencies, kept: this.#kept }, { mayKeepInputs });
   }
 
   /**
@@ -135,17 +116,9 @@ export class JobFiles {
     const stopped = new AbortController();
     this.#working.set(name, stopped);
     try {
-      const parts = await inputParts(job.spec, this.#dependencies.findJob);
-      const { signal } = stopped;
-      const request = { parts, folder, sharing, time: chooseInputTime(job), loan, signal };
-      const create = (): Promise<'copies' | 'shared'> => this.#createInputs(job, request);
-      const onWait = this.#waitReporter(job);
-      const delayMs = inputDelays(job, { signal, onWait });
-      const files = await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
-      // The fixed time of shared files could hide a change from a tool that has its cache.
-      if (files === 'shared' && request.time === 'afterCaches') this.#withoutCaches.add(name);
-      else await this.#restoreCaches(job, request);
-      signal.throwIfAborted();
+      const caches = await this.#writer.write(job, { folder, sharing, loan, signal: stopped.signal });
+      if (caches === 'leftOut') this.#withoutCaches.add(name);
+      stopped.signal.throwIfAborted();
       const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
       return { kind: 'ready', folder, hasOwner };
     } catch (error) {
@@ -160,50 +133,6 @@ export class JobFiles {
       this.#working.delete(name);
       this.#dependencies.waits.clear(key);
     }
-  }
-
-  /**
-   * Creates the inputs, and returns how the job has got them. It gets shared files if it needs no copies, or if it can
-   * do without them and they do not fit.
-   * @throws as `JobTreeStore.materialise`
-   */
-  async #createInputs(job: LiveJob, request: InputsRequest): Promise<'copies' | 'shared'> {
-    const { parts, folder, signal } = request;
-    if (request.sharing !== 'shared' || request.time !== 'fixed') {
-      const isOptional = mayShare(request) && !asksForStartTime(job.spec);
-      try {
-        await this.#createCopies(attemptOf(job), request, isOptional);
-        return 'copies';
-      } catch (error) {
-        const lacksRoom = error instanceof Fault && error.code === 'diskFull';
-        if (!lacksRoom || !isOptional) throw error;
-      }
-    }
-    await this.#dependencies.trees.materialise(parts, folder, signal, 'shared');
-    return 'shared';
-  }
-
-  async #createCopies(attempt: AttemptKey, request: InputsRequest, isOptional: boolean): Promise<void> {
-    const { parts, folder, time, loan, signal } = request;
-    const { trees, idleBytes } = this.#dependencies;
-    const sharing = request.sharing === 'shared' ? 'own' : request.sharing;
-    const terms = {
-      isDated: time === 'start',
-      ...(isOptional && { optionalBeside: idleBytes() }),
-    };
-    // Files that are dated later would all count as changed, so keeping their folder gains nothing.
-    if (loan === null || !this.#mayKeepInputs || time === 'afterCaches')
-      await trees.materialise(parts, folder, signal, sharing, terms);
-    else await this.#kept.borrow(attempt, parts, folder, { ...loan, ...terms, sharing }, signal);
-  }
-
-  /** @throws as `JobTreeStore.dateInputs` */
-  async #restoreCaches(job: LiveJob, { folder, time, signal }: InputsRequest): Promise<void> {
-    const { caches, trees } = this.#dependencies;
-    const restored = await caches.restore(job, folder, signal);
-    if (time !== 'afterCaches' || signal.aborted) return;
-    const paths = restored.map(({ path }) => namesOfPath(path).join('/'));
-    await trees.dateInputs(folder, paths);
   }
 
   /** Aborts the preparation of an attempt's inputs, or its wait for members to store its outputs. */
@@ -312,7 +241,7 @@ export class JobFiles {
           if (isBucketFault(err)) waits.set(attempt, `room for its outputs: ${err.message}`);
           else waits.clear(attempt);
           logger.warn({ err, ...attempt }, 'the outputs of a job wait until they can be stored');
-          const pauseMs = backoffMs(retries, { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
+          const pauseMs = backoffMs(retries, RETRY_PAUSES);
           await sleepOrAbort(pauseMs, { signal: stopped.signal, ref: false });
           if (stopped.signal.aborted) throw err;
         }
@@ -340,7 +269,7 @@ export class JobFiles {
         // The disk is checked first, because each try reads all outputs.
         do {
           if (performance.now() >= giveUpAt) throw err;
-          await sleep(RETRY_MS);
+          await sleep(RETRY_PAUSES.minMs);
         } while (!(await this.canStore()));
       }
     }
@@ -380,34 +309,6 @@ export class JobFiles {
       return { ...end, causedBy };
     }
   }
-
-  /** Returns a function that shows why a job waits for its inputs, and logs the first reason. */
-  #waitReporter(job: LiveJob): (error: unknown) => void {
-    const { waits, logger } = this.#dependencies;
-    let isLogged = false;
-    return (error) => {
-      waits.set(attemptOf(job), `its inputs: ${errorMessage(error)}`);
-      if (!isLogged) logger.warn({ err: error, job: job.id }, 'a job waits for inputs that cannot be reached');
-      isLogged = true;
-    };
-  }
-}
-
-/** Returns a function that decides, after each failure to write the inputs of a job, whether and when to retry. */
-function inputDelays(
-  job: LiveJob,
-  { signal, onWait }: { readonly signal: AbortSignal; readonly onWait: (error: unknown) => void },
-): RetryOptions['delayMs'] {
-  const giveUpAt = performance.now() + HOLDERS_WAIT_MS;
-  return (error, retries) => {
-    // `awaitBucket` has already waited as long as it may.
-    if (isBucketFault(error)) return null;
-    const mayWait = isUnavailable(error) && job.shared === undefined;
-    const isLast = mayWait ? performance.now() >= giveUpAt : retries >= RETRIES;
-    if (signal.aborted || !isRetryable(error) || isLast) return null;
-    if (mayWait) onWait(error);
-    return backoffMs(Math.max(retries - RETRIES, 0), { minMs: RETRY_MS, maxMs: LONGEST_PAUSE_MS });
-  };
 }
 
 /**
@@ -415,8 +316,4 @@ function inputDelays(
  */
 function digestFunctionOf({ inputs }: JobSpec): Pick<OutputLocations, 'digestFunction'> {
   return inputs?.rootDigest === undefined ? {} : { digestFunction: parseName(inputs.rootDigest).function };
-}
-
-function mayShare({ sharing, loan }: InputsRequest): boolean {
-  return sharing === 'shared' || mayShareInputs(sharing, loan?.owner ?? null);
 }
