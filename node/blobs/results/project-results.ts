@@ -35,7 +35,7 @@ export class ProjectResults implements ResultStore {
   }
 
   async get(name: ResultName, lookUp: ResultLookUp = 'first'): Promise<Uint8Array | null> {
-    const key = await this.#keyOf(name).catch((error: unknown) => {
+    const key = await this.keyOf(name).catch((error: unknown) => {
       // While this node cannot learn of discards, any result may be a discarded one.
       if (error instanceof Fault) return null;
       throw error;
@@ -44,7 +44,7 @@ export class ProjectResults implements ResultStore {
   }
 
   async put(name: ResultName, bytes: Uint8Array): Promise<void> {
-    await this.#results.put(await this.#keyOf(name), bytes);
+    await this.#results.put(await this.keyOf(name), bytes);
   }
 
   /**
@@ -56,7 +56,11 @@ export class ProjectResults implements ResultStore {
     return this.#discards.get(project) ?? 0;
   }
 
-  async #keyOf({ project, key }: ResultName): Promise<string> {
+  /**
+   * Returns the key under which a result is stored, which changes with each discard.
+   * @throws as `ReadDiscards`
+   */
+  async keyOf({ project, key }: ResultName): Promise<string> {
     const index = await this.lastDiscard(project);
     return index === 0 ? key : hash('sha256', `${key} ${index}`);
   }

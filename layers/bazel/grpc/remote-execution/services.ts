@@ -36,7 +36,7 @@ import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
   readonly blobs: Pick<ClientBlobs, 'put' | 'putMany' | 'open' | 'missing' | 'resultBlobs' | 'folders'>;
-  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
+  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard' | 'keyOf'>;
   readonly core: CoreCalls;
   readonly sections: CacheSections;
   readonly logger: Logger;

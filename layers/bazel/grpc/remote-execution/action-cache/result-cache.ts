@@ -1,4 +1,3 @@
-import { hash } from 'node:crypto';
 import { READ_SECTIONS } from '../../../../../src/access/cache-section.ts';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { type Digest, formatDigest } from '../../../../../src/content/cas/digest.ts';
@@ -20,7 +19,7 @@ import { findMissingInputs } from '../cas/missing-inputs.ts';
 export interface ResultCacheDependencies {
   /** Returns the store as one project uses it. That project is charged for the copies that its cache hits cause. */
   readonly storeOf: (project: string) => CasStore;
-  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard'>;
+  readonly results: Pick<ProjectResults, 'get' | 'put' | 'lastDiscard' | 'keyOf'>;
 }
 
 /**
@@ -105,12 +104,10 @@ export class ResultCache {
   /**
    * Returns the key under which requests share the execution of an action. A request after a discard must not get the
    * result of a job from before it.
-   * @throws as `ProjectResults.lastDiscard`
+   * @throws as `ProjectResults.keyOf`
    */
   async shareKey(place: CachePartition, action: Digest): Promise<string> {
-    const { project, key } = resultName(place, action);
-    const index = await this.#dependencies.results.lastDiscard(project);
-    return index === 0 ? key : hash('sha256', `${key} ${index}`);
+    return await this.#dependencies.results.keyOf(resultName(place, action));
   }
 
   async #getIn(place: CachePartition, action: Digest, lookUp: ResultLookUp): Promise<ActionResult | null> {

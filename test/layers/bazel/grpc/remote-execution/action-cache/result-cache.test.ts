@@ -13,6 +13,7 @@ import {
 import { toDigestMessage } from '../../../../../../layers/bazel/grpc/translation/digests.ts';
 import { Fault } from '../../../../../../src/base/errors.ts';
 import type { ResultName } from '../../../../../../node/blobs/index.ts';
+import { ProjectResults } from '../../../../../../node/blobs/results/project-results.ts';
 import { formatDigest } from '../../../../../../src/content/cas/digest.ts';
 import { digestOf } from '../../../../../support/digest-of.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -25,11 +26,14 @@ const DISCARD_INDEX = 100;
 
 function setUp({ isDisputed = false, lastDiscard = DISCARD_INDEX } = {}) {
   const stored = new Map<string, Uint8Array>();
+  const ofProjects = new ProjectResults({ results: { get: async () => null, put: async () => {} }, clock: () => 0 });
+  ofProjects.readDiscardsWith(async () => [{ project: 'default', index: lastDiscard }]);
   const results = {
     get: async ({ key }: ResultName, lookUp?: string) =>
       isDisputed && lookUp !== 'any' ? null : (stored.get(key) ?? null),
     put: async ({ key }: ResultName, bytes: Uint8Array) => void stored.set(key, bytes),
-    lastDiscard: async () => lastDiscard,
+    lastDiscard: (project: string) => ofProjects.lastDiscard(project),
+    keyOf: (name: ResultName) => ofProjects.keyOf(name),
   };
   const store = new MemoryStore();
   return { stored, store, cache: new ResultCache({ storeOf: () => store, results }) };
