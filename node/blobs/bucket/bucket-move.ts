@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import type { Fault } from '../../../src/base/errors.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { isBucketFault, nullIfBucketFails } from '../../platform/object-storage/await-bucket.ts';
 import type { BucketLog } from '../api/bucket.ts';
@@ -11,6 +11,7 @@ import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
 import { entriesOfObjects, idsOf, type BucketInventory, isLacking, takeInventory } from './inventory.ts';
 import type { Journal } from './journal.ts';
+import type { ObjectRepair } from './object-repair.ts';
 import { intactAmong, intactBlocks, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
 import { writeChanges } from './write-objects.ts';
@@ -20,6 +21,7 @@ export interface BucketMoveDependencies {
   readonly objects: BucketObjects;
   readonly journal: Journal;
   readonly housekeeping: Pick<Housekeeping, 'rewriteJournal'>;
+  readonly repair: Pick<ObjectRepair, 'recoverFromEither'>;
   readonly logger: Logger;
 }
 
@@ -62,6 +64,7 @@ export class BucketMove {
     const isFinal = pass.lost === 0 || pass.lost === this.#lostBefore;
     this.#lostBefore = pass.lost;
     if (movedIn === undefined || !isFinal || !isComplete(await takeInventory(this.#dependencies))) return;
+    if (pass.lost > 0 && (await this.#recoverSpares()) > 0) return;
     await log.endMove(movedIn);
     this.#lostBefore = 0;
     logger.info({ lostBlobs: pass.lost }, 'the content has moved, and the previous bucket is no longer used');
@@ -72,14 +75,26 @@ export class BucketMove {
    * previous bucket had.
    */
   async endWithLoss(signal: AbortSignal): Promise<void> {
-    const { log, objects, logger } = this.#dependencies;
+    const { log, objects, repair, logger } = this.#dependencies;
     const { movedIn } = await log.read(0);
     if (movedIn === undefined || !objects.isMoving) return;
     const isReadable = (await objects.expectPrevious().catch(nullIfBucketFails)) !== null;
-    if (isReadable) await this.#copyAll(async () => !signal.aborted);
+    const pass = isReadable ? await this.#copyAll(async () => !signal.aborted) : null;
+    if (pass !== null && pass.lost > 0) await repair.recoverFromEither();
     signal.throwIfAborted();
     logger.warn('the rest of the previous bucket is given up');
     await log.endMove(movedIn);
+  }
+
+  /**
+   * Returns the number of lost blobs that another object had. If the current bucket has lost a copy, the previous one
+   * still has the original, which the catalog no longer names.
+   */
+  async #recoverSpares(): Promise<number> {
+    const { healed, unexamined } = await this.#dependencies.repair.recoverFromEither();
+    const [id] = unexamined;
+    if (id === undefined) return healed;
+    throw new Fault('bucketUnavailable', `the object content/${id} may have a lost blob, but cannot be copied`);
   }
 
   /** Tries once to copy each object that the current bucket lacks. Returns null if it was stopped. */

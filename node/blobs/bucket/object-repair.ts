@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
+import { formatName } from '../../../src/content/cas/digest.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketObjects } from './bucket-objects.ts';
@@ -9,8 +10,10 @@ import type { Housekeeping } from './housekeeping.ts';
 import { entriesOfObjects, idsOf, type BucketInventory, isDamagedButListed, isLacking } from './inventory.ts';
 import type { Journal } from './journal.ts';
 import { hasEnd, intactAmong, intactBlocks, readIndex, readPacked } from './read-objects.ts';
+import { rebuildCatalog } from './rebuild-catalog.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
 import { expectSingleFailure, unlessUnreadable } from './single-failures.ts';
+import { writeIndex } from './write-objects.ts';
 
 export interface ObjectRepairDependencies {
   readonly objects: BucketObjects;
@@ -93,6 +96,12 @@ export class ObjectRepair {
     return [...ids];
   }
 
+  /** Looks for the damaged blobs in all objects of both buckets, before a move leaves the previous one. */
+  async recoverFromEither(): Promise<RepairResult> {
+    const ids = await Array.fromAsync(this.#dependencies.objects.listEither('content'), ({ id }) => id);
+    return await this.#recoverFrom([...new Set(ids)], undefined);
+  }
+
   /** @param findWrong returns the entries of one object whose `isDamaged` is wrong */
   async #check(
     { view }: BucketInventory,
@@ -166,7 +175,7 @@ export class ObjectRepair {
   }
 
   /**
-   * Passes the spare copies in each object to `visit`, as far as the object's index names them.
+   * Passes the spare copies in each object to `visit`, as far as the object's index or an old journal names them.
    * @returns the objects for which a request has failed
    */
   async #forEachSpare(
@@ -176,10 +185,15 @@ export class ObjectRepair {
   ): Promise<ReadonlySet<string>> {
     const { objects, journal } = this.#dependencies;
     const unexamined = new Set<string>();
-    await forEachAtOnce(ids, REQUESTS_AT_ONCE, async (id) => {
+    const withoutIndex = new Set<string>();
+    const examine = async (id: string): Promise<void> => {
       signal?.throwIfAborted();
       try {
-        const blobs = (await readIndex(objects, id)) ?? [];
+        const blobs = await readIndex(objects, id);
+        if (blobs === null) {
+          withoutIndex.add(id);
+          return;
+        }
         const entries = await journal.findLatest(blobs.map(({ name }) => name));
         const listed = blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : []));
         await visit(listed.filter(({ entry }) => entry.object !== id));
@@ -187,8 +201,26 @@ export class ObjectRepair {
         await expectSingleFailure(objects, error);
         unexamined.add(id);
       }
-    });
+    };
+    await forEachAtOnce(ids, REQUESTS_AT_ONCE, examine);
+    if (withoutIndex.size > 0) await forEachAtOnce(await this.#restoreIndexes(withoutIndex), REQUESTS_AT_ONCE, examine);
     return unexamined;
+  }
+
+  /**
+   * Writes the indexes of those objects that the remains of a journal describe, and returns their ids. A bucket of
+   * version 0.5 has no indexes, and its old journal is deleted together with its unused objects.
+   */
+  async #restoreIndexes(ids: ReadonlySet<string>): Promise<readonly string[]> {
+    const { objects, journal } = this.#dependencies;
+    const found = new Map<string, Map<string, CatalogedBlob>>();
+    for await (const changes of rebuildCatalog(objects, journal.round)) {
+      for (const change of changes)
+        if (change.kind === 'add' && ids.has(change.object))
+          found.getOrInsertComputed(change.object, () => new Map()).set(formatName(change.name), change);
+    }
+    await forEachAtOnce([...found.values()], REQUESTS_AT_ONCE, (blobs) => writeIndex(objects, [...blobs.values()]));
+    return [...found.keys()];
   }
 }
 

@@ -49,7 +49,8 @@ export function createUpkeep(dependencies: UpkeepDependencies, limits: BlobLimit
   const jobs = new JobRetention(dependencies, limits);
   const housekeeping = new Housekeeping({ ...dependencies, marks }, limits);
   const shared = { ...dependencies, marks, jobs, housekeeping };
-  const parts = { ...shared, repair: new ObjectRepair(shared, limits), move: new BucketMove(shared, limits) };
+  const repair = new ObjectRepair(shared, limits);
+  const parts = { ...shared, repair, move: new BucketMove({ ...shared, repair }, limits) };
   const retention = new BucketRetention(parts, limits);
   const collector = new BucketCollector({ ...parts, retention }, limits);
   const refused = new RefusedUploads(dependencies, limits);

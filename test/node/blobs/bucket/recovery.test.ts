@@ -621,6 +621,44 @@ describe('a move', () => {
     await expectReadable(cluster.a, SMALL);
   });
 
+  describe.each([
+    { origin: 'this version', lost: '/nothing/' },
+    { origin: 'version 0.5', lost: '/index/' },
+  ])('that has copied only the small blobs from a bucket of $origin', ({ lost }) => {
+    async function startStuckMove(): Promise<{ cluster: BucketCluster; previous: MemoryBucket }> {
+      const cluster = await BucketCluster.start();
+      await cluster.store(BLOBS);
+      await cluster.loseDisks();
+      lose(cluster, lost);
+      const next = new MemoryBucket();
+      next.maxObjectBytes = MIB;
+      const previous = await cluster.moveTo(next);
+      await cluster.leadUntil(async () => (await statusOf(cluster.a)).failure?.message.includes('too large') === true);
+      await cluster.loseDisks();
+      await cluster.uploaded();
+      return { cluster, previous };
+    }
+
+    it('copies them again if the new bucket loses them', async () => {
+      const { cluster, previous } = await startStuckMove();
+      lose(cluster, '/content/');
+      cluster.bucket.maxObjectBytes = Infinity;
+      await cluster.leadUntil(() => !cluster.isMoving);
+      previous.isDown = true;
+      await expectReadable(cluster.a, BLOBS);
+    });
+
+    it('finds them on the way back from a new bucket that has failed', async () => {
+      const { cluster, previous } = await startStuckMove();
+      (await cluster.moveTo(previous)).isDown = true;
+      expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ lostBlobs: 0 });
+      await cluster.collect(2 * DAY_MS);
+      await cluster.collect(2 * DAY_MS);
+      await cluster.loseDisks();
+      await expectReadable(cluster.a, BLOBS);
+    });
+  });
+
   it('reads from the previous bucket while the new one fails', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(BLOBS);
