@@ -31,6 +31,8 @@ export interface QueueOptions extends Strategies, VerdictRules {
 export interface BatchDemand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
   readonly workerId: string;
   readonly workerIds: readonly string[];
+  /** Whether a retry should wait for a worker that is about to join. */
+  readonly awaitsWorker: boolean;
   readonly machine: string;
   readonly machines: readonly string[];
   readonly deviceType: string;
@@ -130,18 +132,20 @@ export class PoolQueue {
    * Removes the tasks of the next batch from the queue, and returns them by priority. Returns null if there are none
    * now.
    */
-  takeBatch({ workerId, workerIds, machine, machines, deviceType, ...others }: BatchDemand): BatchSelection | null {
+  takeBatch(demand: BatchDemand): BatchSelection | null {
+    const { workerId, workerIds, awaitsWorker, machine, machines, deviceType, ...others } = demand;
+    const prefersOther = (avoided: (id: string) => boolean): boolean =>
+      avoided(workerId) && (awaitsWorker || !workerIds.every(avoided));
     const fits = (task: Task): boolean => {
       const { suits, failedOn, failedIn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
         return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
       // A task that had no result prefers another worker, so that a broken device cannot use up all of its runs.
-      if (uncompletedOn.length > 0)
-        return !uncompletedOn.includes(workerId) || workerIds.every((id) => uncompletedOn.includes(id));
+      if (uncompletedOn.length > 0) return !prefersOther((id) => uncompletedOn.includes(id));
       if (!failedOn.has(machine)) return true;
       if (!machines.every((other) => failedOn.has(other))) return false;
       // A worker can also be broken by itself, as when its database is down.
-      return !failedIn.has(workerId) || workerIds.every((id) => failedIn.has(id));
+      return !prefersOther((id) => failedIn.has(id));
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;

@@ -31,6 +31,8 @@ export interface SchedulerOptions extends Partial<Strategies> {
   readonly excusesBatches?: boolean;
   /** If true, the run is incomplete until `finishCheck` is called. */
   readonly hasFinalCheck?: boolean;
+  /** If false, no retry waits for a worker that is still starting. */
+  readonly awaitsStartingWorkers?: boolean;
   /** No batch starts once this many cases of a pool have failed in all their retries. It must be at least 1. */
   readonly maxFailures?: number;
   readonly isQuarantined?: VerdictRules['isQuarantined'];
@@ -82,6 +84,9 @@ interface RunningBatch extends BatchSelection {
   progress: { readonly ended: number; readonly sinceMs: number } | null;
 }
 
+/** For how long after the first batch a retry waits for a worker that is still starting. The first one may be broken. */
+const STARTING_WORKER_MS = 2 * 60_000;
+
 const DEFAULTS = {
   history: () => [],
   startupMs: 0,
@@ -103,9 +108,11 @@ export class Scheduler {
   readonly #errors: CaseReport[] = [];
   readonly #divided: DividedFailures;
   readonly #onUncompleted: SchedulerOptions['onUncompleted'];
+  readonly #startingWorkerMs: number;
   #awaitsCheck: boolean;
 
   constructor({ pools = [''], hasFinalCheck = false, onUncompleted, ...options }: SchedulerOptions) {
+    this.#startingWorkerMs = options.awaitsStartingWorkers === false ? 0 : STARTING_WORKER_MS;
     this.#onUncompleted = onUncompleted;
     this.#options = { ...DEFAULT_STRATEGIES, ...DEFAULTS, ...options };
     this.#awaitsCheck = hasFinalCheck;
@@ -167,6 +174,7 @@ export class Scheduler {
     const selection = queue.takeBatch({
       workerId: worker.id,
       workerIds: joined.map(({ id }) => id),
+      awaitsWorker: starting > 0 && now < (this.#batches[0]?.startMs ?? now) + this.#startingWorkerMs,
       machine,
       machines,
       deviceType,

@@ -229,6 +229,15 @@ describe('a test that fails', () => {
     expect(scheduler.next(first, 2)?.tests).toHaveLength(1);
   });
 
+  it('waits for a worker that is still starting, but not for ever', () => {
+    const scheduler = new Scheduler({ tests: testsOf('a') });
+    const first = { id: '1', machine: '1', pool: '' };
+    scheduler.join(first);
+    scheduler.finish(scheduler.next(first, 0, 1)!, exited('a', 'a'), 1);
+    expect(scheduler.next(first, 1, 1)).toBeNull();
+    expect(scheduler.next(first, 3_600_000, 1)?.tests).toHaveLength(1);
+  });
+
   it('is not retried in quarantine', () => {
     expect(play('ab', { isQuarantined: ({ id }) => id === 'a' }, (ids) => exited(ids, 'a'))).toMatchObject({
       log: '0ab',
