@@ -7,25 +7,38 @@ const DEPTH_MAX = 5;
 /** Stands for a variable whose value is not certain. */
 const UNKNOWN = '$UNKNOWN';
 /** The targets, prerequisites and recipe of a rule. Blank lines, comments and conditions do not end a recipe. */
-const RULE = /^([^\s#=:][^\n#=:]*):(?![:=])([^\n#]*).*\n((?:(?:\t|#|if|else|endif).*\n?|\s*\n)*)/gm;
-/** The ways in which a Makefile changes the environment of its recipes. */
-const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)/m;
+const RULE =
+  /^ *([^\s#=:][^\n#=:]*):(?![:=])([^\n#]*).*\n((?:(?:\t| *(?:#|ifn?(?:eq|def)\b|else\b|endif\b)).*\n?|\s*\n)*)/gm;
+/** The ways in which a Makefile changes the environment of its recipes, or fails before they start. */
+const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[({]error\s/m;
+/** The ways in which reading a Makefile runs a command, writes a file, or defines further rules. */
+const ACTS_WHEN_READ = /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|^\s*[-s]?include\s/m;
+/** The usual calls of the shell that only ask for something. */
+const QUESTION =
+  /\$\(shell (?:pwd|date|uname|nproc|which|command -v|ls|cat|go (?:list|env)|git (?:describe|rev-parse|log))(?: [^()<>|;&`\n]*)?\)/g;
 
 /**
  * Returns the shell code that make runs for these arguments. Returns null unless they name one target, which has one
- * rule and no prerequisites.
+ * rule and no prerequisites, and reading the Makefile does nothing else.
  */
 export function recipeOf(args: readonly string[], folder: string): string | null {
   const [target, ...others] = args.filter((word) => !/^(?:-s|-j\d*|\w+=.*)$/.test(word));
   const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
   const text = found.replace(/\\\r?\n/g, ' ');
-  if (target === undefined || others.length > 0 || /^\s*[-s]?include\s/m.test(text)) return null;
-  const [rule, ...further] = text.matchAll(RULE).filter(([, names = '']) => names.trim().split(/\s+/).includes(target));
-  const [, , prerequisites = '', recipe = ''] = rule ?? [];
-  if (rule === undefined || further.length > 0 || prerequisites.trim() !== '') return null;
+  const outsideRecipes = text.replace(RULE, '$1:$2\n').replace(/^\s*#.*/gm, '');
+  if (target === undefined || others.length > 0 || ACTS_WHEN_READ.test(outsideRecipes.replace(QUESTION, '')))
+    return null;
+  const definitions = [text, ...args].join('\n');
+  // make brings a Makefile up to date before any other target.
+  const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);
+  const [rule, ...further] = text
+    .matchAll(RULE)
+    .filter(([, names = '']) => expand(names, definitions, 0).split(/\s+/).some(mayBeMade));
+  const [, names = '', prerequisites = '', recipe = ''] = rule ?? [];
+  if (!names.split(/\s+/).includes(target) || further.length > 0 || prerequisites.trim() !== '') return null;
   // The environment can override a variable too, so using one counts as exporting it.
   const exports = EXPORTS.test(text) || recipe.includes('$') ? `export VARIABLES=${UNKNOWN}\n` : '';
-  return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), [text, ...args].join('\n'), 0);
+  return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), definitions, 0);
 }
 
 function expand(code: string, definitions: string, depth: number): string {
