@@ -5,6 +5,7 @@ import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { runScript } from '../commands/run-script.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { runWithQuarantine, UNCONFIRMED } from '../run-with-quarantine.ts';
 
@@ -70,6 +71,15 @@ const common = {
 };
 
 describe('with Rails', needs('rails'), () => {
+  test('a worker with its own services uses the database that it has, unless the application parallelizes', async () => {
+    const seeded = (name: string) => testFile(name, 'Cart.create!\ntest("has seeds") { assert Cart.any? }');
+    const tests = { 'test/a_test.rb': seeded('ATest'), 'test/b_test.rb': seeded('BTest') };
+    const runWith = (helper: string) =>
+      runScript({ ...application(helper), ...tests }, 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test');
+    expect((await runWith('')).cases).toEqual(['ATest#test_has_seeds passed', 'BTest#test_has_seeds passed']);
+    expect((await runWith('parallelize(workers: 2)')).code).toBe(1);
+  });
+
   for (const helper of ['', 'parallelize(workers: 2)', 'parallelize(workers: 2, with: :threads)'])
     compareWithFramework(`failures, errors and skips, after \`${helper}\``, {
       ...common,
@@ -80,7 +90,8 @@ describe('with Rails', needs('rails'), () => {
 
   compareWithFramework('a line and another file', {
     ...common,
-    files: { ...application(), ...TESTS },
+    // Whether Rails 6 applies a line to a plain class of Minitest depends on the random order, so there is none.
+    files: { ...application(), ...TESTS, 'test/models/tax_test.rb': testFile('TaxTest', 'test("is fixed") { }') },
     command: [...RAILS_TEST, 'test/models/cart_test.rb:3', 'test/models/tax_test.rb'],
     ends: 'passed',
   });

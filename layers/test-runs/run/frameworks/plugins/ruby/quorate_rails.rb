@@ -22,7 +22,7 @@ module QuorateRails
       return list(files.values.uniq.sort, options) unless QuorateStep::WHOLE || QuorateStep::BATCH
 
       files = select_batch(files) if QuorateStep::BATCH
-      Minitest.parallel_executor = WorkerExecutor.new if IS_DIVIDED
+      Minitest.parallel_executor = (own_databases? ? WorkerExecutor : Executor).new if IS_DIVIDED
       Minitest.reporter << (@reporter = Reporter.new(files))
       # Asking classes for their tests has drawn random numbers, from which Minitest takes the order of the classes.
       srand(options[:seed])
@@ -35,6 +35,12 @@ module QuorateRails
       true
     rescue Errno::EEXIST
       false
+    end
+
+    # Returns whether Rails should create databases for this worker. In a service of its own it needs none, unless the
+    # application calls `parallelize`, and so expects them.
+    def own_databases?
+      !ENV.key?('QUORATE_TEST_OWN_SERVICES') || Minitest.parallel_executor.class.name.to_s.start_with?('ActiveSupport::')
     end
 
     def hide_plugin
