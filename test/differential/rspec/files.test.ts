@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { needs } from '../../support/needs/needs.ts';
+import { runUnasked } from '../commands/run-script.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { EXCUSED, FAILED_OUTSIDE, runWithQuarantine } from '../run-with-quarantine.ts';
 
@@ -38,6 +39,12 @@ const reference = {
 const common = { reference, flags: ['--batch-size', '1', '--retries', '0'], env: { LANG: 'C.UTF-8' } };
 
 describe('with RSpec', needs('rspec'), () => {
+  test.each(['', '--profile 1'])('a script reports the examples of an undivided `rspec %s`', async (flags) => {
+    const spec = 'RSpec.configure { |c| c.after(:suite) { } }\nRSpec.describe("a") { it("b") { }; it("c") { } }';
+    const run = await runUnasked({ 'spec/a_spec.rb': spec, run: `true && rspec ${flags}` }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['spec/a_spec.rb#a b passed', 'spec/a_spec.rb#a c passed']);
+  });
+
   compareWithFramework('a tag that leaves out a whole file', {
     ...common,
     files: FILES,

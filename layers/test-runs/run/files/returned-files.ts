@@ -14,7 +14,7 @@ import { Updates } from './updates.ts';
 
 /** Matches caches, bytecode and raw coverage data, which are of no use to the reader of a report. */
 const CACHE =
-  /(?:^|\/)(?:\.(?:\w+_cache|cache|hypothesis|nyc_output|tox|nox|vite|vitest-cache|turbo|eslintcache|coverage(?:\.[^/]*)?|last-run\.json)|maven-(?:status|archiver)|target\/(?:(?:test-)?classes|generated-[\w-]+|(?:reports\/|site\/)?apidocs)|build\/(?:tmp|resources|docs|test-results\/[^/]+\/binary))(?:\/|$)|\.(?:py[co]|class|tsbuildinfo|gcda|profraw)$/;
+  /(?:^|\/)(?:\.(?:\w+_cache|cache|hypothesis|nyc_output|tox|nox|vite|vitest-cache|turbo|eslintcache|coverage(?:\.[^/]*)?|last-run\.json)|maven-(?:status|archiver)|target\/(?:(?:test-)?classes|generated-[\w-]+|(?:reports\/|site\/)?apidocs|(?:[\w-]+\/)?(?:debug|release|CACHEDIR\.TAG)|\.rustc_info\.json)|build\/(?:tmp|resources|docs|test-results\/[^/]+\/binary))(?:\/|$)|\.(?:py[co]|class|tsbuildinfo|gcda|profraw)$/;
 
 /** Matches the raw data that c8 keeps below its reports. */
 const RAW_COVERAGE = /(?:^|\/)coverage\/tmp\//;

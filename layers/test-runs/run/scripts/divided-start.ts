@@ -131,7 +131,8 @@ export class DividedStart {
     this.#entered.set(script, workspace);
     return withMethods(workspace, {
       run: async (step, folder, control) => {
-        const ran = await workspace.run(step, folder, control);
+        const code = this.isInPlace ? `export QUORATE_TEST_IN_PLACE=1\n${step.script}` : step.script;
+        const ran = await workspace.run({ ...step, script: code }, folder, control);
         const { written = [], deleted = [] } = ran.files ?? {};
         this.lastScript = script;
         this.exitCodeOfFailure = ran.exitCode || this.exitCodeOfFailure;

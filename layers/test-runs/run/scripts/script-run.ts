@@ -253,8 +253,9 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */
-  #expectHoldable({ output, wrapper }: FrameworkStart): void {
+  #expectHoldable({ output, hasInput, wrapper }: FrameworkStart): void {
     if (output === 'redirected') throw new NotDivided('the script may read its output');
+    if (hasInput) throw new NotDivided('the script gives it input');
     if (wrapper === 'attributes') throw new NotDivided('it has other rights, namespaces or limits than its script');
     if (wrapper !== null) throw new NotDivided(`it runs under ${wrapper}`);
     if (this.#divided.size >= LIMITS.testStarts)

@@ -5,8 +5,8 @@ import { PROJECT } from '../project/project-files.ts';
 /** The placeholders in the command of a start for the paths that differ between workers. */
 const WORK_FOLDER = '/quorate-work-folder';
 const INTERPRETERS = '/quorate-interpreters';
-/** The number of fields before the words of a request: the number of those words, and six further fields. */
-const HEADER_FIELDS = 7;
+/** The number of fields before the words of a request: the number of those words, and seven further fields. */
+const HEADER_FIELDS = 8;
 /** A program that a package has installed, and that its interpreter gets as the first argument. */
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
@@ -35,6 +35,8 @@ export interface FrameworkStart {
    * it.
    */
   readonly output: 'shown' | 'labelled' | 'redirected';
+  /** Whether the standard input is a file or a pipe of the script. */
+  readonly hasInput: boolean;
   /** A program such as `docker` that the script has used, and whose effects are not confined to the worker. */
   readonly engine: string | null;
   /**
@@ -70,7 +72,8 @@ export async function* readStarts(
 }
 
 function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
-  const [, id = '', cwd = '', output, engine, wrapper, variables = '', name = '', program = '', ...args] = fields;
+  const [, id = '', cwd = '', output, input, engine, wrapper, variables = '', name = '', program = '', ...args] =
+    fields;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
   // `onWorker` inserts the paths into text that is already quoted, so they must have no quotes or backslashes.
   const canRestore = !/['"\\]/.test(work + program);
@@ -85,6 +88,7 @@ function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 
     command,
     env: Object.fromEntries(assignments),
     output: output === 'shown' || output === 'labelled' ? output : 'redirected',
+    hasInput: input === 'given',
     engine: engine || null,
     wrapper: wrapper || null,
     onWorker: (text) => text.split(`${INTERPRETERS}/${name}`).join(program).split(WORK_FOLDER).join(work),

@@ -4,6 +4,7 @@ import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
+import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { MAKEFILES } from './makefile.ts';
 import { scriptsOfPackage, shapeOf } from './script-steps.ts';
@@ -19,8 +20,14 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
   const { hasOtherSteps, lastStart } = shapeOf(command, folder);
+  const whole = wholeCommand({ id, script: shellWords(command), source, folder }, null);
   const framework: Framework = {
-    ...wholeCommand({ id, script: shellWords(command), source, folder }, null),
+    ...whole,
+    run(tests) {
+      const step = whole.run(tests);
+      // shim.sh loads this observer into an RSpec that runs by itself.
+      return { ...step, files: { ...step.files, ...observingRSpec(id) } };
+    },
     script: { id, detect, hasOtherSteps, lastStart },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),

@@ -56,3 +56,13 @@ export function shellWords(words: readonly string[]): string {
 export function commandText(words: readonly string[]): string {
   return words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quote(word))).join(' ');
 }
+
+/**
+ * Returns the value of the last matching flag, or undefined if there is none. A switch at the end has an empty value.
+ */
+export function lastFlagValue(args: readonly string[], flag: RegExp): string | undefined {
+  const index = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
+  if (index < 0) return undefined;
+  const inlineValue = /=(.*)/s.exec(args[index] ?? '')?.[1];
+  return inlineValue ?? args[index + 1] ?? '';
+}

@@ -171,16 +171,6 @@ async function readListing(result: TestStepResult): Promise<PluginListing> {
 }
 
 /**
- * Returns the value of the last matching flag, or undefined if there is none. A switch at the end has an empty value.
- */
-export function lastFlagValue(args: readonly string[], flag: RegExp): string | undefined {
-  const index = args.findLastIndex((word) => flag.test(word.replace(/=.*/s, '')));
-  if (index < 0) return undefined;
-  const inlineValue = /=(.*)/s.exec(args[index] ?? '')?.[1];
-  return inlineValue ?? args[index + 1] ?? '';
-}
-
-/**
  * Finds a JavaScript tool in a command, and returns null if the command does not start it.
  * @throws NotDivided if the command has one of the `undivided` flags
  */

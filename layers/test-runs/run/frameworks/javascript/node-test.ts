@@ -1,8 +1,8 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram, type FlagArities, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findProgram, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { lastFlagValue, pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
+import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
 const THRESHOLDS: FlagArities = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };

@@ -3,8 +3,8 @@ import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
 import { FINAL_REPORT_PREFIX, type Framework, type FrameworkRequest, type TestStep } from '../common/framework.ts';
-import { shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, lastFlagValue, type PluginListing, pluginSteps } from './node-plugin.ts';
+import { lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findNodeTool, type PluginListing, pluginSteps } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 

@@ -6,8 +6,8 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { shellWords, withoutFlags } from '../common/invocation.ts';
-import { findNodeTool, lastFlagValue, pluginSteps, selectionOf } from './node-plugin.ts';
+import { lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findNodeTool, pluginSteps, selectionOf } from './node-plugin.ts';
 
 /** The arguments with which each framework runs whole. */
 const UNDIVIDED = {

@@ -38,6 +38,14 @@ else
   _output=redirected
 fi
 
+# A package manager that labels its output gives each script a pipe without data, and so does a parallel make.
+_input=none
+if [ -f /dev/fd/0 ]; then
+  _input=given
+elif [ -p /dev/fd/0 ] && [ $_output = shown ]; then
+  case " $MAKEFLAGS" in *' -j'* | *' --jobserver'*) ;; *) _input=given ;; esac
+fi
+
 # Prints what the script has put around this process that tests would escape if they were started from outside.
 find_wrapper() {
   [ "$(/bin/sh "$_inputs/context.sh")" = "$(cat "$_starts/context")" ] || { echo attributes && return; }
@@ -80,6 +88,7 @@ mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
 _engine=$(cat "$_starts/engine" 2>/dev/null)
-printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_engine" "$(find_wrapper)" "$(env)" "$@" >"$_own/request" || exit 200
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$(env)" "$@" \
+  >"$_own/request" || exit 200
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
 exit "$_code"

@@ -28,6 +28,8 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       _code=$?
       [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
+      # shellcheck disable=SC1091 # The file is one of the step.
+      case $_name in rspec | bundle) . "$QUORATE_TEST_IN/observe-rspec.sh" ;; esac
       ;;
     *) restore_hooks ;;
   esac

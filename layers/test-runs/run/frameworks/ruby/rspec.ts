@@ -18,14 +18,23 @@ const REQUIRE_PLUGIN = `export QUORATE_TEST_SPEC_OPTS="$SPEC_OPTS"
 export SPEC_OPTS="$SPEC_OPTS --require '$QUORATE_TEST_IN/quorate_rspec.rb'"`;
 
 const OBSERVER: Observer = {
-  step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: { ...PLUGIN, whole } }),
+  step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: observingRSpec(whole) }),
 };
+
+/**
+ * Returns the files with which RSpec reports the cases of a command that runs whole.
+ * @param whole the id of that command
+ */
+export function observingRSpec(whole: string): Readonly<Record<string, string>> {
+  return { ...PLUGIN, 'observe-rspec.sh': REQUIRE_PLUGIN, whole };
+}
 
 /**
  * Returns the framework for RSpec, or null for any other command. RSpec is divided into files, whatever `split`
  * requests. Each batch loads all files, so that filters see all examples.
  */
-export async function detectRSpec({ command, name, split, needsList }: FrameworkRequest): Promise<Framework | null> {
+export async function detectRSpec(request: FrameworkRequest): Promise<Framework | null> {
+  const { command, name, split, needsList, isFollowed } = request;
   if (name !== 'rspec' && findRubyProgram(command, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
@@ -38,7 +47,8 @@ export async function detectRSpec({ command, name, split, needsList }: Framework
     async readList(result) {
       const [reason, remedy] = await Array.fromAsync(readStepLines(result, 'notes'));
       // Filters and the quarantine need the list, so these files stay in one process instead of running whole.
-      const isOneUnit = needsList === true && remedy === 'together';
+      // In a script, a retry then repeats only them.
+      const isOneUnit = (needsList === true || isFollowed === true) && remedy === 'together';
       if (reason !== undefined && !isOneUnit) throw new NotDivided(reason, OBSERVER);
       if (isOneUnit) notices = [`all tests run in one process, because ${reason}`];
       // RSpec runs nothing if it cannot load a file, and its own output says why.

@@ -37,20 +37,20 @@ interface Program {
 }
 
 export async function detectCargoTest(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, folder, split } = request;
+  const { command, name, split } = request;
   if (name !== 'cargo' && basename(command[0] ?? '') !== 'cargo') return null;
   const verb = command.findIndex(
     (word, at) => at > 0 && !/^[-+]/.test(word) && !WITH_VALUE.test(command[at - 1] ?? ''),
   );
   if (!['test', 't'].includes(command[verb] ?? '')) return null;
   const observer: Observer = {
-    step: (whole) => ({ script: `${cargoPrelude(folder)}\n${shellWords(whole)}` }),
+    step: (whole) => ({ script: `${cargoPrelude(request)}\n${shellWords(whole)}` }),
     readCases: (result) => readCargoText(readStepLines(result, 'command.log')),
   };
   const flag = command.find((word) => /^(?:--no-run|-h|--help|--list)$/.test(word));
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
   const select = (tests: readonly Test[]): TestStep => ({
-    script: `${cargoPrelude(folder)}\nquorate_use_selection\n${withLogFiles(cargoCommand(command), 'cargo')}`,
+    script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(command), 'cargo')}`,
     files: {
       select: SELECT,
       rustdoc: `#!/bin/sh\n${RUSTDOC}`,

@@ -1,6 +1,17 @@
 # The functions that prepare a step for Cargo.
 # shellcheck disable=SC2154 # Every step has `_work`.
 
+# `quorate_prepare_target KEY MINUTES NAMED` prepares the target folder of a step. NAMED is the command's `--target-dir`.
+quorate_prepare_target() {
+  export CARGO_TERM_COLOR=never
+  if [ -z "$QUORATE_TEST_IN_PLACE" ]; then
+    quorate_choose_target "$1" "$2"
+    quorate_use_target
+  elif [ -n "$3" ]; then
+    export CARGO_TARGET_DIR="$3"
+  fi
+}
+
 # `quorate_choose_target KEY MINUTES` sets `$_target` to the worker's target folder. Without a cluster, the folders of a
 # project are saved under its key, and are removed after that many minutes without use.
 quorate_choose_target() {
@@ -72,7 +83,7 @@ quorate_use_target() {
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
     printf %s "$_target" >"$_work/cargo-target"
   fi
-  export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+  export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
   [ ! -f Cargo.toml ] || [ -e target ] || ln -sfn "$_target" target
   trap quorate_leave_target EXIT
 }

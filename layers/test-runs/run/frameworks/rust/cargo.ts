@@ -4,7 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
+import { quote } from '../../../../../src/base/text.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
+import { lastFlagValue } from '../common/invocation.ts';
 
 /** A script that finds Cargo and the toolchains. */
 export const FIND_RUST = shellCode(readFileSync(new URL('./find-rust.sh', import.meta.url), 'utf8'));
@@ -23,13 +25,13 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 
 /**
  * Returns the script that starts each step. It gives the worker a target folder of its own, which keeps the
- * dependencies between runs.
- * @param folder the folder of the command on this machine
+ * dependencies between runs. Tests that run in their place use the folder that the other steps of their script use.
  */
-export function cargoPrelude(folder: string): string {
+export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder' | 'command'>): string {
   const key = hash('sha256', folder).slice(0, 16);
   const minutes = LIMITS.testDependenciesTtlMs / 60_000;
-  return [FIND_RUST, FUNCTIONS, `quorate_choose_target ${key} ${minutes}`, 'quorate_use_target'].join('\n');
+  const named = lastFlagValue(command, /^--target-dir$/) ?? '';
+  return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${quote(named)}`].join('\n');
 }
 
 /** Returns whether the command may write snapshots or other expected results, which must then be returned. */

@@ -61,7 +61,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
   const nextestIndex = command.indexOf('nextest');
   if (name !== 'nextest' && !/^cargo(?:-nextest)?$/.test(basename(command[0] ?? ''))) return null;
   if (nextestIndex === -1 || !['run', 'r'].includes(command[nextestIndex + 1] ?? '')) return null;
-  const prelude = `${cargoPrelude(folder)}\n${REPORTING}`;
+  const prelude = `${cargoPrelude(request)}\n${REPORTING}`;
   const observer: Observer = {
     step: (whole) => ({ script: `${prelude}\n${shellWords(whole)}` }),
     readCases: async (result) => [...(await readCases(result)).values()],

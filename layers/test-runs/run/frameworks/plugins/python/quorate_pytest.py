@@ -19,10 +19,12 @@ from quorate_remarks import Remarks
 from quorate_step import (
     IN,
     IS_FOLLOWED,
+    IS_IN_PLACE,
     IS_LAST_STEP,
     IS_ONE_UNIT,
     LCOV,
     LEAVES_STOP_TO_FRAMEWORK,
+    PROJECT,
     REQUEST,
     STEP,
     WORKER,
@@ -53,6 +55,11 @@ def report_of_batch() -> dict[str, str]:
     except ArgumentTypeError:
         return {"xml": LCOV + ".xml"}
     return {"lcov": LCOV}
+
+
+def may_be_read_later(folder: str) -> bool:
+    """Returns whether a script's later steps may read a folder that no other worker shares."""
+    return IS_IN_PLACE or bool(IS_FOLLOWED and os.path.abspath(folder).startswith(PROJECT))
 
 
 def override(options: Namespace) -> None:
@@ -119,7 +126,14 @@ class Worker:
     def __init__(self, config: pytest.Config, mode: str | None) -> None:
         self.config = config
         self.mode = mode
-        if config.option.basetemp or "xdist" in sys.modules:
+        basetemp = config.option.basetemp
+        if basetemp and not IS_LAST_STEP and may_be_read_later(basetemp):
+            if mode:
+                # pytest does not empty the parent of its folder, but the controller of xdist would have.
+                shutil.rmtree(basetemp, ignore_errors=True)
+                os.makedirs(basetemp, exist_ok=True)
+                config.option.basetemp = os.path.join(basetemp, "popen-" + WORKER)
+        elif basetemp or "xdist" in sys.modules:
             # Workers of xdist share files in the parent of their temporary folder, which must not outlive the run.
             parent = tempfile.mkdtemp(prefix="pytest-")
             config.option.basetemp = os.path.join(parent, WORKER)

@@ -1,0 +1,56 @@
+import { describe, expect, test } from 'vitest';
+import { needs } from '../../support/needs/needs.ts';
+import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { manifest } from '../cargo/crates.ts';
+import { runScript, runUnasked } from './run-script.ts';
+
+const PYTEST = `${PYTHON} -m pytest`;
+
+describe('pytest in a script', needs('pytestPlugins'), () => {
+  const leaking = (name: string): string =>
+    `def test_${name}(tmp_path):\n    (tmp_path / "log").write_text("${name}")\n`;
+  const files = { 'test_a.py': leaking('a'), 'test_b.py': leaking('b') };
+
+  test.each([
+    ['in its place', '', runUnasked],
+    ['in its place, with xdist', '-n 2', runUnasked],
+    ['divided', '', runScript],
+  ])('leaves its --basetemp for later steps: %s', async (_how, flags, start) => {
+    const script = `${PYTEST} --basetemp=out ${flags} && find out -name log -exec grep . {} \\; | sort >>"$SHARED/log"`;
+    const run = await start({ ...files, run: script }, 'sh run');
+    expect(run.log, run.printed).toEqual(['a', 'b']);
+  });
+
+  test('stops at the first failure if it is told to', async () => {
+    const later = 'import os\ndef test_b():\n    open(os.environ["SHARED"] + "/log", "a").write("ran\\n")\n';
+    const guarded = { 'test_a.py': 'def test_guard():\n    assert False\n', 'test_b.py': later };
+    const run = await runUnasked({ ...guarded, run: `true && ${PYTEST} -x -p no:randomly` }, 'sh run');
+    expect(run.code).toBe(1);
+    expect(run.log).toEqual([]);
+  });
+
+  test.each([`${PYTEST} -s <answers`, `cat answers | ${PYTEST} -s`])('gets its input: %s', async (script) => {
+    const asking = { 'test_a.py': 'def test_a():\n    assert input() == "yes"\n', answers: 'yes\n' };
+    const run = await runUnasked({ ...asking, run: script }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['test_a#test_a passed']);
+  });
+});
+
+describe('Cargo in its place', { ...needs('cargo', 'nextest'), timeout: 120_000 }, () => {
+  const files = {
+    'Cargo.toml': manifest('app'),
+    'src/main.rs': 'fn main() { println!("built") }',
+    'tests/a.rs':
+      '#[test] fn a() { std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/left"), "left\\n").unwrap() }',
+  };
+
+  test.each([
+    ['cargo test', 'target'],
+    ['cargo test --target-dir out', 'out'],
+    ['cargo nextest run', 'target'],
+  ])('builds where later steps look: %s', async (command, folder) => {
+    const script = `${command} && { ${folder}/debug/app && cat ${folder}/tmp/left; } >>"$SHARED/log"`;
+    const run = await runUnasked({ ...files, run: script }, 'sh run');
+    expect(run.log, run.printed).toEqual(['built', 'left']);
+  });
+});
