@@ -80,7 +80,7 @@ export class BucketMove {
     if (movedIn === undefined || !objects.isMoving) return;
     const isReadable = (await objects.expectPrevious().catch(nullIfBucketFails)) !== null;
     const pass = isReadable ? await this.#copyAll(async () => !signal.aborted) : null;
-    if (pass !== null && pass.lost > 0) await repair.recoverFromEither();
+    if (pass !== null && pass.lost > 0) await repair.recoverFromEither(signal).catch(nullIfBucketFails);
     signal.throwIfAborted();
     logger.warn('the rest of the previous bucket is given up');
     await log.endMove(movedIn);
@@ -94,7 +94,8 @@ export class BucketMove {
     const { healed, unexamined } = await this.#dependencies.repair.recoverFromEither();
     const [id] = unexamined;
     if (id === undefined) return healed;
-    throw new Fault('bucketUnavailable', `the object content/${id} may have a lost blob, but cannot be copied`);
+    const next = '`quorate storage verify --accept-loss` ends the move without it';
+    throw new Fault('bucketUnavailable', `the object ${id} may have or name a lost blob, but cannot be used; ${next}`);
   }
 
   /** Tries once to copy each object that the current bucket lacks. Returns null if it was stopped. */
@@ -103,7 +104,7 @@ export class BucketMove {
     const inventory = await takeInventory(this.#dependencies);
     if (!inventory.isJournalWhole) await housekeeping.rewriteJournal();
     // Damaged blobs are tried too, because this is the last time that their objects can be read.
-    const ids = idsOf(inventory, (object) => isLacking(object) || object.size === null);
+    const ids = idsOf(inventory, (object) => isLacking(object) || object.hasDamagedBlobs);
     const limits = { batchBytes: this.#limits.bucketBatchBytes, batchBlobs: this.#limits.bucketSegmentChanges };
     const pass: Pass = { lost: 0, failure: null };
     for await (const all of entriesOfObjects(journal, inventory.view, ids, this.#limits)) {

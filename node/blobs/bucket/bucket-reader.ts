@@ -81,13 +81,15 @@ export class BucketReader {
       PACKS_AT_ONCE,
       async ([object, wanted]) => {
         this.#expectNotBroken(object, wanted);
+        // A pack in the cache says nothing about what the bucket has now.
+        const isFromBucket = !this.#packs.has(object);
         const blobs = await this.#readUnverified(object, wanted).catch((error: unknown) =>
           this.#fail(object, wanted, error),
         );
         const intact = await areIntact(blobs);
         if (intact.includes(false)) this.#packs.delete(object);
         for (const blob of blobs.filter((_, at) => intact[at])) {
-          this.#dependencies.observations.recordCheck(blob, false);
+          if (isFromBucket) this.#dependencies.observations.recordCheck(blob, false);
           read.push(blob);
         }
       },

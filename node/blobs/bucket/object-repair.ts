@@ -1,19 +1,17 @@
 import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import { formatName } from '../../../src/content/cas/digest.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import { type CatalogChange, type CatalogedBlob, type CatalogEntry, endOf } from './catalog-format.ts';
+import { type CatalogChange, type CatalogEntry, endOf } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
 import { entriesOfObjects, idsOf, type BucketInventory, isDamagedButListed, isLacking } from './inventory.ts';
 import type { Journal } from './journal.ts';
-import { hasEnd, intactAmong, intactBlocks, readIndex, readPacked } from './read-objects.ts';
-import { rebuildCatalog } from './rebuild-catalog.ts';
+import { hasEnd, intactAmong, intactBlocks, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
-import { expectSingleFailure, unlessUnreadable } from './single-failures.ts';
-import { writeIndex } from './write-objects.ts';
+import { unlessUnreadable } from './single-failures.ts';
+import { forEachSpare, type SpareCopy } from './spare-copies.ts';
 
 export interface ObjectRepairDependencies {
   readonly objects: BucketObjects;
@@ -23,15 +21,10 @@ export interface ObjectRepairDependencies {
   readonly logger: Logger;
 }
 
-/** A blob in another object than the one that its entry in the catalog names. */
-interface SpareCopy extends CatalogedBlob {
-  readonly entry: CatalogEntry;
-}
-
 export interface RepairResult {
   /** The number of damaged blobs that were found intact. */
   readonly healed: number;
-  /** The searched objects that may have the last copy of a damaged blob, because they could not be read or copied. */
+  /** The objects that may have or name the last copy of a damaged blob, because a read or a copy has failed. */
   readonly unexamined: ReadonlySet<string>;
 }
 
@@ -90,16 +83,16 @@ export class ObjectRepair {
   /** Returns the ids of the objects in use that have a blob of which another object has a copy. */
   async withSpareCopies(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
     const ids = new Set<string>();
-    await this.#forEachSpare(objectsToSearch(inventory, 'all'), signal, async (copies) => {
+    await forEachSpare(this.#dependencies, objectsToSearch(inventory, 'all'), signal, async (copies) => {
       for (const { entry } of copies) ids.add(entry.object);
     });
     return [...ids];
   }
 
   /** Looks for the damaged blobs in all objects of both buckets, before a move leaves the previous one. */
-  async recoverFromEither(): Promise<RepairResult> {
+  async recoverFromEither(signal?: AbortSignal): Promise<RepairResult> {
     const ids = await Array.fromAsync(this.#dependencies.objects.listEither('content'), ({ id }) => id);
-    return await this.#recoverFrom([...new Set(ids)], undefined);
+    return await this.#recoverFrom([...new Set(ids)], signal);
   }
 
   /** @param findWrong returns the entries of one object whose `isDamaged` is wrong */
@@ -145,7 +138,7 @@ export class ObjectRepair {
     const { catalog, journal } = this.#dependencies;
     if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    const unexamined = await this.#forEachSpare(ids, signal, async (copies) => {
+    const unexamined = await forEachSpare(this.#dependencies, ids, signal, async (copies) => {
       const { round } = journal;
       const wanted = copies.filter(({ entry }) => entry.isDamaged);
       const moves = await this.#copyOut(wanted, round);
@@ -172,55 +165,6 @@ export class ObjectRepair {
       round,
       read.map(({ blob, bytes }) => ({ blob: blob.entry, bytes })),
     );
-  }
-
-  /**
-   * Passes the spare copies in each object to `visit`, as far as the object's index or an old journal names them.
-   * @returns the objects for which a request has failed
-   */
-  async #forEachSpare(
-    ids: readonly string[],
-    signal: AbortSignal | undefined,
-    visit: (copies: readonly SpareCopy[]) => Promise<void>,
-  ): Promise<ReadonlySet<string>> {
-    const { objects, journal } = this.#dependencies;
-    const unexamined = new Set<string>();
-    const withoutIndex = new Set<string>();
-    const examine = async (id: string): Promise<void> => {
-      signal?.throwIfAborted();
-      try {
-        const blobs = await readIndex(objects, id);
-        if (blobs === null) {
-          withoutIndex.add(id);
-          return;
-        }
-        const entries = await journal.findLatest(blobs.map(({ name }) => name));
-        const listed = blobs.flatMap((blob, at) => (entries[at] ? [{ ...blob, entry: entries[at] }] : []));
-        await visit(listed.filter(({ entry }) => entry.object !== id));
-      } catch (error) {
-        await expectSingleFailure(objects, error);
-        unexamined.add(id);
-      }
-    };
-    await forEachAtOnce(ids, REQUESTS_AT_ONCE, examine);
-    if (withoutIndex.size > 0) await forEachAtOnce(await this.#restoreIndexes(withoutIndex), REQUESTS_AT_ONCE, examine);
-    return unexamined;
-  }
-
-  /**
-   * Writes the indexes of those objects that the remains of a journal describe, and returns their ids. A bucket of
-   * version 0.5 has no indexes, and its old journal is deleted together with its unused objects.
-   */
-  async #restoreIndexes(ids: ReadonlySet<string>): Promise<readonly string[]> {
-    const { objects, journal } = this.#dependencies;
-    const found = new Map<string, Map<string, CatalogedBlob>>();
-    for await (const changes of rebuildCatalog(objects, journal.round)) {
-      for (const change of changes)
-        if (change.kind === 'add' && ids.has(change.object))
-          found.getOrInsertComputed(change.object, () => new Map()).set(formatName(change.name), change);
-    }
-    await forEachAtOnce([...found.values()], REQUESTS_AT_ONCE, (blobs) => writeIndex(objects, [...blobs.values()]));
-    return [...found.keys()];
   }
 }
 

@@ -3,7 +3,14 @@ import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { concat } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BucketObjects, ObjectSource } from './bucket-objects.ts';
-import { BLOCK_BYTES, type CatalogedBlob, decodeIndex, endOf } from './catalog-format.ts';
+import {
+  BLOCK_BYTES,
+  type CatalogChange,
+  type CatalogedBlob,
+  decodeIndex,
+  decodeUnverified,
+  endOf,
+} from './catalog-format.ts';
 import { CHECKSUM_BYTES, checksumOf } from './write-objects.ts';
 
 type Objects = Pick<BucketObjects, 'get'>;
@@ -98,6 +105,12 @@ export async function readIndex(objects: Objects, id: string): Promise<readonly 
   };
   // A single wrong answer may be the fault of the connection.
   return (await read()) ?? (await read());
+}
+
+/** Returns the changes of a segment or of a part of a checkpoint, or null if they are not well-formed. */
+export async function readChanges(objects: Objects, id: string): Promise<readonly CatalogChange[] | null> {
+  const stream = await objects.get('catalog', id);
+  return stream === null ? null : decodeUnverified(await concat(stream));
 }
 
 async function reachesEnd(

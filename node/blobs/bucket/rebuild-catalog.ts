@@ -1,18 +1,10 @@
 // Finds out from the objects alone which blobs a bucket has, for a journal that is lost or that another cluster wrote.
 import type { Timestamp } from '../../../src/base/time.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
-import { concat } from '../bytes/blob-bytes.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BucketObjects } from './bucket-objects.ts';
-import {
-  additionOf,
-  type CatalogChange,
-  type CatalogedBlob,
-  decodeUnverified,
-  endOf,
-  type ObjectLocation,
-} from './catalog-format.ts';
-import { readIndex } from './read-objects.ts';
+import { additionOf, type CatalogChange, type CatalogedBlob, endOf, type ObjectLocation } from './catalog-format.ts';
+import { readChanges, readIndex } from './read-objects.ts';
 import { type OwnedObjects, unlessUnreadable } from './single-failures.ts';
 
 const INDEX_READS_AT_ONCE = 32;
@@ -101,10 +93,4 @@ async function* readEach<Item>(
 ): AsyncGenerator<readonly Item[], void> {
   for (let from = 0; from < ids.length; from += atOnce)
     yield (await Promise.all(ids.slice(from, from + atOnce).map(read))).flatMap((items) => items ?? []);
-}
-
-/** Returns the changes of a segment or of a part of a checkpoint, or null if they are not well-formed. */
-async function readChanges(objects: Pick<BucketObjects, 'get'>, id: string): Promise<readonly CatalogChange[] | null> {
-  const stream = await objects.get('catalog', id);
-  return stream === null ? null : decodeUnverified(await concat(stream));
 }

@@ -403,6 +403,20 @@ describe('a verification', () => {
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 1, lostBlobs: 0, affected: [] });
   });
 
+  it('is not contradicted by a read from the cache of packs', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, SMALL.slice(0, 3));
+    cluster.bucket.objects.set(cluster.objects.join(), new Uint8Array(4 * KIB));
+    await cluster.verify({ readsAll: true });
+    await expectReadable(cluster.a, SMALL.slice(3));
+    await cluster.uploaded();
+    await cluster.uploaded();
+    await cluster.loseDisks();
+    await expectReadable(cluster.a, SMALL.slice(3));
+  });
+
   it('counts an object that the bucket refuses to show as damaged', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([LARGE]);
@@ -639,9 +653,12 @@ describe('a move', () => {
       return { cluster, previous };
     }
 
-    it('copies them again if the new bucket loses them', async () => {
+    it.each(['deleted', 'truncated', 'changed'])('copies them again if their new object is %s', async (damage) => {
       const { cluster, previous } = await startStuckMove();
-      lose(cluster, '/content/');
+      const [key = ''] = cluster.objects;
+      if (damage === 'deleted') lose(cluster, key);
+      else cluster.bucket.objects.set(key, new Uint8Array(damage === 'truncated' ? 1 : 4 * KIB));
+      if (damage === 'changed') await cluster.verify({ readsAll: true });
       cluster.bucket.maxObjectBytes = Infinity;
       await cluster.leadUntil(() => !cluster.isMoving);
       previous.isDown = true;
@@ -653,6 +670,21 @@ describe('a move', () => {
       (await cluster.moveTo(previous)).isDown = true;
       expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ lostBlobs: 0 });
       await cluster.collect(2 * DAY_MS);
+      await cluster.collect(2 * DAY_MS);
+      await cluster.loseDisks();
+      await expectReadable(cluster.a, BLOBS);
+    });
+
+    it('keeps them on the way back while the old journal cannot be read', async () => {
+      const { cluster, previous } = await startStuckMove();
+      const journal = new Set(previous.keys('/catalog/'));
+      previous.beforeRequest = ({ method, key }) => {
+        if (method === 'get' && journal.has(key)) throw new Fault('peerUnreachable', 'the connection was closed');
+      };
+      (await cluster.moveTo(previous)).isDown = true;
+      await cluster.verify({ acceptsLoss: true });
+      await cluster.collect(2 * DAY_MS);
+      previous.beforeRequest = () => {};
       await cluster.collect(2 * DAY_MS);
       await cluster.loseDisks();
       await expectReadable(cluster.a, BLOBS);
