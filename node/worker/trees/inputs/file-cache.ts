@@ -137,7 +137,9 @@ export class FileCache {
     if (!this.#unverified.has(name) || statIfUnchanged(path, file) === null) return false;
     // A file that cannot be read is replaced like a wrong one.
     const hash = await hashOf(path, file.digest).catch(() => null);
-    if (hash !== file.digest.hash || !this.#unverified.delete(name)) return false;
+    // A job of the earlier process may have written meanwhile, and the mark would reset the time that shows it.
+    if (hash !== file.digest.hash || statIfUnchanged(path, file) === null || !this.#unverified.delete(name))
+      return false;
     if (this.#hasMarks) markContent(path, file.digest);
     return true;
   }
