@@ -53,4 +53,16 @@ describe('Cargo in its place', { ...needs('cargo', 'nextest'), timeout: 120_000 
     const run = await runUnasked({ ...files, run: script }, 'sh run');
     expect(run.log, run.printed).toEqual(['built', 'left']);
   });
+
+  test.each([
+    ['true', 'saved'],
+    ['cargo build', 'project'],
+  ])('as the last step after `%s`, builds in the %s folder', async (earlier, folder) => {
+    const telling = `#[test] fn a() {
+  let folder = if env!("CARGO_TARGET_TMPDIR").starts_with(env!("CARGO_MANIFEST_DIR")) { "project" } else { "saved" };
+  std::fs::write(std::env::var("SHARED").unwrap() + "/log", format!("{folder}\\n")).unwrap()
+}`;
+    const run = await runUnasked({ ...files, 'tests/a.rs': telling, run: `${earlier} && cargo test` }, 'sh run');
+    expect(run.log, run.printed).toEqual([folder]);
+  });
 });

@@ -74,10 +74,12 @@ describe('with Rails', needs('rails'), () => {
   test('a worker with its own services uses the database that it has, unless the application parallelizes', async () => {
     const seeded = (name: string) => testFile(name, 'Cart.create!\ntest("has seeds") { assert Cart.any? }');
     const tests = { 'test/a_test.rb': seeded('ATest'), 'test/b_test.rb': seeded('BTest') };
-    const runWith = (helper: string) =>
-      runScript({ ...application(helper), ...tests }, 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test');
+    const runWith = (helper: string, database?: string) =>
+      runScript({ ...application(helper, database), ...tests }, 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test');
     expect((await runWith('')).cases).toEqual(['ATest#test_has_seeds passed', 'BTest#test_has_seeds passed']);
     expect((await runWith('parallelize(workers: 2)')).code).toBe(1);
+    // SQLite ignores the host, which stands for a server that all workers share.
+    expect((await runWith('', 'db/test.sqlite3, host: 192.0.2.1')).code).toBe(1);
   });
 
   for (const helper of ['', 'parallelize(workers: 2)', 'parallelize(workers: 2, with: :threads)'])

@@ -45,6 +45,13 @@ describe('with RSpec', needs('rspec'), () => {
     expect(run.cases, run.printed).toEqual(['spec/a_spec.rb#a b passed', 'spec/a_spec.rb#a c passed']);
   });
 
+  test('a script reports no examples of a dry run', async () => {
+    const files = { 'spec/a_spec.rb': 'RSpec.describe("a") { it("b") { raise } }', run: 'rspec --dry-run >list' };
+    const run = await runUnasked(files, 'sh run');
+    expect(run.code, run.printed).toBe(0);
+    expect(run.cases.join()).not.toContain('a b');
+  });
+
   compareWithFramework('a tag that leaves out a whole file', {
     ...common,
     files: FILES,

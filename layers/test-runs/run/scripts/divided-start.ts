@@ -35,6 +35,8 @@ export interface DividedStartOptions {
    * Where the tests run. `inPlace` means in one batch on the first worker, so that the script finds what they leave.
    */
   readonly placement: 'divided' | 'inPlace';
+  /** Whether the script ends with this start. */
+  readonly isLast: boolean;
   readonly label: Label;
   /** The folder of the start, relative to that of the script. */
   readonly folder: string;
@@ -54,6 +56,7 @@ export class DividedStart {
   readonly framework: Framework;
   readonly label: Label;
   readonly isInPlace: boolean;
+  readonly isLast: boolean;
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
   /** The script in whose place the latest step has run. */
@@ -78,6 +81,7 @@ export class DividedStart {
     this.start = options.start;
     this.framework = options.framework;
     this.isInPlace = options.placement === 'inPlace';
+    this.isLast = options.isLast;
     this.label = options.label;
     this.scope = scopeOf(options.start);
     this.needsFirstWorker = this.isInPlace;
@@ -131,7 +135,8 @@ export class DividedStart {
     this.#entered.set(script, workspace);
     return withMethods(workspace, {
       run: async (step, folder, control) => {
-        const code = this.isInPlace ? `export QUORATE_TEST_IN_PLACE=1\n${step.script}` : step.script;
+        const place = this.isLast ? 'last' : 'followed';
+        const code = this.isInPlace ? `export QUORATE_TEST_IN_PLACE=${place}\n${step.script}` : step.script;
         const ran = await workspace.run({ ...step, script: code }, folder, control);
         const { written = [], deleted = [] } = ran.files ?? {};
         this.lastScript = script;

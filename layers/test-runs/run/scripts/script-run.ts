@@ -236,7 +236,9 @@ export class ScriptRun implements AsyncDisposable {
       const placement = this.#placementOf(start);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
-      return await this.#divide(new DividedStart({ start, framework, placement, label, folder }), context, signal);
+      const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
+      const divided = new DividedStart({ start, framework, placement, isLast, label, folder });
+      return await this.#divide(divided, context, signal);
     });
   }
 
@@ -282,8 +284,7 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Returns whether the later steps of this script would lack something that the tests have left. */
   #mustRepeat(divided: DividedStart, script: HeldScript): boolean {
-    const { hasOtherSteps, lastStart } = this.#options.script;
-    if (!hasOtherSteps || this.#nameOf(divided.start) === `\`${lastStart}\``) return false;
+    if (!this.#options.script.hasOtherSteps || divided.isLast) return false;
     if (divided.isInPlace) return divided.lastScript !== script;
     // The effects of the tests may be what has failed the earlier attempt.
     if (this.#hasFailedItself) return true;

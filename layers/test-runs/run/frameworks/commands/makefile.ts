@@ -25,7 +25,7 @@ export function recipeOf(args: readonly string[], folder: string): string | null
   const [target, ...others] = args.filter((word) => !/^(?:-s|-j\d*|\w+=.*)$/.test(word));
   const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
   const text = found.replace(/\\\r?\n/g, ' ');
-  const outsideRecipes = text.replace(RULE, '$1:$2\n').replace(/^\s*#.*/gm, '');
+  const outsideRecipes = text.replace(RULE, (rule) => rule.replace(/^\t.*/gm, '')).replace(/^\s*#.*/gm, '');
   if (target === undefined || others.length > 0 || ACTS_WHEN_READ.test(outsideRecipes.replace(QUESTION, '')))
     return null;
   const definitions = [text, ...args].join('\n');

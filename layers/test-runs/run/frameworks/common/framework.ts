@@ -16,7 +16,7 @@ import type { TestPatterns } from '../../settings/settings.ts';
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  * `$QUORATE_TEST_REUSE` is set if the step may use results that its tool has cached.
  * `$QUORATE_TEST_IN_PLACE` is set if the step runs all tests of a script's start, on the script's own files. It must
- * then use the folders that the command would use.
+ * then use the folders that the command would use. The value is `last` if no step follows, and otherwise `followed`.
  *
  * Each worker has a copy of the project as `--prepare` left it, at another path. Existing files in `node_modules` and
  * `site-packages` are read-only. On a cluster it also has copies of `$HOME` and of the build folder, and files keep

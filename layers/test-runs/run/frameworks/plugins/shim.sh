@@ -28,8 +28,9 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       _code=$?
       [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
-      # shellcheck disable=SC1091 # The file is one of the step.
-      case $_name in rspec | bundle) . "$QUORATE_TEST_IN/observe-rspec.sh" ;; esac
+      # Another user could not write the results.
+      # shellcheck disable=SC1091,SC3067 # The file is one of the step. dash, bash and BusyBox have `-O`.
+      case $_name in rspec | bundle) [ ! -O "$QUORATE_TEST_OUT" ] || . "$QUORATE_TEST_IN/observe-rspec.sh" ;; esac
       ;;
     *) restore_hooks ;;
   esac

@@ -4,12 +4,21 @@
 # `quorate_prepare_target KEY MINUTES NAMED` prepares the target folder of a step. NAMED is the command's `--target-dir`.
 quorate_prepare_target() {
   export CARGO_TERM_COLOR=never
-  if [ -z "$QUORATE_TEST_IN_PLACE" ]; then
+  if ! quorate_shares_target "$3"; then
     quorate_choose_target "$1" "$2"
     quorate_use_target
   elif [ -n "$3" ]; then
     export CARGO_TARGET_DIR="$3"
   fi
+}
+
+# `quorate_shares_target NAMED` succeeds if other steps of a script may have filled the target folder, or may read it.
+quorate_shares_target() {
+  case $QUORATE_TEST_IN_PLACE in
+    followed) true ;;
+    last) [ -n "$1$CARGO_TARGET_DIR" ] || [ -d target ] ;;
+    *) false ;;
+  esac
 }
 
 # `quorate_choose_target KEY MINUTES` sets `$_target` to the worker's target folder. Without a cluster, the folders of a

@@ -25,7 +25,7 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 
 /**
  * Returns the script that starts each step. It gives the worker a target folder of its own, which keeps the
- * dependencies between runs. Tests that run in their place use the folder that the other steps of their script use.
+ * dependencies between runs. Tests that run in their place share a folder with the other steps that may use it.
  */
 export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder' | 'command'>): string {
   const key = hash('sha256', folder).slice(0, 16);

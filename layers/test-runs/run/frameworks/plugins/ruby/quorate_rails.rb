@@ -40,7 +40,18 @@ module QuorateRails
     # Returns whether Rails should create databases for this worker. In a service of its own it needs none, unless the
     # application calls `parallelize`, and so expects them.
     def own_databases?
-      !ENV.key?('QUORATE_TEST_OWN_SERVICES') || Minitest.parallel_executor.class.name.to_s.start_with?('ActiveSupport::')
+      return true if Minitest.parallel_executor.class.name.to_s.start_with?('ActiveSupport::')
+
+      !(ENV.key?('QUORATE_TEST_OWN_SERVICES') && local_databases?)
+    end
+
+    # Returns whether all databases are certain to be in this worker's network.
+    def local_databases?
+      require 'socket'
+      hosts = ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).filter_map(&:host)
+      hosts.flat_map { |host| Addrinfo.getaddrinfo(host, nil) }.all? { |one| one.ipv4_loopback? || one.ipv6_loopback? }
+    rescue StandardError
+      false
     end
 
     def hide_plugin

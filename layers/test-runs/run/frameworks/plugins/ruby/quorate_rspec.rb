@@ -149,7 +149,8 @@ module QuorateRSpec
   module Runner
     def run_specs(groups)
       if QuorateStep::WHOLE
-        RSpec.configuration.reporter.register_listener(Observer.new, *Observer::NOTIFICATIONS)
+        reporter = RSpec.configuration.reporter
+        reporter.register_listener(Observer.new, *Observer::NOTIFICATIONS) unless RSpec.configuration.dry_run?
         return super
       end
 
@@ -186,5 +187,5 @@ module QuorateRSpec
 end
 
 # An RSpec that a test starts must not load this file.
-ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').then { |options| options unless options.to_s.empty? }
+ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.to_s.empty? }
 RSpec::Core::Runner.prepend(QuorateRSpec::Runner)

@@ -40,6 +40,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['make test', { Makefile: 'test:\n\tpytest\n  ifdef CI\n\t./publish\n  endif\n' }, false],
   ['make test', { Makefile: 'Makefile: Makefile.in\n\t./configure\ntest:\n\tpytest\n' }, false],
   ['make test', { Makefile: 'X := $(shell ./reset-db)\ntest:\n\tpytest\n' }, false],
+  ['make test', { Makefile: '.PHONY: test\nifeq ($(shell ./reset-db),ok)\nendif\ntest:\n\tpytest\n' }, false],
   ['make test', { Makefile: 'X != ./reset-db\ntest:\n\tpytest\n' }, false],
   ['make test', { Makefile: 'VERSION := $(shell git describe --tags)\ntest:\n\tpytest\n' }, true],
   ['make test', { Makefile: 'test:\n\tpytest\ntest: build\n' }, false],
