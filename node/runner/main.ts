@@ -8,6 +8,7 @@ import { sleep } from '../../src/async/sleep.ts';
 import { withTimeout } from '../../src/async/with-timeout.ts';
 import { assert, Fault } from '../../src/base/errors.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
+import { resetUmask } from '../platform/fs/umask.ts';
 import { runnerLayout, type RunnerLayout } from '../platform/attempts/attempt-layout.ts';
 import { every } from '../platform/every.ts';
 import { logOutput } from '../platform/log-output.ts';
@@ -55,7 +56,7 @@ async function main(): Promise<void> {
   assert(values.dir !== undefined, 'the runner is started with --dir');
   const options = parseRunnerOptions(values.options ?? '{}');
   const inherited = closeInheritedDescriptors();
-  process.umask(0o022);
+  resetUmask();
   const layout = runnerLayout(realpathSync(values.dir));
   const logger = pino({ level: options.logLevel, base: { pid: process.pid } }, logOutput());
   const own = lockFolder(layout, options.incarnation ?? (randomUUID() as string as Incarnation));

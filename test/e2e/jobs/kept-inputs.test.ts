@@ -26,6 +26,7 @@ const OPERATION = fc.tuple(fc.constantFrom(...OPERATIONS), fc.nat(30), fc.nat(30
 const BALLAST = ballast(MIN_LENT_INPUTS.entries);
 const file = (text: string, mode = 0o644): ModelEntry => ({ kind: 'file', text, mode });
 const folder = (entries: ModelFolder): ModelEntry => ({ kind: 'folder', entries });
+const WITH_UMASK_OF_PACKAGES = ['sh', '-c', 'umask 077; exec "$@"', 'sh'];
 const PROJECT = { lib: folder({ deep: folder({ a: file('a'), b: file('b') }), c: file('c') }) };
 
 describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('containers'), (root) => {
@@ -44,7 +45,8 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     const place = mkdtempSync(join(temp.path, 'place-'));
     chmodSync(place, 0o755);
     const env = { CONTAINERS_REGISTRIES_CONF: join(temp.path, 'registries.conf') };
-    const prefix = root === 'with' ? [] : asUserWithoutRoot(place);
+    const umask = program === QUORATE ? WITH_UMASK_OF_PACKAGES : [];
+    const prefix = [...(root === 'with' ? [] : asUserWithoutRoot(place)), ...umask];
     node = new NodeProcess({ name: 'node', folder: data, place: { prefix, env, socketPath: null } });
     node.program = program;
     await node.start('dev', ['--http', '127.0.0.1:0', '--p2p', '127.0.0.1:0', '--grpc', '127.0.0.1:0']);
@@ -193,6 +195,19 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
     expect(log).toBe('a\nb\n');
     const { attempts } = await run('true', { workdir: 'lib/c' });
     expect(attempts.at(-1)?.reason).toBe("workdir lib/c leaves the job's work folder");
+  });
+
+  it.each([true, false])('have open folders, and links of the job, with many files: %s', async (withBallast) => {
+    const tree = { ...PROJECT, link: { kind: 'link', target: 'lib/c' } } as const;
+    const inputs = { rootDigest: await upload(tree, withBallast), writable: true };
+    expect((await run('stat -c %a lib lib/deep; touch -h link', { inputs })).log).toBe('755\n755\n');
+  });
+
+  it('find the folders of a kept cache as old as those of a fetched one', async () => {
+    const caches = [{ key: 'dated', path: 'cache' }];
+    await run('mkdir -p cache/deep; echo 1 >cache/deep/file', { caches });
+    for (let job = 0; job < 3; job += 1)
+      expect((await run('stat -c %Y cache cache/deep | uniq', { caches })).log).toBe(`${Date.UTC(1999, 0) / 1000}\n`);
   });
 
   it('leave the builds folder to the user of the job', async () => {

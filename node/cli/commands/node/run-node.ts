@@ -2,6 +2,7 @@ import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { UsageError } from '../../../client/usage-error.ts';
+import { resetUmask } from '../../../platform/fs/umask.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
 import type { NodeConfig } from '../../../server/config/config.ts';
@@ -61,6 +62,7 @@ export async function runNode(
   welcome: (node: RunningNode) => string,
 ): Promise<number> {
   hideCollectorVariables();
+  resetUmask();
   const stopping = Promise.withResolvers<StopSignal>();
   const start = new AbortController();
   const stopListening = context.onSignal((signal) => {

@@ -4,6 +4,7 @@ import { shortId } from '../../../../src/base/object-names.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { unencryptedToken } from '../../../../src/client/http/unencrypted-token.ts';
 import { FAIL_IF_INTERRUPTED_VARIABLE } from '../../../../src/pools/machine.ts';
+import { resetUmask } from '../../../platform/fs/umask.ts';
 import { logOutput } from '../../../platform/log-output.ts';
 import { countBuffersWithHeap, returnMemoryWhenIdle } from '../../../platform/threads/idle-memory.ts';
 import { createLogger } from '../../../server/observability/logger.ts';
@@ -20,6 +21,7 @@ export const worker: Action<typeof WORKER> = async (context, _, options) => {
   const config = await workerConfig(context, options);
   hideVariable('QUORATE_TOKEN');
   hideCollectorVariables();
+  resetUmask();
   const stopping = new AbortController();
   const stopListening = context.onSignal((signal) => {
     if (stopping.signal.aborted) process.exit(interruptExitCode(signal));

@@ -6,6 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
 import { UserOutputs } from '../../trees/outputs/user-outputs.ts';
 import { clockAt, showsAllChanges, untilNextTick } from '../../../platform/fs/change-times.ts';
+import { dateAsCached } from '../../trees/inputs/file-kinds.ts';
 import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
 import {
   type CachePolicy,
@@ -57,6 +58,7 @@ export class ExactCaches implements CachePolicy {
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const listing = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
     chmodSync(staging, FOLDER_MODE);
+    dateAsCached(staging);
     if (showsAllChanges(staging)) await untilNextTick(clockAt(staging));
     await moveInto(used, staging);
     this.#lent.set(lentKey(used), { of: found, listing });

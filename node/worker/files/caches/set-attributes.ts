@@ -30,7 +30,7 @@ export function ownAttributes({ mode, mtime }: Stats): FileAttributes {
 
 /** Returns the attributes that an entry would have in a fresh copy of the stored tree. */
 export function treeAttributes(stats: Stats): FileAttributes {
-  if (stats.isDirectory()) return { permissions: FOLDER_MODE, mtime: stats.mtime };
+  if (stats.isDirectory()) return { permissions: FOLDER_MODE, mtime: RESTORED_TIME };
   return { permissions: fileMode(kindOf(stats), 'cache'), mtime: RESTORED_TIME };
 }
 

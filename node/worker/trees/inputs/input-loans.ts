@@ -1,4 +1,4 @@
-import { chownSync, renameSync } from 'node:fs';
+import { lchownSync, renameSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { withTimeout } from '../../../../src/async/with-timeout.ts';
@@ -166,7 +166,8 @@ export class InputLoans {
     await source.expectRoom(bytes, files);
     await createEntries(update.missing, source, signal);
 
-    if (terms.owner !== null) await changeOwner([...update.created, ...files.map(({ path }) => path)], terms.owner);
+    if (terms.owner !== null)
+      await changeOwner([...update.created, ...update.missing.map(({ path }) => path)], terms.owner);
     return record;
   }
 }
@@ -178,6 +179,6 @@ function styleOf({ borrowers, sharing, owner, isDated = false }: LoanTerms): str
 async function changeOwner(paths: readonly string[], { uid, gid }: FileOwner): Promise<void> {
   for (const [at, path] of paths.entries()) {
     if ((at + 1) % FILES_PER_TURN === 0) await nextTurn();
-    chownSync(path, uid, gid);
+    lchownSync(path, uid, gid);
   }
 }
