@@ -88,13 +88,20 @@ await_rivals() {
   done
 }
 
+# `is_reachable PROCESS PORTS` succeeds if the network of a process has a listener that the job can reach. The loopback
+# addresses of another network do not count: MongoDB listens there while it sets up its database.
+is_reachable() {
+  grep -Ehs ":($2) [0-9A-F]*:0000 0A " "/proc/$1/net/tcp" "/proc/$1/net/tcp6" |
+    if [ "$1" = self ]; then grep -q .; else grep -Eqv "(7F| 0{24}01000000):($2) "; fi
+}
+
 # `await_service NAME:PORTS:ON_EARLY_END:HOST`
 await_service() {
   name=${1%%:*} ports=${1#*:} host=${1##*:} tries=0 process=self
   ports=${ports%%:*}
   [ -n "$ports" ] || return 0
   [ ! -e "$folder/$name.network" ] || read -r process <"$folder/$name.network"
-  until grep -Eqs ":($ports) [0-9A-F]*:0000 0A " "/proc/$process/net/tcp" "/proc/$process/net/tcp6"; do
+  until is_reachable "$process" "$ports"; do
     if [ -e "$folder/$name.exit" ]; then
       : >"$folder/$name.reported"
       case $1 in *:ignore:*) return ;; esac

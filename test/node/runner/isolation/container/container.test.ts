@@ -285,6 +285,16 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
     expect(lines).not.toContain('ran');
   });
 
+  test('waits for a service with an own address that first listens only on its loopback', async () => {
+    const early = `perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(Listen => 1, LocalAddr => "127.0.0.1:5432"); sleep 1'`;
+    const command = ['sh', '-ec', `${early}; exec "$@"`, 'sh', ...serving('data', 5432).command];
+    const services = [{ image: 'db', command, env: { QUORATE_OWN_ADDRESS: 'true' } }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports: [5432] })] };
+    const spec = { command: ['sh', '-ec', reading('db', 5432)], services };
+    const { lines, stderr } = await run(spec, { isolation: 'image', images });
+    expect([stderr, ...lines]).toEqual(['', 'data']);
+  });
+
   test('waits for a service that moves to another port', async () => {
     const { lines, stderr } = await runWithRival(5433, `${reading('two.test', 5433)}; ${reading('localhost', 5433)}`);
     expect([stderr, ...lines]).toEqual(['', 'second', 'second']);
