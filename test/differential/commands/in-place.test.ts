@@ -57,6 +57,7 @@ describe('Cargo in its place', { ...needs('cargo', 'nextest'), timeout: 120_000 
   test.each([
     ['true', 'saved'],
     ['cargo build', 'project'],
+    ['cargo build && cd src', 'project'],
   ])('as the last step after `%s`, builds in the %s folder', async (earlier, folder) => {
     const telling = `#[test] fn a() {
   let folder = if env!("CARGO_TARGET_TMPDIR").starts_with(env!("CARGO_MANIFEST_DIR")) { "project" } else { "saved" };

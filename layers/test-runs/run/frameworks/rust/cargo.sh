@@ -16,7 +16,7 @@ quorate_prepare_target() {
 quorate_shares_target() {
   case $QUORATE_TEST_IN_PLACE in
     followed) true ;;
-    last) [ -n "$1$CARGO_TARGET_DIR" ] || [ -d target ] ;;
+    last) [ -n "$1$CARGO_TARGET_DIR$CARGO_BUILD_TARGET_DIR$(find "$_work/project" -name .cargo-lock)" ] ;;
     *) false ;;
   esac
 }

@@ -48,8 +48,11 @@ module QuorateRails
     # Returns whether all databases are certain to be in this worker's network.
     def local_databases?
       require 'socket'
-      hosts = ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).filter_map(&:host)
-      hosts.flat_map { |host| Addrinfo.getaddrinfo(host, nil) }.all? { |one| one.ipv4_loopback? || one.ipv6_loopback? }
+      ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).all? do |config|
+        next config.adapter == 'sqlite3' unless config.host
+
+        Addrinfo.getaddrinfo(config.host, nil).all? { |one| one.ipv4_loopback? || one.ipv6_loopback? }
+      end
     rescue StandardError
       false
     end
