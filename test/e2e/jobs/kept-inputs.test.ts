@@ -204,10 +204,12 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
   });
 
   it('find the folders of a kept cache as old as those of a fetched one', async () => {
-    const caches = [{ key: 'dated', path: 'cache' }];
-    await run('mkdir -p cache/deep; echo 1 >cache/deep/file', { caches });
+    const spec = { caches: [{ key: 'dated', path: 'up/cache' }], inputs: undefined };
+    await run('mkdir -p up/cache/deep; echo 1 >up/cache/deep/file', spec);
     for (let job = 0; job < 3; job += 1)
-      expect((await run('stat -c %Y cache cache/deep | uniq', { caches })).log).toBe(`${Date.UTC(1999, 0) / 1000}\n`);
+      expect((await run('stat -c %Y up up/cache up/cache/deep | uniq', spec)).log).toBe(
+        `${Date.UTC(1999, 0) / 1000}\n`,
+      );
   });
 
   it('leave the builds folder to the user of the job', async () => {

@@ -4,6 +4,7 @@ import { lstat, mkdir, realpath, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import { dateAsCached, modificationTime } from '../../trees/inputs/file-kinds.ts';
 import { findOutputs } from '../../trees/outputs/find-outputs.ts';
 import type { CacheOfJob } from './stored-caches.ts';
 
@@ -35,15 +36,19 @@ export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: st
   const parents = [...namesOfPath(path)];
   const last = parents.pop() ?? '';
   let parent = work;
+  const onlyForCaches: string[] = [];
   for (const name of parents) {
     parent = join(parent, name);
-    await mkdir(parent).catch(ignoreExisting);
-    if (!(await lstat(parent)).isDirectory()) throw inTheWay(path);
+    const isNew = await mkdir(parent).then(() => true, falseIfExisting);
+    const stats = await lstat(parent);
+    if (!stats.isDirectory()) throw inTheWay(path);
+    if (isNew || stats.mtimeMs === modificationTime('cache') * 1000) onlyForCaches.push(parent);
   }
   // An empty folder is replaced.
   await rename(folder, join(parent, last)).catch((error: NodeJS.ErrnoException) => {
     throw ['ENOTEMPTY', 'EEXIST', 'ENOTDIR'].includes(error.code ?? '') ? inTheWay(path) : error;
   });
+  for (const each of onlyForCaches) dateAsCached(each);
 }
 
 /**
@@ -62,8 +67,9 @@ export async function hasOutputs({ job, work, cache }: CacheOfJob): Promise<bool
   return false;
 }
 
-function ignoreExisting(error: NodeJS.ErrnoException): void {
+function falseIfExisting(error: NodeJS.ErrnoException): false {
   if (error.code !== 'EEXIST') throw error;
+  return false;
 }
 
 function inTheWay(path: string): Rejection {

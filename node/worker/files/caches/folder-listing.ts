@@ -13,6 +13,8 @@ export type CacheListing = ReadonlyMap<string, Stats>;
  * times faster than asynchronous ones.
  */
 export const ENTRIES_PER_TURN = 256;
+/** Folders that version 0.5 has kept have other times than a fetched cache, so their fingerprints must not match. */
+const FINGERPRINT_VERSION = 2;
 const OPEN_FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
 /**
@@ -67,7 +69,7 @@ export function findTouched(before: CacheListing, after: CacheListing): readonly
  * folder still has the contents of that tree.
  */
 export function fingerprintOf(listing: CacheListing, digest: string): string {
-  const hash = createHash('sha256').update(digest);
+  const hash = createHash('sha256').update(`${FINGERPRINT_VERSION} ${digest}`);
   const numbers = new Float64Array(4 * listing.size);
   let at = 0;
   for (const stats of listing.values()) {
