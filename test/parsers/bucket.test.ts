@@ -45,7 +45,7 @@ test('a damaged segment gives only well-formed changes, and does not affect the 
     fc.property(additions, fc.nat(), (changes, bit) => {
       const bytes = encodeChanges(changes);
       for (const damaged of [withFlippedBit(bytes, bit), bytes.subarray(0, bit % bytes.length)]) {
-        for (const { name } of decodeUnverified(damaged)) expect(name.hash).toMatch(/^[0-9a-f]{64}$/);
+        for (const { name } of decodeUnverified(damaged) ?? []) expect(name.hash).toMatch(/^[0-9a-f]{64}$/);
       }
       expect(decodeUnverified(bytes)).toEqual(changes);
     }),

@@ -6,6 +6,7 @@ import { isBucketFault, nullIfBucketFails } from '../../platform/object-storage/
 import type { BucketLog } from '../api/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
+import { ThrottledRead } from './bucket-failures.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
@@ -14,6 +15,7 @@ import type { Journal } from './journal.ts';
 import type { ObjectRepair } from './object-repair.ts';
 import { intactAmong, intactBlocks, readPacked } from './read-objects.ts';
 import { relocateLarge, relocatePacked } from './relocate.ts';
+import { unlessUnreadable } from './single-failures.ts';
 import { writeChanges } from './write-objects.ts';
 
 export interface BucketMoveDependencies {
@@ -64,7 +66,7 @@ export class BucketMove {
     const isFinal = pass.lost === 0 || pass.lost === this.#lostBefore;
     this.#lostBefore = pass.lost;
     if (movedIn === undefined || !isFinal || !isComplete(await takeInventory(this.#dependencies))) return;
-    if (pass.lost > 0 && (await this.#recoverSpares()) > 0) return;
+    if ((await this.#recoverSpares()) > 0) return;
     await log.endMove(movedIn);
     this.#lostBefore = 0;
     logger.info({ lostBlobs: pass.lost }, 'the content has moved, and the previous bucket is no longer used');
@@ -80,7 +82,12 @@ export class BucketMove {
     if (movedIn === undefined || !objects.isMoving) return;
     const isReadable = (await objects.expectPrevious().catch(nullIfBucketFails)) !== null;
     const pass = isReadable ? await this.#copyAll(async () => !signal.aborted) : null;
-    if (pass !== null && pass.lost > 0) await repair.recoverFromEither(signal).catch(nullIfBucketFails);
+    if (pass !== null) {
+      await repair.recoverFromEither(signal).catch((err: unknown) => {
+        if (!isBucketFault(err) || err instanceof ThrottledRead) throw err;
+        logger.warn({ err }, 'the previous bucket could not be searched for lost blobs');
+      });
+    }
     signal.throwIfAborted();
     logger.warn('the rest of the previous bucket is given up');
     await log.endMove(movedIn);
@@ -95,7 +102,10 @@ export class BucketMove {
     const [id] = unexamined;
     if (id === undefined) return healed;
     const next = '`quorate storage verify --accept-loss` ends the move without it';
-    throw new Fault('bucketUnavailable', `the object ${id} may have or name a lost blob, but cannot be used; ${next}`);
+    throw new Fault(
+      'bucketUnavailable',
+      `the search for lost blobs has failed at an object whose key ends with ${id}; ${next}`,
+    );
   }
 
   /** Tries once to copy each object that the current bucket lacks. Returns null if it was stopped. */
@@ -153,7 +163,7 @@ export class BucketMove {
       left = left.filter(({ name }) => !moved.has(name));
     }
     // The current bucket may have an object that its list does not show yet.
-    const intact = new Set(await intactAmong(objects, left, 'current'));
+    const intact = new Set(await unlessUnreadable(objects, () => intactAmong(objects, left, 'current')));
     const lost = left.filter((entry) => !intact.has(entry));
     if (lost.length > 0) {
       await objects.expectPrevious();

@@ -70,7 +70,11 @@ export class Bucket {
           this.#refilledUntil = dependencies.clock() + limits.bucketRoundMs;
           this.#startOver();
         },
-        onPreviousFailure: () => this.#upkeep.duties.sweepAll(),
+        onPreviousFailure: () => {
+          // Some of the objects that this member has seen were in that bucket.
+          this.#evidence.forget();
+          this.#upkeep.duties.sweepAll();
+        },
         onReadFailure: ({ message }) => logger.warn({ reason: message }, 'a read from the bucket has failed'),
       },
       limits,

@@ -64,6 +64,7 @@ const unverifiedChange = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('add'), size: amount, ...keepingShape, ...locationShape }),
   z.object({ kind: z.literal('use'), ...keepingShape }),
   z.object({ kind: z.literal('move'), name: nameSchema, to: z.object(locationShape) }),
+  z.object({ kind: z.literal('check'), name: nameSchema, object: z.string(), isDamaged: z.boolean() }),
 ]);
 
 const FORMAT = 1;
@@ -95,14 +96,15 @@ export function decodeChanges(bytes: Uint8Array): readonly CatalogChange[] {
 
 /**
  * Decodes a segment or a part of a checkpoint whose hash is unknown. Returns only the well-formed changes that say
- * where a blob is or how long it is kept. A wrong location does no further harm, because each read verifies its bytes.
+ * where a blob is, whether it is intact, or how long it is kept. A wrong location does no further harm, because each
+ * read verifies its bytes.
  */
-export function decodeUnverified(bytes: Uint8Array): readonly CatalogChange[] {
+export function decodeUnverified(bytes: Uint8Array): readonly CatalogChange[] | null {
   try {
     return decodeChanges(bytes).filter((change) => unverifiedChange.safeParse(change).success);
   } catch {
     // The object is damaged, and the indexes have most of what it said.
-    return [];
+    return null;
   }
 }
 

@@ -83,7 +83,8 @@ export class ObjectRepair {
   /** Returns the ids of the objects in use that have a blob of which another object has a copy. */
   async withSpareCopies(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
     const ids = new Set<string>();
-    await forEachSpare(this.#dependencies, objectsToSearch(inventory, 'all'), signal, async (copies) => {
+    const search = { ids: objectsToSearch(inventory, 'all'), blobs: 'all', signal } as const;
+    await forEachSpare(this.#dependencies, search, async (copies) => {
       for (const { entry } of copies) ids.add(entry.object);
     });
     return [...ids];
@@ -91,7 +92,9 @@ export class ObjectRepair {
 
   /** Looks for the damaged blobs in all objects of both buckets, before a move leaves the previous one. */
   async recoverFromEither(signal?: AbortSignal): Promise<RepairResult> {
-    const ids = await Array.fromAsync(this.#dependencies.objects.listEither('content'), ({ id }) => id);
+    const { catalog, objects } = this.#dependencies;
+    const listed = catalog.head.damagedBlobs === 0 ? [] : objects.listEither('content');
+    const ids = await Array.fromAsync(listed, ({ id }) => id);
     return await this.#recoverFrom([...new Set(ids)], signal);
   }
 
@@ -138,13 +141,19 @@ export class ObjectRepair {
     const { catalog, journal } = this.#dependencies;
     if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    const unexamined = await forEachSpare(this.#dependencies, ids, signal, async (copies) => {
-      const { round } = journal;
-      const wanted = copies.filter(({ entry }) => entry.isDamaged);
-      const moves = await this.#copyOut(wanted, round);
-      await journal.append(moves, round);
-      for (const { name } of moves) recovered.add(name.hash);
-    });
+    const visit = async (copies: readonly SpareCopy[]): Promise<void> => {
+      let left = copies;
+      // A single wrong answer may be the fault of the connection.
+      for (let tries = 0; tries < 2 && left.length > 0; tries += 1) {
+        const { round } = journal;
+        const moves = await this.#copyOut(left, round);
+        await journal.append(moves, round);
+        const moved = new Set(moves.map(({ name }) => name.hash));
+        for (const hash of moved) recovered.add(hash);
+        left = left.filter(({ name }) => !moved.has(name.hash));
+      }
+    };
+    const unexamined = await forEachSpare(this.#dependencies, { ids, blobs: 'damaged', signal }, visit);
     return { healed: recovered.size, unexamined };
   }
 

@@ -107,10 +107,14 @@ export async function readIndex(objects: Objects, id: string): Promise<readonly 
   return (await read()) ?? (await read());
 }
 
-/** Returns the changes of a segment or of a part of a checkpoint, or null if they are not well-formed. */
+/** Returns the changes of a segment or of a part of a checkpoint, or null if it is missing or damaged. */
 export async function readChanges(objects: Objects, id: string): Promise<readonly CatalogChange[] | null> {
-  const stream = await objects.get('catalog', id);
-  return stream === null ? null : decodeUnverified(await concat(stream));
+  const read = async (): Promise<readonly CatalogChange[] | null> => {
+    const stream = await objects.get('catalog', id);
+    return stream === null ? null : decodeUnverified(await concat(stream));
+  };
+  // A single wrong answer may be the fault of the connection.
+  return (await read()) ?? (await read());
 }
 
 async function reachesEnd(

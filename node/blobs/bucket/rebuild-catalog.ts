@@ -64,9 +64,27 @@ export async function* rebuildCatalog(
       .map((blob) => ({ ...blob, ...moves.get(formatName(blob.name)) }))
       .filter((blob) => isStored(blob) && !hasIndex.has(blob.object))
       .map(asUsed);
-  for await (const blobs of known) yield additionsOf(blobs);
+  const knownDamage: CatalogChange[] = [];
+  for await (const blobs of known) {
+    knownDamage.push(...blobs.flatMap(damageOf));
+    yield additionsOf(blobs);
+  }
   for await (const changes of readJournal()) yield additionsOf(changes.filter((change) => change.kind === 'add'));
-  for await (const changes of readJournal()) yield changes.flatMap((change) => retentionOfLog(change, now));
+  for await (const changes of readJournal())
+    yield changes.flatMap((change) => [
+      ...retentionOfLog(change, now),
+      ...('isDamaged' in change ? damageOf(change) : []),
+    ]);
+  yield knownDamage;
+}
+
+/** Keeps a mark of damage, which the size of an object may not show. The next repair clears it if it is outdated. */
+function damageOf({
+  name,
+  object,
+  isDamaged,
+}: Pick<CatalogedBlob, 'name' | 'object' | 'isDamaged'>): readonly CatalogChange[] {
+  return isDamaged ? [{ kind: 'check', name, object, isDamaged }] : [];
 }
 
 /**

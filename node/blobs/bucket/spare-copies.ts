@@ -18,6 +18,14 @@ export interface SpareCopy extends CatalogedBlob {
   readonly entry: CatalogEntry;
 }
 
+export interface SpareSearch {
+  /** The objects to look in. */
+  readonly ids: readonly string[];
+  /** The blobs whose copies are wanted. */
+  readonly blobs: 'damaged' | 'all';
+  readonly signal: AbortSignal | undefined;
+}
+
 interface LocatedBlob extends ObjectLocation {
   readonly name: BlobName;
 }
@@ -33,8 +41,7 @@ const JOURNAL_READS_AT_ONCE = 4;
  */
 export async function forEachSpare(
   { objects, journal }: SpareCopyDependencies,
-  ids: readonly string[],
-  signal: AbortSignal | undefined,
+  { ids, blobs: wanted, signal }: SpareSearch,
   visit: (copies: readonly SpareCopy[]) => Promise<void>,
 ): Promise<ReadonlySet<string>> {
   const unexamined = new Set<string>();
@@ -48,25 +55,27 @@ export async function forEachSpare(
         unexamined.add(id);
       }
     });
-  const visitSpares = async (blobs: readonly LocatedBlob[]): Promise<void> => {
+  const sparesAmong = async (blobs: readonly LocatedBlob[]): Promise<readonly SpareCopy[]> => {
     const entries = await journal.findLatest(blobs.map(({ name }) => name));
-    await visit(blobs.flatMap((blob, at) => spareOf(blob, entries[at] ?? null)));
+    const spares = blobs.flatMap((blob, at) => spareOf(blob, entries[at] ?? null));
+    return spares.filter(({ entry }) => wanted === 'all' || entry.isDamaged);
   };
 
-  const withoutIndex = new Map<string, Map<string, LocatedBlob>>();
+  const withoutIndex = new Map<string, Map<string, SpareCopy>>();
   await examineAll(ids, OBJECTS_AT_ONCE, async (id) => {
     const blobs = await readIndex(objects, id);
     if (blobs === null) withoutIndex.set(id, new Map());
-    else await visitSpares(blobs);
+    else await visit(await sparesAmong(blobs));
   });
   if (withoutIndex.size === 0) return unexamined;
 
   const remains = await Array.fromAsync(objects.listEither('catalog'), ({ id }) => id);
   await examineAll(remains, JOURNAL_READS_AT_ONCE, async (id) => {
-    for (const blob of await locationsIn(objects, id)) withoutIndex.get(blob.object)?.set(formatName(blob.name), blob);
+    const located = (await locationsIn(objects, id)).filter(({ object }) => withoutIndex.has(object));
+    for (const copy of await sparesAmong(located)) withoutIndex.get(copy.object)?.set(formatName(copy.name), copy);
   });
   await examineAll([...withoutIndex.keys()], OBJECTS_AT_ONCE, (id) =>
-    visitSpares([...(withoutIndex.get(id)?.values() ?? [])]),
+    visit([...(withoutIndex.get(id)?.values() ?? [])]),
   );
   // These objects and the journal that describes them are only of use together.
   const together = [...withoutIndex.keys(), ...remains];
@@ -79,8 +88,7 @@ function spareOf({ object, offset, checksums }: LocatedBlob, entry: CatalogEntry
 
 /** Returns each place at which an object of the journal has put a blob. */
 async function locationsIn(objects: BucketObjects, id: string): Promise<readonly LocatedBlob[]> {
-  // A single wrong answer may be the fault of the connection.
-  const changes = (await readChanges(objects, id)) ?? (await readChanges(objects, id)) ?? [];
+  const changes = (await readChanges(objects, id)) ?? [];
   return changes.flatMap((change): readonly LocatedBlob[] => {
     if (change.kind === 'move') return [{ name: change.name, ...change.to }];
     return change.kind === 'add' ? [change] : [];

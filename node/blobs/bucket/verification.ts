@@ -118,7 +118,9 @@ export class Verification {
       const entries = await journal.findLatest(changes.map(({ name }) => name));
       const isNews = (change: CatalogChange, at: number): boolean => {
         const entry = entries[at] ?? null;
-        return entry === null ? change.kind === 'add' : change.kind === 'use' && change.lastUse > entry.lastUse;
+        if (entry === null) return change.kind === 'add';
+        if (change.kind === 'check') return change.object === entry.object && !entry.isDamaged;
+        return change.kind === 'use' && change.lastUse > entry.lastUse;
       };
       const news = changes.filter(isNews);
       added += new Set(news.flatMap(({ kind, name }) => (kind === 'add' ? [name.hash] : []))).size;

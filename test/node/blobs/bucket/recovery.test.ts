@@ -369,6 +369,18 @@ describe('a lost journal', () => {
     await expectReadable(cluster.a, [LARGE]);
   });
 
+  it('keeps the marks of damage that the sizes of objects do not show', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    const [first = ''] = cluster.bucket.keys('/catalog/');
+    await cluster.loseDisks();
+    cluster.bucket.objects.set(cluster.objects.join(), new Uint8Array(4 * KIB));
+    await cluster.verify({ readsAll: true });
+    lose(cluster, first);
+    await rebuild(cluster);
+    expect(await cluster.verify()).toMatchObject({ lostBlobs: SMALL.length });
+  });
+
   it('can be rebuilt in a bucket of version 0.5 after one round', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store(BLOBS);
@@ -659,6 +671,19 @@ describe('a move', () => {
       if (damage === 'deleted') lose(cluster, key);
       else cluster.bucket.objects.set(key, new Uint8Array(damage === 'truncated' ? 1 : 4 * KIB));
       if (damage === 'changed') await cluster.verify({ readsAll: true });
+      cluster.bucket.maxObjectBytes = Infinity;
+      await cluster.leadUntil(() => !cluster.isMoving);
+      previous.isDown = true;
+      await expectReadable(cluster.a, BLOBS);
+    });
+
+    it('copies them again if their new object cannot be read', async () => {
+      const { cluster, previous } = await startStuckMove();
+      const [broken] = cluster.objects;
+      cluster.bucket.beforeRequest = ({ key }) => {
+        if (key === broken) throw new Fault('peerUnreachable', 'the connection was closed');
+      };
+      await cluster.verify({ readsAll: true });
       cluster.bucket.maxObjectBytes = Infinity;
       await cluster.leadUntil(() => !cluster.isMoving);
       previous.isDown = true;
