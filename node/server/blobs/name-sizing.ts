@@ -3,6 +3,7 @@ import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, parseName } from '../../../src/content/cas/digest.ts';
 import { type ContentName, IMAGE_SPACE } from '../../../src/content/content-name.ts';
 import { isIndex } from '../../../src/content/images/manifest-links.ts';
+import { topLevelOf } from '../../../src/projects/project-settings.ts';
 import type { Command } from '../../../src/state/index.ts';
 import { manifestOf } from '../../../src/state/member.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
@@ -39,17 +40,31 @@ export class NameSizing {
    * @throws as `Replica.propose`
    */
   async recordMissing(): Promise<void> {
-    const { replica } = this.#member;
-    if (this.#isRunning || !clusterHas(replica.state, 'blobSizesOfNames')) return;
+    if (this.#isRunning) return;
     this.#isRunning = true;
     try {
-      const names = [...replica.state.names.unsized.values()];
-      for (let from = 0; from < names.length && replica.isLeader; from += NAMES_PER_PROPOSAL) {
-        const commands = await this.#commandsFor(names.slice(from, from + NAMES_PER_PROPOSAL));
-        if (commands.length > 0) await replica.propose(SYSTEM, commands);
-      }
+      await this.#record(() => this.#member.replica.isLeader);
     } finally {
       this.#isRunning = false;
+    }
+  }
+
+  /**
+   * Records the missing sizes in a top-level project, which would otherwise seem fuller than it is.
+   * @throws as `Replica.propose`
+   */
+  async recordMissingIn(topLevel: string): Promise<void> {
+    await this.#record(({ project }) => topLevelOf(project) === topLevel);
+  }
+
+  /** @param isDue is asked shortly before a name is measured */
+  async #record(isDue: (name: ContentName) => boolean): Promise<void> {
+    const { replica } = this.#member;
+    if (!clusterHas(replica.state, 'blobSizesOfNames')) return;
+    const names = [...replica.state.names.unsized.values()];
+    for (let from = 0; from < names.length; from += NAMES_PER_PROPOSAL) {
+      const commands = await this.#commandsFor(names.slice(from, from + NAMES_PER_PROPOSAL).filter(isDue));
+      if (commands.length > 0) await replica.propose(SYSTEM, commands);
     }
   }
 

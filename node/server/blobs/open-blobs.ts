@@ -136,9 +136,9 @@ export async function openBlobs(
   const firstContact = new FirstContact(member, otherMembers, blobs.membership);
   const neededBlobs = new NeedFeed(member, { layers, jobs, blobs });
   feed = neededBlobs;
-  const storage = new StorageAdmission(member, { feed: neededBlobs, names, blobs: blobs.space });
-  replica.setGate(storage);
   const sizing = new NameSizing(member, blobs.store);
+  const storage = new StorageAdmission(member, { feed: neededBlobs, names, sizing, blobs: blobs.space });
+  replica.setGate(storage);
   const keepRoom = (): void => {
     if (!replica.isLeader) return;
     sizing.recordMissing().catch((err: unknown) => logger.info({ err }, 'the sizes of names could not be recorded'));

@@ -11,11 +11,13 @@ import { type NeededSize, type MeasurementMode, refuseOverSpace } from '../../bl
 import type { Member } from '../member/member.ts';
 import type { ProposalGate } from '../replica/replica.ts';
 import type { NameRelease } from './name-release.ts';
+import type { NameSizing } from './name-sizing.ts';
 import type { NeedFeed } from './need-feed.ts';
 import { type StorageClaim, claimsOf, contentKeptByCommand, findFullProjects } from './storage-claims.ts';
 
 export interface StorageAdmissionDependencies {
   readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseForJobs' | 'releaseHalf'>;
+  readonly sizing: Pick<NameSizing, 'recordMissingIn'>;
   readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
   readonly blobs: { measure(project: string, precision: MeasurementMode): Promise<NeededSize> };
 }
@@ -117,6 +119,7 @@ export class StorageAdmission implements ProposalGate {
     const { feed } = this.#dependencies;
     const full = new Map<string, Refusal>();
     const admit = async (claim: StorageClaim): Promise<Refusal | null> => {
+      if (claim.use === 'names') await this.#correctCharges(claim.project);
       if (!feed.isReporting) await feed.ready();
       const isKept = claim.needs.every((need) => feed.has(need));
       const release = feed.hold(claim.needs);
@@ -136,6 +139,12 @@ export class StorageAdmission implements ProposalGate {
       refusals.push(refusal);
     }
     return refusals;
+  }
+
+  /** Just after an upgrade, the images of the earlier version would take too much of the limit `storage`. */
+  async #correctCharges(project: string): Promise<void> {
+    const limit = findInProjectOrAbove(this.#member.replica.state, project, (_, { storageBytes }) => storageBytes);
+    if (limit !== null) await this.#dependencies.sizing.recordMissingIn(topLevelOf(project));
   }
 
   /**

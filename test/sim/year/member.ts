@@ -83,7 +83,11 @@ export class Member {
       finalJobs: LIMITS.finalJobs,
       batch: LEADER_LIMITS.purgesPerRound,
     });
-    replica.setGate(new StorageAdmission(testMember({ replica }), { feed: this.#feed, names, blobs: store.needed }));
+    // All names of the simulation have their sizes.
+    const sizing = { recordMissingIn: async () => {} };
+    replica.setGate(
+      new StorageAdmission(testMember({ replica }), { feed: this.#feed, names, sizing, blobs: store.needed }),
+    );
     this.replica = replica;
     this.store = store;
     this.#names = names;

@@ -4,6 +4,7 @@ import { followNeeds } from '../../../../layers/gitlab/member/pipeline-needs.ts'
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { NeededBlobs } from '../../../../node/blobs/needed/needed-blobs.ts';
 import { NameRelease } from '../../../../node/server/blobs/name-release.ts';
+import { NameSizing } from '../../../../node/server/blobs/name-sizing.ts';
 import { NeedFeed } from '../../../../node/server/blobs/need-feed.ts';
 import { StorageAdmission } from '../../../../node/server/blobs/storage-admission.ts';
 import type { Principal } from '../../../../src/access/auth.ts';
@@ -69,7 +70,8 @@ async function setUp(quota: number | null, limits: Partial<BlobLimits> = {}) {
   });
   const measure = (project: string) => needed.measure(project, 'exact');
   const names = new NameRelease(testMember({ replica, logger }), () => null, measure);
-  const admission = new StorageAdmission(testMember({ replica }), { feed, names, blobs: needed });
+  const sizing = new NameSizing(testMember({ replica, logger }), { stat: async () => ({ size: 3 * MB }) });
+  const admission = new StorageAdmission(testMember({ replica }), { feed, names, sizing, blobs: needed });
   /** Each file is a letter and its size in MB, such as `a2`. */
   const tree = (...names: readonly string[]): string => {
     const files = names.map((name) => {
@@ -95,6 +97,16 @@ async function setUp(quota: number | null, limits: Partial<BlobLimits> = {}) {
   const inputsOf = async (project: string) => (await admission.inputsOf([project], 'linearizable'))[0];
   return { applied, replica, reads, tree, spec, job, named, sources, propose, codes, inputsOf };
 }
+
+it('an image of an earlier version gets a second tag without being charged again', async () => {
+  const { applied, propose } = await setUp(8 * MB);
+  const [digest = '', ...parts] = ['manifest', 'layer'].map((text) => formatName(digestOf(Buffer.from(text))));
+  const image = { content: 'blob', digest, parts, bytes: 6 * MB } as const;
+  applied.local(changeNames(['image', 'team', `app@${digest}`], image));
+  const copy = changeNames(['image', 'team', `copy@${digest}`], { ...image, sizes: [3 * MB, 3 * MB] });
+  expect(await propose(copy)).toMatchObject([{ ok: true }]);
+  expect(applied.state.names.bytes.of('team')).toBe(6 * MB);
+});
 
 describe('the inputs of a project', () => {
   it('are refused above its quota, with its use, until jobs have ended', async () => {
