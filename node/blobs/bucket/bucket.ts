@@ -398,7 +398,6 @@ export class Bucket {
     this.#objects.watchPrevious();
     refused.clear();
     duties.checkOwner();
-    duties.wakeCollector();
   }
 
   /** Reacts to a sign that the bucket may lack more than the catalog knows. */
@@ -406,6 +405,7 @@ export class Bucket {
     this.#evidence.forget();
     this.#upkeep.duties.sweepAll();
     this.#upkeep.collector.suspectLoss();
+    this.#upkeep.duties.wakeCollector();
   }
 }
 

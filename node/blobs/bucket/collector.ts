@@ -30,7 +30,7 @@ export interface CollectorDependencies {
   readonly retention: Pick<BucketRetention, 'collect'>;
   readonly housekeeping: Housekeeping;
   readonly jobs: Pick<JobRetention, 'renew' | 'renewExtended'>;
-  readonly repair: Pick<ObjectRepair, 'repair'>;
+  readonly repair: Pick<ObjectRepair, 'repair' | 'readWhereSpare'>;
   readonly move: Pick<BucketMove, 'run'>;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
@@ -142,7 +142,7 @@ export class BucketCollector {
   }
 
   async #collect(): Promise<void> {
-    const { log, objects, journal, marks, jobs, retention, housekeeping, clock } = this.#dependencies;
+    const { log, objects, journal, marks, jobs, retention, repair, housekeeping, clock } = this.#dependencies;
     await objects.expectOwner();
     const isHeld = (await marks.compare()).length > 0;
     await log.beginRound();
@@ -152,14 +152,18 @@ export class BucketCollector {
     await jobs.renewExtended();
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
-    // The repair comes first, because an unused object may have the last copy of a blob.
+    // The reads and the repair come first, because an unused object may have the last intact copy of a blob.
+    const reads = await repair.readWhereSpare(inventory, isHeld ? [] : housekeeping.contentToDelete(inventory));
     const { unexamined } = await this.#repair(inventory);
     if (!isHeld) await housekeeping.repack(inventory);
     await housekeeping.writeIndexes(
       inventory,
       idsOf(inventory, lacksIndex).slice(0, this.#limits.bucketIndexesPerRound),
     );
-    const unused = inventory.unused.filter(({ id }) => !unexamined.has(id));
+    // An index or journal that could not be read goes, so that its content is not kept for ever if no blob needs it.
+    const unused = inventory.unused.filter(
+      ({ folder, id }) => !unexamined.has(id) && !(folder === 'content' && reads.unexamined.has(id)),
+    );
     if (!isHeld) await housekeeping.deleteUnused({ ...inventory, unused });
     this.#isCollecting = false;
   }

@@ -2,12 +2,12 @@ import type { Logger } from 'pino';
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { CatalogObject, JournalView } from '../../../src/space/bucket.ts';
-import { verdictOn } from '../../../src/space/verdict.ts';
+import { type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import { inBatches } from '../bytes/blob-batch.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import { isRefusal } from './bucket-failures.ts';
-import type { BucketObjects } from './bucket-objects.ts';
+import type { BucketObjects, ListedObject } from './bucket-objects.ts';
 import type { BucketReader } from './bucket-reader.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import type { CatalogHead } from './bucket-catalog.ts';
@@ -70,17 +70,23 @@ export class Housekeeping {
    * that the journal does not refer to at one moment is never referred to again. Only a verification that ends a hold
    * adds such references, and it begins a new round first.
    */
-  async deleteUnused({ view, used, unused }: BucketInventory): Promise<void> {
+  async deleteUnused(inventory: BucketInventory): Promise<void> {
+    const { view, unused } = inventory;
     const { objects, journal, marks } = this.#dependencies;
     // The inventory can take long, so a second writer may have appeared, or even have been taken over.
     if ((await marks.compare()).length > 0 || (await journal.catchUp()).round !== view.round) return;
     await forEachAtOnce(unused, REQUESTS_AT_ONCE, async (object) => {
-      const facts = { remover: 'object', isReferenced: used.has(object.id), round: object.round } as const;
-      const verdict = verdictOn(facts, view.round, this.#limits);
+      const verdict = this.#verdictOn(object, inventory);
       if (!verdict.stays) await objects.delete(object, verdict);
     });
     await marks.deleteReplaced(view);
     await objects.removeUnfinished(view.round - this.#limits.bucketUploadMs);
+  }
+
+  /** Returns the ids of the objects with content that `deleteUnused` would delete. */
+  contentToDelete(inventory: BucketInventory): readonly string[] {
+    const garbage = inventory.unused.filter((object) => !this.#verdictOn(object, inventory).stays);
+    return garbage.flatMap(({ folder, id }) => (folder === 'content' ? [id] : []));
   }
 
   /** Moves the blobs of sparse packs into new ones. The emptied packs are deleted in the next round. */
@@ -97,6 +103,10 @@ export class Housekeeping {
     const { objects, journal } = this.#dependencies;
     for await (const batch of entriesOfObjects(journal, inventory.view, ids, this.#limits))
       await forEachAtOnce(batch, REQUESTS_AT_ONCE, (entries) => writeIndex(objects, entries));
+  }
+
+  #verdictOn({ id, round }: ListedObject, { view, used }: BucketInventory): BlobVerdict {
+    return verdictOn({ remover: 'object', isReferenced: used.has(id), round }, view.round, this.#limits);
   }
 
   async #repack(entries: readonly CatalogEntry[], round: Timestamp): Promise<void> {

@@ -80,14 +80,22 @@ export class ObjectRepair {
     return healed;
   }
 
-  /** Returns the ids of the objects in use that have a blob of which another object has a copy. */
-  async withSpareCopies(inventory: BucketInventory, signal: AbortSignal): Promise<readonly string[]> {
-    const ids = new Set<string>();
-    const search = { ids: objectsToSearch(inventory, 'all'), blobs: 'all', signal } as const;
-    await forEachSpare(this.#dependencies, search, async (copies) => {
-      for (const { entry } of copies) ids.add(entry.object);
+  /**
+   * Reads the objects in use that have a blob of which one of the searched objects has a spare copy. That finds damage
+   * while the spare copy can still repair it.
+   * @param searched the ids of the objects that may be deleted next
+   */
+  async readWhereSpare(
+    inventory: BucketInventory,
+    searched: 'all' | readonly string[],
+    signal?: AbortSignal,
+  ): Promise<RepairResult> {
+    const inUse = new Set<string>();
+    const ids = searched === 'all' ? objectsToSearch(inventory, searched) : searched;
+    const unexamined = await forEachSpare(this.#dependencies, { ids, blobs: 'all', signal }, async (copies) => {
+      for (const { entry } of copies) inUse.add(entry.object);
     });
-    return [...ids];
+    return { healed: await this.read(inventory, [...inUse], signal), unexamined };
   }
 
   /** Looks for the damaged blobs in all objects of both buckets, before a move leaves the previous one. */

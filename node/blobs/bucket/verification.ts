@@ -73,11 +73,9 @@ export class Verification {
     let recoveredBlobs = ending.length > 0 ? await this.#addUnlisted(signal) : 0;
 
     const inventory = await takeInventory(this.#dependencies);
-    let toRead: readonly string[] = [];
-    if (readsAll) toRead = [...inventory.used.keys()];
+    if (readsAll) recoveredBlobs += await repair.read(inventory, [...inventory.used.keys()], signal);
     // A rebuild cannot know which of two copies is intact, and the spare one will be deleted.
-    else if (ending.length > 0) toRead = await repair.withSpareCopies(inventory, signal);
-    recoveredBlobs += await repair.read(inventory, toRead, signal);
+    else if (ending.length > 0) recoveredBlobs += (await repair.readWhereSpare(inventory, 'all', signal)).healed;
     recoveredBlobs += (await repair.repair(inventory, 'all', signal)).healed;
     const damagedIndexes = readsAll ? await this.#findDamagedIndexes(inventory, signal) : [];
     await housekeeping.writeIndexes(inventory, [...idsOf(inventory, lacksIndex), ...damagedIndexes]);

@@ -480,7 +480,7 @@ describe('a verification', () => {
 });
 
 describe('a round of collection', () => {
-  it('saves a lost blob from the old pack that it would otherwise delete', async () => {
+  it.each(['lost', 'changed'])('saves a %s blob from the old pack that it would otherwise delete', async (damage) => {
     const cluster = await BucketCluster.start();
     const [kept = LARGE] = SMALL;
     await cluster.store(SMALL);
@@ -491,7 +491,8 @@ describe('a round of collection', () => {
     const rewritten = cluster.objects.filter((key) => key !== old);
     expect(rewritten).toHaveLength(1);
     await cluster.loseDisks();
-    lose(cluster, rewritten.join());
+    if (damage === 'lost') lose(cluster, rewritten.join());
+    else cluster.bucket.objects.set(rewritten.join(), new Uint8Array(KIB));
     await cluster.collect(2 * DAY_MS);
     await expectReadable(cluster.a, [kept]);
   });
