@@ -32,6 +32,13 @@ interface RenewOptions {
   readonly uploadedBefore?: Timestamp;
 }
 
+interface Renewal {
+  /** Whether a blob whose upload is overdue may still be on a disk. */
+  readonly awaitsUpload: boolean;
+  /** Whether a folder that the catalog lists could not be read, so that its files were left out. */
+  readonly hasDamagedFolder: boolean;
+}
+
 /**
  * Makes the retentions in the catalog follow the jobs in the state.
  *
@@ -74,14 +81,19 @@ export class JobRetention {
     // Until that round is closed, a former leader could still commit a release.
     if (releasedIn >= round - this.#limits.bucketUploadMs) return false;
     const uploadedBefore = round - this.#limits.bucketUploadMs;
-    const awaitsUpload = await this.#renew(isOfJob, { uploadedBefore }).catch(nullIfMemberIsAway);
-    if (awaitsUpload === null) {
+    const renewal = await this.#renew(isOfJob, { uploadedBefore }).catch(nullIfMemberIsAway);
+    if (renewal === null) {
       // A folder that only the absent member may have can contain any released blob.
       this.#dependencies.logger.warn('nothing leaves the bucket until an absent member has returned or is removed');
       return false;
     }
+    if (renewal.hasDamagedFolder) {
+      // An operator can still restore the folder, and it too can contain any released blob.
+      this.#dependencies.logger.warn('nothing leaves the bucket until a damaged folder is back or its job is deleted');
+      return false;
+    }
     // A copy on a disk may have lost its retention too, so each round repeats this step until it is uploaded.
-    if (!awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
+    if (!renewal.awaitsUpload) await this.#dependencies.log.endRelease(releasedIn);
     return true;
   }
 
@@ -95,13 +107,19 @@ export class JobRetention {
     await this.#renew(({ part, isExtended }) => part === 'log' || isExtended === true);
   }
 
-  /** Returns whether a blob whose upload is overdue may still be on a disk. */
   async #renew(
     isWanted: (owned: OwnedContent) => boolean,
     { signal, uploadedBefore = 0 }: RenewOptions = {},
-  ): Promise<boolean> {
+  ): Promise<Renewal> {
     let awaitsUpload = false;
-    const { log, journal, readFolder, now } = this.#dependencies;
+    let hasDamagedFolder = false;
+    const { log, journal, now } = this.#dependencies;
+    const readFolder: ReadFolder = (name) =>
+      this.#dependencies.readFolder(name).catch(async (error: unknown) => {
+        const [entry = null] = await journal.findCurrent([name]);
+        if (entry !== null) hasDamagedFolder = true;
+        throw error;
+      });
     // Blobs expire by this time, so a clock that is ahead must not skip a job whose blobs are still wanted.
     const time = Math.min(journal.round, now());
     const changes: CatalogChange[] = [];
@@ -122,7 +140,7 @@ export class JobRetention {
       }
     }
     await commit();
-    return awaitsUpload;
+    return { awaitsUpload, hasDamagedFolder };
   }
 
   async #mayAnyExist(names: readonly BlobName[]): Promise<boolean> {

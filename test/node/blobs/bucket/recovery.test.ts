@@ -538,7 +538,7 @@ describe('a round of collection', () => {
     },
   );
 
-  it.each(['round', 'read before a restart'])(
+  it.each(['round', 'round after weeks', 'read before a restart'])(
     'keeps the files of a folder that was away, and is found by a %s',
     async (finder) => {
       const cluster = await BucketCluster.start();
@@ -556,8 +556,9 @@ describe('a round of collection', () => {
       await cluster.collect();
       for (const [key] of saved) cluster.bucket.objects.delete(key);
       await cluster.collect(2 * DAY_MS);
+      if (finder === 'round after weeks') for (const ms of [IDLE_MS, 2 * DAY_MS, 2 * DAY_MS]) await cluster.collect(ms);
       for (const [key, bytes] of saved) cluster.bucket.objects.set(key, bytes);
-      if (finder !== 'round') {
+      if (finder === 'read before a restart') {
         await expectReadable(cluster.a, [other]);
         await cluster.uploaded();
         await cluster.stop('a');
