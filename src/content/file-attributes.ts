@@ -14,7 +14,9 @@ export const CACHE_ATTRIBUTES = '.quorate-attributes';
 /** The text that stands for a newline in a path. It is unambiguous, because no path has two slashes in a row. */
 export const ESCAPED_NEWLINE = '//n';
 
-const LINE = /^(-?\d{1,11}) ([0-7]{1,4}) \.\/(.+)$/s;
+const LINE = /^(?:(-?\d{1,11})|(-?\d{1,14})ms) ([0-7]{1,4}) \.\/(.+)$/s;
+/** An entry has a line in seconds, and may have one in milliseconds. */
+const LINES_MAX = 2 * LIMITS.treeEntries;
 const LINE_LENGTH = (ESCAPED_NEWLINE.length + 1) * LIMITS.treePathBytes;
 
 /**
@@ -30,21 +32,32 @@ export async function parseAttributes(
   let lines = 0;
   for await (const chunk of list) {
     for (const line of splitter.push(chunk)) {
-      if (++lines > LIMITS.treeEntries) return byPath;
-      const [, seconds, mode = '', escaped] = LINE.exec(line) ?? [];
+      if (++lines > LINES_MAX) return byPath;
+      const [, seconds, ms, mode = '', escaped] = LINE.exec(line) ?? [];
       const path = escaped?.replaceAll(ESCAPED_NEWLINE, '\n');
       if (path === undefined || !known.has(path)) continue;
-      byPath.set(path, { mtime: new Date(Number(seconds) * 1000), permissions: Number.parseInt(mode, 8) & 0o777 });
+      const mtime = new Date(ms === undefined ? Number(seconds) * 1000 : Number(ms));
+      byPath.set(path, { mtime, permissions: Number.parseInt(mode, 8) & 0o777 });
     }
   }
   return byPath;
 }
 
-export function formatAttributes(byPath: ReadonlyMap<string, FileAttributes>): Uint8Array {
-  const lines = Array.from(
-    byPath,
-    ([path, { mtime, permissions }]) =>
-      `${Math.floor(mtime.getTime() / 1000)} ${permissions.toString(8)} ./${path.replaceAll('\n', ESCAPED_NEWLINE)}\n`,
-  );
-  return new TextEncoder().encode(lines.join(''));
+/**
+ * @param precision `milliseconds` adds a second line for each time with a fraction. Shell scripts and earlier versions
+ *   ignore those lines
+ */
+export function formatAttributes(
+  byPath: ReadonlyMap<string, FileAttributes>,
+  precision: 'seconds' | 'milliseconds' = 'seconds',
+): Uint8Array {
+  const inSeconds: string[] = [];
+  const inMilliseconds: string[] = [];
+  for (const [path, { mtime, permissions }] of byPath) {
+    const ms = mtime.getTime();
+    const rest = `${permissions.toString(8)} ./${path.replaceAll('\n', ESCAPED_NEWLINE)}\n`;
+    inSeconds.push(`${Math.floor(ms / 1000)} ${rest}`);
+    if (precision === 'milliseconds' && ms % 1000 !== 0) inMilliseconds.push(`${ms}ms ${rest}`);
+  }
+  return new TextEncoder().encode(inSeconds.concat(inMilliseconds).join(''));
 }

@@ -110,6 +110,13 @@ describe('the folder of a cache', () => {
     );
   });
 
+  it('keeps the order of two files of one second on another machine', async () => {
+    const { run, forgetFolders } = await openMachine({ keepTimes: true });
+    await run('mkdir deps; touch -d @5.25 deps/result; touch -d @5.5 deps/source');
+    await forgetFolders();
+    expect(await run('stat -c %.2Y deps/result deps/source')).toBe('5.25\n5.50\n');
+  });
+
   it('is not used if a process has changed it after its job', async () => {
     const { run, kept } = await openMachine();
     await run(FILL);
