@@ -160,10 +160,7 @@ export class BucketCollector {
       inventory,
       idsOf(inventory, lacksIndex).slice(0, this.#limits.bucketIndexesPerRound),
     );
-    // An index or journal that could not be read goes, so that its content is not kept for ever if no blob needs it.
-    const unused = inventory.unused.filter(
-      ({ folder, id }) => !unexamined.has(id) && !(folder === 'content' && reads.unexamined.has(id)),
-    );
+    const unused = inventory.unused.filter(({ id }) => !unexamined.has(id) && !reads.unexamined.has(id));
     if (!isHeld) await housekeeping.deleteUnused({ ...inventory, unused });
     this.#isCollecting = false;
   }

@@ -480,22 +480,33 @@ describe('a verification', () => {
 });
 
 describe('a round of collection', () => {
-  it.each(['lost', 'changed'])('saves a %s blob from the old pack that it would otherwise delete', async (damage) => {
-    const cluster = await BucketCluster.start();
-    const [kept = LARGE] = SMALL;
-    await cluster.store(SMALL);
-    const [old = ''] = cluster.objects;
-    await cluster.store([kept], Date.now() + YEAR_MS);
-    await cluster.collect(IDLE_MS);
-    await cluster.collect(2 * DAY_MS);
-    const rewritten = cluster.objects.filter((key) => key !== old);
-    expect(rewritten).toHaveLength(1);
-    await cluster.loseDisks();
-    if (damage === 'lost') lose(cluster, rewritten.join());
-    else cluster.bucket.objects.set(rewritten.join(), new Uint8Array(KIB));
-    await cluster.collect(2 * DAY_MS);
-    await expectReadable(cluster.a, [kept]);
-  });
+  it.each(['lost', 'changed', 'briefly hidden'])(
+    'saves a %s blob from the old pack that it would otherwise delete',
+    async (damage) => {
+      const cluster = await BucketCluster.start();
+      const [kept = LARGE] = SMALL;
+      await cluster.store(SMALL);
+      const [old = ''] = cluster.objects;
+      await cluster.store([kept], Date.now() + YEAR_MS);
+      await cluster.collect(IDLE_MS);
+      await cluster.collect(2 * DAY_MS);
+      const rewritten = cluster.objects.filter((key) => key !== old);
+      expect(rewritten).toHaveLength(1);
+      await cluster.loseDisks();
+      if (damage === 'lost') lose(cluster, rewritten.join());
+      else cluster.bucket.objects.set(rewritten.join(), new Uint8Array(KIB));
+      if (damage === 'briefly hidden') {
+        cluster.bucket.beforeRequest = ({ method, key }) => {
+          if (method === 'get' && key.includes('/index/'))
+            throw new Fault('peerUnreachable', 'the connection was closed');
+        };
+        await cluster.collect(2 * DAY_MS);
+        cluster.bucket.beforeRequest = () => {};
+      }
+      await cluster.collect(2 * DAY_MS);
+      await expectReadable(cluster.a, [kept]);
+    },
+  );
 
   it('renews the retention of outputs that reach the bucket days after a release', async () => {
     const cluster = await BucketCluster.start();
