@@ -53,7 +53,7 @@ class Release:
     def unpack_data(self, destination: Path) -> None:
         """Unpacks the data folders as if they were written since this machine booted.
 
-        An unreported success from another boot would count as lost.
+        An unreported success from another boot would count as lost, and the folder of a cache would be discarded.
         """
         self.unpack("data.tar.gz", destination)
         for path in destination.glob("*/runner/attempts/*/outcome"):
@@ -62,6 +62,9 @@ class Release:
                 outcome["boot"] = BOOT_ID.read_text().strip()
                 outcome.pop("checksum", None)
                 path.write_text(json.dumps(outcome))
+        for path in list(destination.glob("*/caches/*_*")):
+            name, _, boot = path.name.rpartition("_")
+            path.rename(path.with_name(f"{name}_{BOOT_ID.read_text()[: len(boot)]}"))
 
     def unpack_program(self, destination: Path) -> str:
         """Returns the command that starts the program of the release."""
