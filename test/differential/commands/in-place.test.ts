@@ -21,7 +21,7 @@ describe('pytest in a script', needs('pytestPlugins'), () => {
     expect(run.log, run.printed).toEqual(['a', 'b']);
   });
 
-  test('stops at the first failure if it is told to', async () => {
+  test('stops at the first failure with -x', async () => {
     const later = 'import os\ndef test_b():\n    open(os.environ["SHARED"] + "/log", "a").write("ran\\n")\n';
     const guarded = { 'test_a.py': 'def test_guard():\n    assert False\n', 'test_b.py': later };
     const run = await runUnasked({ ...guarded, run: `true && ${PYTEST} -x -p no:randomly` }, 'sh run');

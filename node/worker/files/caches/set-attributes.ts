@@ -107,7 +107,7 @@ export async function copyHardLinks(folder: string, listing: CacheListing): Prom
 export async function writeAttributeList(folder: string, listing: CacheListing): Promise<void> {
   const entries = listing.entries().filter(([, stats]) => !stats.isSymbolicLink());
   const attributes = new Map(entries.map(([path, stats]) => [path, ownAttributes(stats)]));
-  // `make` compares fractions of a second, and a folder that stays on its machine has them.
+  // `make` compares fractions of a second, so a fetched cache needs them as a kept folder has them.
   const list = formatAttributes(attributes, 'milliseconds');
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, CACHE_ATTRIBUTES), list, { flag: 'wx' });
