@@ -63,6 +63,7 @@ const locationShape = { object: z.string(), offset: amount, checksums: z.instanc
 const unverifiedChange = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('add'), size: amount, ...keepingShape, ...locationShape }),
   z.object({ kind: z.literal('use'), ...keepingShape }),
+  z.object({ kind: z.literal('drop'), name: nameSchema }),
   z.object({ kind: z.literal('move'), name: nameSchema, to: z.object(locationShape) }),
   z.object({ kind: z.literal('check'), name: nameSchema, object: z.string(), isDamaged: z.boolean() }),
 ]);

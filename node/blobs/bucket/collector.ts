@@ -20,8 +20,9 @@ import type { JournalMarks } from './journal-marks.ts';
 import { hasObject } from './journal-rescue.ts';
 import type { Journal } from './journal.ts';
 import type { ObjectRepair, RepairResult } from './object-repair.ts';
+import { findUnmarkedWriter, type UnmarkedWriterDependencies } from './unmarked-writer.ts';
 
-export interface CollectorDependencies {
+export interface CollectorDependencies extends Pick<UnmarkedWriterDependencies, 'exists'> {
   readonly log: Pick<BucketLog, 'read' | 'leads' | 'beginRound'>;
   readonly objects: BucketObjects;
   readonly catalog: Pick<BucketCatalog, 'head'>;
@@ -152,17 +153,24 @@ export class BucketCollector {
     await jobs.renewExtended();
     if (!isHeld) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
+    const mayDelete = !isHeld && (await this.#isOnlyWriter(inventory));
     // The reads and the repair come first, because an unused object may have the last intact copy of a blob.
-    const reads = await repair.readWhereSpare(inventory, isHeld ? [] : housekeeping.contentToDelete(inventory));
+    const reads = await repair.readWhereSpare(inventory, mayDelete ? housekeeping.contentToDelete(inventory) : []);
     const { unexamined } = await this.#repair(inventory);
-    if (!isHeld) await housekeeping.repack(inventory);
+    if (mayDelete) await housekeeping.repack(inventory);
     await housekeeping.writeIndexes(
       inventory,
       idsOf(inventory, lacksIndex).slice(0, this.#limits.bucketIndexesPerRound),
     );
     const unused = inventory.unused.filter(({ id }) => !unexamined.has(id) && !reads.unexamined.has(id));
-    if (!isHeld) await housekeeping.deleteUnused({ ...inventory, unused });
+    if (mayDelete) await housekeeping.deleteUnused({ ...inventory, unused });
     this.#isCollecting = false;
+  }
+
+  async #isOnlyWriter(inventory: BucketInventory): Promise<boolean> {
+    const writer = await findUnmarkedWriter(this.#dependencies, inventory);
+    if (writer === 'found') await this.#dependencies.marks.holdForSecondWriter();
+    return writer === 'none';
   }
 
   #isRoundOver(round: Timestamp): boolean {

@@ -66,6 +66,12 @@ export class JournalMarks {
     return this.#holds;
   }
 
+  /** Stops the deletions because of a second writer that leaves no marks. */
+  async holdForSecondWriter(): Promise<void> {
+    await this.#dependencies.objects.putMark(holdName('secondWriter'));
+    await this.compare();
+  }
+
   /**
    * Ends a hold. That of a second writer returns by itself if the writer is still at work, or starts again: it then
    * finds one of its own segments declared gone.

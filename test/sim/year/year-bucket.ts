@@ -90,13 +90,18 @@ export class YearBucket {
     const retention = new BucketRetention({ ...parts, ...space, jobs }, limits);
     const repair = new ObjectRepair({ ...parts, housekeeping }, limits);
     const move = { run: async () => {} };
+    // Every unused object is the company's own.
+    const exists = async () => true;
     this.duties = new BucketDuties(
       {
         active: () => 0,
         ...parts,
         rescue: { catchUp: async () => void (await journal.catchUp()) },
         uploader: { sweep },
-        collector: new BucketCollector({ ...parts, marks, retention, housekeeping, repair, move, jobs }, limits),
+        collector: new BucketCollector(
+          { ...parts, marks, retention, housekeeping, repair, move, jobs, exists },
+          limits,
+        ),
         addedBytes: () => 0,
         capacityBytes: () => disk.capacityBytes,
       },

@@ -21,6 +21,10 @@ function changeContent({ objects }: MemoryBucket, change: (bytes: Uint8Array) =>
   }
 }
 
+function removeMarksAndIndexes({ bucket }: BucketCluster): void {
+  for (const key of [...bucket.keys('/marks/'), ...bucket.keys('/index/')]) bucket.objects.delete(key);
+}
+
 describe('the last copy on a disk', () => {
   it.each<[string, (bytes: Uint8Array) => Uint8Array | null]>([
     ['lost', () => null],
@@ -167,6 +171,42 @@ describe('a copy of the cluster', () => {
     await cluster.loseDisks();
     expect(await cluster.verify()).toMatchObject({ hasSecondWriter: true });
     expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false });
+  });
+
+  it('deletes nothing of an original that runs version 0.5', async () => {
+    const cluster = await BucketCluster.start();
+    const later = blobsOf(1, KIB, 1);
+    await cluster.store(blobsOf(1, KIB));
+    const image = cluster.log.view;
+    await cluster.store(later);
+    cluster.log.resetTo(image);
+    removeMarksAndIndexes(cluster);
+    await cluster.loseDisks();
+
+    const keys = cluster.bucket.keys();
+    cluster.pass(2 * DAY_MS);
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).holds.includes('secondWriter'));
+    expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
+    expect(cluster.bucket.keys()).toEqual(expect.arrayContaining([...keys]));
+    await expectReadable(cluster.a, later);
+    await cluster.collect();
+    expect((await statusOf(cluster.a)).holds).toEqual([]);
+  });
+
+  it('is not suspected because of expired objects of version 0.5', async () => {
+    const cluster = await BucketCluster.start({ limits: { bucketIndexesPerRound: 0 } });
+    await cluster.store(BLOBS);
+    removeMarksAndIndexes(cluster);
+    await cluster.loseDisks();
+    cluster.pass(BLOB_LIMITS.bucketIdleMs + DAY_MS);
+    const { objects } = cluster.bucket;
+    const additions = [...objects].filter(([key]) => key.includes('/catalog/'));
+    for (let rounds = 0; rounds < 4; rounds += 1) {
+      for (const [key, bytes] of additions) objects.set(key, bytes);
+      await cluster.collect(DAY_MS);
+    }
+    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: 0 });
+    expect(cluster.objects).toEqual([]);
   });
 
   it('deletes nothing of the original, and lists its blobs once it has taken over', async () => {
