@@ -95,7 +95,7 @@ export function nextOnThisMachine(error: Rejection | Fault, command: string | nu
   if (command === 'backup' && error.code === 'diskFull')
     return 'to make room in a target, see quorate backup prune --help';
   if (command === 'backup' && error.code === 'blobUnavailable')
-    return 'if a member is down (quorate cluster status), start it, or remove it and lose what only it has: quorate cluster remove ID';
+    return 'see quorate cluster status. If it warns of the bucket, follow that advice. If a member is down, start it, or remove it and lose what only it has: quorate cluster remove ID';
   if ((command === 'backup' || command === 'restore') && error.code === 'peerUnreachable')
     return 'check the service for S3, and AWS_ENDPOINT_URL and AWS_REGION';
   const field = error instanceof Rejection ? error.details.field : undefined;

@@ -12,7 +12,7 @@ export const COPIES_WAIT_MS = 10 * 60_000;
 export const RETRY_PAUSES = { minMs: 2_000, maxMs: 30_000 } as const;
 
 const GONE_INPUTS =
-  'it has expired, gave way to newer content when space ran out, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
+  'it has expired, gave way to newer content when space ran out, was lost, or was never uploaded: retry the job that made it, or upload the inputs again, as a new pipeline does';
 
 /**
  * Whether a retry on this machine may help soon. `notFound` is retryable too: a blob may have moved to a member that
