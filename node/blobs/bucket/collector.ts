@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BucketLog } from '../api/bucket.ts';
@@ -33,6 +34,7 @@ export interface CollectorDependencies extends Pick<UnmarkedWriterDependencies, 
   readonly jobs: Pick<JobRetention, 'renew' | 'renewExtended'>;
   readonly repair: Pick<ObjectRepair, 'repair' | 'readWhereSpare'>;
   readonly move: Pick<BucketMove, 'run'>;
+  readonly logger: Pick<Logger, 'warn'>;
   /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
   /** Milliseconds since the epoch. */
@@ -168,8 +170,11 @@ export class BucketCollector {
   }
 
   async #isOnlyWriter(inventory: BucketInventory): Promise<boolean> {
+    const { marks, logger } = this.#dependencies;
     const writer = await findUnmarkedWriter(this.#dependencies, inventory);
-    if (writer === 'found') await this.#dependencies.marks.holdForSecondWriter();
+    if (writer === 'found') await marks.holdForSecondWriter();
+    if (writer === 'unknown')
+      logger.warn('nothing is deleted from the bucket until all members are up, because it may have a second writer');
     return writer === 'none';
   }
 

@@ -32,8 +32,10 @@ export async function findUnmarkedWriter(
   const { objects, exists } = dependencies;
   const unlisted = await findUnlistedBlobs(dependencies, inventory);
   if (unlisted.size === 0) return 'none';
-  const wholeJournal = await Array.fromAsync(objects.list('catalog'), ({ id }) => id);
-  await readJournal(objects, wholeJournal, async (changes) => {
+  const listed = await Array.fromAsync(objects.list('catalog'), ({ id }) => id);
+  // A list may lack the latest segments.
+  const committed = inventory.view.segments.map(({ id }) => id);
+  await readJournal(objects, [...new Set([...listed, ...committed])], async (changes) => {
     for (const { kind, name } of changes) if (kind === 'drop') unlisted.delete(formatName(name));
   });
   try {
@@ -48,15 +50,18 @@ export async function findUnmarkedWriter(
 /** Returns the blobs of unused objects without an index that the catalog does not list, by their formatted names. */
 async function findUnlistedBlobs(
   { objects, journal }: UnmarkedWriterDependencies,
-  { unused }: BucketInventory,
+  { unused, view }: BucketInventory,
 ): Promise<Map<string, BlobName>> {
   const sizes = new Map(unused.flatMap(({ folder, id, size }) => (folder === 'content' ? [[id, size] as const] : [])));
   for (const { folder, id } of unused) if (folder === 'index') sizes.delete(id);
   const unlisted = new Map<string, BlobName>();
   if (sizes.size === 0) return unlisted;
-  const remains = unused.flatMap(({ folder, id }) => (folder === 'catalog' ? [id] : []));
+  // The target of a move may have begun as an outdated copy, which lacks later drops.
+  const { movedIn = 0 } = view;
+  const remains = unused.flatMap(({ folder, id, round }) => (folder === 'catalog' && round >= movedIn ? [id] : []));
   await readJournal(objects, remains, async (changes) => {
     const stored = changes.filter((blob) => blob.kind === 'add' && (sizes.get(blob.object) ?? -1) >= endOf(blob));
+    if (stored.length === 0) return;
     const entries = await journal.findLatest(stored.map(({ name }) => name));
     for (const [at, { name }] of stored.entries()) if (entries[at] === null) unlisted.set(formatName(name), name);
   });
