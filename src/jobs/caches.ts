@@ -77,3 +77,14 @@ export const cachesSchema = z
 export function namesOfPath(path: string): readonly string[] {
   return path.split('/').filter((name) => name !== '' && name !== '.');
 }
+
+/** Returns whether the folder of a cache lies below that of another one. */
+export function isInsideCache(inner: JobCache, outer: JobCache): boolean {
+  return namesOfPath(inner.path)
+    .join('/')
+    .startsWith(`${namesOfPath(outer.path).join('/')}/`);
+}
+
+export function outerCachesFirst(caches: readonly JobCache[]): readonly JobCache[] {
+  return caches.toSorted((one, other) => namesOfPath(one.path).length - namesOfPath(other.path).length);
+}

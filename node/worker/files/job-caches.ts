@@ -2,11 +2,12 @@ import type { Stats } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import type { Logger } from 'pino';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
-import type { JobCache } from '../../../src/jobs/caches.ts';
+import { isInsideCache, type JobCache, outerCachesFirst } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import { isolationOf } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { CacheFolders } from './caches/cache-folders.ts';
+import { vacate } from './caches/cache-place.ts';
 import type { CachePolicy, CachePolicyDependencies, KeepFolder } from './caches/cache-policy.ts';
 import { ExactCaches } from './caches/exact-caches.ts';
 import { ResidentCaches } from './caches/resident-caches.ts';
@@ -54,10 +55,10 @@ export class JobCaches {
    */
   async restore(job: JobWithCaches, work: string, signal: AbortSignal): Promise<readonly JobCache[]> {
     const added: JobCache[] = [];
-    for (const cache of job.spec.caches ?? []) {
+    for (const cache of outerCachesFirst(job.spec.caches ?? [])) {
       if (cache.mode === 'write') continue;
       try {
-        await this.#restore({ job, cache, work }, signal, () => added.push(cache));
+        await this.#restore({ job, cache, work }, added, signal);
       } catch (err) {
         if (signal.aborted) break;
         const about = { err, job: job.id, cache: cache.key };
@@ -82,7 +83,7 @@ export class JobCaches {
     const isPrivate = (folder: Stats): boolean => this.#isPrivate(job, folder);
     const problems: string[] = [];
     const keeps: KeepFolder[] = [];
-    for (const cache of job.spec.caches) {
+    for (const cache of residentCachesLast(job.spec.caches)) {
       try {
         expectInside(cache.path);
         const isToStore = isStoredAfter(outcome, cache);
@@ -111,7 +112,8 @@ export class JobCaches {
     void folders.trim(Date.now());
   }
 
-  async #restore(used: CacheOfJob, signal: AbortSignal, onAdded: () => void): Promise<void> {
+  /** @param added the caches that the work folder has so far, to which this one is added */
+  async #restore(used: CacheOfJob, added: JobCache[], signal: AbortSignal): Promise<void> {
     const { names, removeFolder } = this.#dependencies;
     const { job, cache, work } = used;
     expectInside(cache.path);
@@ -119,10 +121,12 @@ export class JobCaches {
     const found = await names.find(job.plan.project, { name: cache.key, fallbacks: cache.fallback ?? [] });
     if (found === null || signal.aborted) return;
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
+    // An outer cache has a copy of this folder, which may be from another key.
+    if (added.some((outer) => isInsideCache(cache, outer))) await vacate(used, removeFolder);
     const staging = `${work}.cache`;
     try {
       await this.#policyOf(cache).restore(used, found, staging, signal);
-      onAdded();
+      added.push(cache);
     } finally {
       await removeFolder(staging);
     }
@@ -152,6 +156,11 @@ export class JobCaches {
  */
 function storedMarkOf(work: string): string {
   return `${work}.stored`;
+}
+
+/** A resident cache leaves the work folder as soon as it is stored, with the caches inside it. */
+function residentCachesLast(caches: readonly JobCache[]): readonly JobCache[] {
+  return caches.toSorted((one, other) => Number(one.mode === 'resident') - Number(other.mode === 'resident'));
 }
 
 /**

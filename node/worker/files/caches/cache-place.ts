@@ -1,7 +1,7 @@
 // These functions handle the location of a cache in the work folder of a job.
 import type { Stats } from 'node:fs';
-import { lstat, mkdir, realpath, rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstat, mkdir, realpath, rename, utimes } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { dateAsCached, modificationTime } from '../../trees/inputs/file-kinds.ts';
@@ -49,6 +49,18 @@ export async function moveInto({ work, cache: { path } }: CacheOfJob, folder: st
     throw ['ENOTEMPTY', 'EEXIST', 'ENOTDIR'].includes(error.code ?? '') ? inTheWay(path) : error;
   });
   for (const each of onlyForCaches) dateAsCached(each);
+}
+
+/**
+ * Removes the folder at the cache's path, if there is one. Its parent keeps its time.
+ * @throws a system error
+ */
+export async function vacate(used: CacheOfJob, removeFolder: (path: string) => Promise<void>): Promise<void> {
+  if ((await statFolder(used)) === null) return;
+  const folder = cacheFolderOf(used);
+  const { atime, mtime } = await lstat(dirname(folder));
+  await removeFolder(folder);
+  await utimes(dirname(folder), atime, mtime);
 }
 
 /**

@@ -19,6 +19,7 @@ import { findTouched, fingerprintOf, type CacheListing, listFolder } from './fol
 import {
   applyAttributeList,
   copyHardLinks,
+  dateLinks,
   FOLDER_MODE,
   isHardLinked,
   ownAttributes,
@@ -56,7 +57,8 @@ export class ExactCaches implements CachePolicy {
   }
 
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
-    const listing = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
+    const entries = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
+    const listing = await dateLinks(staging, entries);
     chmodSync(staging, FOLDER_MODE);
     dateAsCached(staging);
     if (showsAllChanges(staging)) await untilNextTick(clockAt(staging));

@@ -4,6 +4,7 @@ import { withTimeout } from '../../../../src/async/with-timeout.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ContentName } from '../../../../src/content/content-name.ts';
+import { isInsideCache } from '../../../../src/jobs/caches.ts';
 import { diskUsage } from '../../../platform/fs/disk-room.ts';
 import { type CachePolicy, type CachePolicyDependencies, type EndedCache, cacheIdentityOf } from './cache-policy.ts';
 import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
@@ -78,8 +79,9 @@ export class ResidentCaches implements CachePolicy {
       await stored.store(ended, null);
       current = await stored.current(ended);
     } finally {
-      // Outputs in the folder were linked to their blobs too. If they cannot be listed, some may have been.
-      const mayHaveLinks = isToStore || (await hasOutputs(ended).catch(() => true));
+      // Outputs and caches in the folder were linked to their blobs too. If outputs cannot be listed, some may have been.
+      const hasCaches = ended.job.spec.caches?.some((inner) => isInsideCache(inner, ended.cache)) === true;
+      const mayHaveLinks = isToStore || hasCaches || (await hasOutputs(ended).catch(() => true));
       if (mayHaveLinks && mayStay) mayStay = await detachFromBlobs(folder);
       if (current !== null && mayStay) await folders.keep(cacheIdentityOf(ended, current), { bytes }, folder);
     }

@@ -21,6 +21,8 @@ export const FOLDER_MODE = 0o755;
 const PERMISSION_BITS = 0o777;
 /** The permission bits together with setuid, setgid and sticky, which no restored file has. */
 const MODE_BITS = 0o7777;
+/** The largest error with which a time is set. */
+const TIME_ERROR_MS = 0.002;
 const RESTORED_TIME = new Date(modificationTime('cache') * 1000);
 
 /** Returns an entry's own attributes, which a cache with `keepTimes` preserves. */
@@ -58,7 +60,7 @@ export async function setAttributes(
     if (attributes === undefined) continue;
     const { permissions, mtime } = attributes;
     const hasMode = (stats.mode & MODE_BITS) === permissions;
-    const hasTime = Math.abs(stats.mtimeMs - mtime.getTime()) < 1;
+    const hasTime = Math.abs(stats.mtimeMs - mtime.getTime()) < TIME_ERROR_MS;
     if (hasMode && hasTime) continue;
     const entry = `${folder}/${path}`;
     if (!hasTime) utimesSync(entry, mtime, mtime);
@@ -66,6 +68,25 @@ export async function setAttributes(
     result.set(path, lstatSync(entry));
     changed += 1;
     if (changed % ENTRIES_PER_TURN === 0) await nextTurn();
+  }
+  return result;
+}
+
+/**
+ * Gives all symbolic links the time of cached files, because their own is not stored.
+ * @returns the listing afterwards
+ * @throws a system error
+ */
+export async function dateLinks(folder: string, listing: CacheListing): Promise<CacheListing> {
+  const undated = [...listing].filter(
+    ([, stats]) => stats.isSymbolicLink() && stats.mtimeMs !== RESTORED_TIME.getTime(),
+  );
+  if (undated.length === 0) return listing;
+  const result = new Map(listing);
+  for (const [at, [path]] of undated.entries()) {
+    dateAsCached(join(folder, path));
+    result.set(path, lstatSync(join(folder, path)));
+    if ((at + 1) % ENTRIES_PER_TURN === 0) await nextTurn();
   }
   return result;
 }

@@ -51,6 +51,35 @@ describe('the caches of jobs', () => {
     expect((await readdir(folder)).toSorted()).toEqual(['files', 'first', 'first.stored', 'second']);
   });
 
+  it.each([
+    ['both', 'first'],
+    ['both', 'last'],
+    ['resident', 'first'],
+    ['resident', 'last'],
+  ] as const)('replace their part of an outer cache with the mode %s, which is listed %s', async (mode, place) => {
+    const { caches, makeWork } = await openCaches();
+    const run = async (branch: string): Promise<string> => {
+      const listed = [
+        { key: 'outer', path: 'a', mode },
+        { key: branch, path: 'a/b' },
+      ];
+      const job = jobWith(place === 'first' ? listed : listed.toReversed());
+      const work = await makeWork(randomUUID());
+      await caches.restore(job, work, never);
+      const found = await Promise.all(['a/own', 'a/b/deps'].map((path) => readFile(join(work, path)).catch(() => '-')));
+      for (const path of mode === 'both' && found[0] !== '-' ? ['a', 'a/b'] : [])
+        expect((await lstat(join(work, path))).mtime.getUTCFullYear()).toBe(1999);
+      await mkdir(join(work, 'a/b'), { recursive: true });
+      await writeFile(join(work, 'a/own'), 'outer');
+      await writeFile(join(work, 'a/b/deps'), branch);
+      expect(await caches.store(job, work, 'succeeded')).toBeNull();
+      return found.join(' ');
+    };
+    await run('x');
+    await run('y');
+    expect([await run('x'), await run('y'), await run('y')]).toEqual(['outer x', 'outer y', 'outer y']);
+  });
+
   it('are older than the inputs, so that no program considers a cached result up to date', async () => {
     const { caches, trees, makeWork, folder } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'build' }]);
@@ -327,6 +356,17 @@ describe('resident caches', () => {
     await link(join(deps, 'large'), join(deps, '..', 'blob'));
     await end();
     expect((await lstat(join((await begin()).deps, 'large'))).nlink).toBe(1);
+  });
+
+  it('share no file with the blobs of a cache inside them', async () => {
+    const { begin, caches } = await openMachine();
+    await (await begin()).end({ large: 500_000 });
+    const { deps, end } = await begin('web', caches, { caches: [cache, { key: 'inner', path: 'deps/inner' }] });
+    await mkdir(join(deps, 'inner'));
+    await writeFile(join(deps, 'inner/large'), 'x'.repeat(100_000));
+    await link(join(deps, 'inner/large'), join(deps, '..', 'blob'));
+    await end();
+    expect((await lstat(join((await begin()).deps, 'inner/large'))).nlink).toBe(1);
   });
 
   it('are not replaced by the folder of a job that had nothing to do', async () => {

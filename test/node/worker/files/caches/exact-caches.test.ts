@@ -60,11 +60,12 @@ describe.each([{}, { keepTimes: true }])('a cache with %j', (common) => {
 
   it('looks the same on the machine that has stored it as on another', async () => {
     const { run, counts, forgetFolders } = await openMachine(common);
-    await run(`${FILL}; ln lib/a twin`);
-    const here = await run(SHOW);
+    const showAll = `${SHOW}; find . -printf '%p %y %U:%G %T@\\n' | sort`;
+    await run(`${FILL}; ln lib/a twin; touch -h -d @7.0003 link lib/a; touch -d @8.0007 lib`);
+    const here = await run(showAll);
     await forgetFolders();
-    expect(await run(SHOW)).toBe(here);
-    expect(await run(SHOW)).toBe(here);
+    expect(await run(showAll)).toBe(here);
+    expect(await run(showAll)).toBe(here);
     expect(counts()).toEqual({ fetches: 1, stores: 1 });
   });
 
