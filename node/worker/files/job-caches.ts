@@ -7,7 +7,7 @@ import { expectInside } from '../../../src/jobs/files.ts';
 import { isolationOf } from '../../../src/jobs/isolation.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { CacheFolders } from './caches/cache-folders.ts';
-import { vacate } from './caches/cache-place.ts';
+import { moveInto, vacate } from './caches/cache-place.ts';
 import type { CachePolicy, CachePolicyDependencies, KeepFolder } from './caches/cache-policy.ts';
 import { ExactCaches } from './caches/exact-caches.ts';
 import { ResidentCaches } from './caches/resident-caches.ts';
@@ -121,11 +121,12 @@ export class JobCaches {
     const found = await names.find(job.plan.project, { name: cache.key, fallbacks: cache.fallback ?? [] });
     if (found === null || signal.aborted) return;
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
-    // An outer cache has a copy of this folder, which may be from another key.
-    if (added.some((outer) => isInsideCache(cache, outer))) await vacate(used, removeFolder);
     const staging = `${work}.cache`;
     try {
       await this.#policyOf(cache).restore(used, found, staging, signal);
+      // An outer cache has a copy of this folder, which may be from another key.
+      if (added.some((outer) => isInsideCache(cache, outer))) await vacate(used, removeFolder);
+      await moveInto(used, staging);
       added.push(cache);
     } finally {
       await removeFolder(staging);

@@ -30,8 +30,8 @@ export type KeepFolder = () => Promise<void>;
 /** Decides which folders of caches a machine passes from job to job, and when they are stored. */
 export interface CachePolicy {
   /**
-   * Puts a cache into the work folder.
-   * @param staging an unused path on the same file system, which the caller removes
+   * Makes the folder that a job gets.
+   * @param staging an unused path, from which the caller moves the folder into the work folder
    */
   restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void>;
   /**

@@ -7,7 +7,7 @@ import type { ContentName } from '../../../../src/content/content-name.ts';
 import { UserOutputs } from '../../trees/outputs/user-outputs.ts';
 import { clockAt, showsAllChanges, untilNextTick } from '../../../platform/fs/change-times.ts';
 import { dateAsCached } from '../../trees/inputs/file-kinds.ts';
-import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
+import { cacheFolderOf, hasOutputs, statFolder } from './cache-place.ts';
 import {
   type CachePolicy,
   type CachePolicyDependencies,
@@ -23,6 +23,7 @@ import {
   FOLDER_MODE,
   isHardLinked,
   ownAttributes,
+  RESTORED_TIME,
   setAttributes,
   treeAttributes,
   type WantedAttributes,
@@ -58,11 +59,11 @@ export class ExactCaches implements CachePolicy {
 
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const entries = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
-    const listing = await dateLinks(staging, entries);
+    // Among files with their real times, an old link would fall to a job that deletes old entries.
+    const listing = await dateLinks(staging, entries, used.cache.keepTimes === true ? new Date() : RESTORED_TIME);
     chmodSync(staging, FOLDER_MODE);
     dateAsCached(staging);
     if (showsAllChanges(staging)) await untilNextTick(clockAt(staging));
-    await moveInto(used, staging);
     this.#lent.set(lentKey(used), { of: found, listing });
   }
 

@@ -7,7 +7,7 @@ import type { ContentName } from '../../../../src/content/content-name.ts';
 import { isInsideCache } from '../../../../src/jobs/caches.ts';
 import { diskUsage } from '../../../platform/fs/disk-room.ts';
 import { type CachePolicy, type CachePolicyDependencies, type EndedCache, cacheIdentityOf } from './cache-policy.ts';
-import { cacheFolderOf, hasOutputs, moveInto, statFolder } from './cache-place.ts';
+import { cacheFolderOf, hasOutputs, statFolder } from './cache-place.ts';
 import { listFolder } from './folder-listing.ts';
 import { copyHardLinks } from './set-attributes.ts';
 import type { CacheOfJob } from './stored-caches.ts';
@@ -44,7 +44,6 @@ export class ResidentCaches implements CachePolicy {
     const hasOwnKey = found.name === used.cache.key;
     const isHere = hasOwnKey && (await folders.take(cacheIdentityOf(used, found), staging)) !== null;
     if (!isHere) await stored.fetch(found, staging, signal);
-    await moveInto(used, staging);
     if (hasOwnKey) this.#origins.set(originKey(used), found.digest);
   }
 

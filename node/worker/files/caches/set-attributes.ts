@@ -1,7 +1,7 @@
 // These functions give the files of a cache the same modes and times, whether they come from the stored tree or from an
 // earlier job.
 import { randomUUID } from 'node:crypto';
-import { chmodSync, constants, createReadStream, lstatSync, type Stats, utimesSync } from 'node:fs';
+import { chmodSync, constants, createReadStream, lstatSync, lutimesSync, type Stats, utimesSync } from 'node:fs';
 import { copyFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -23,7 +23,7 @@ const PERMISSION_BITS = 0o777;
 const MODE_BITS = 0o7777;
 /** The largest error with which a time is set. */
 const TIME_ERROR_MS = 0.002;
-const RESTORED_TIME = new Date(modificationTime('cache') * 1000);
+export const RESTORED_TIME = new Date(modificationTime('cache') * 1000);
 
 /** Returns an entry's own attributes, which a cache with `keepTimes` preserves. */
 export function ownAttributes({ mode, mtime }: Stats): FileAttributes {
@@ -73,18 +73,16 @@ export async function setAttributes(
 }
 
 /**
- * Gives all symbolic links the time of cached files, because their own is not stored.
+ * Gives all symbolic links one time, because their own is not stored.
  * @returns the listing afterwards
  * @throws a system error
  */
-export async function dateLinks(folder: string, listing: CacheListing): Promise<CacheListing> {
-  const undated = [...listing].filter(
-    ([, stats]) => stats.isSymbolicLink() && stats.mtimeMs !== RESTORED_TIME.getTime(),
-  );
+export async function dateLinks(folder: string, listing: CacheListing, time: Date): Promise<CacheListing> {
+  const undated = [...listing].filter(([, stats]) => stats.isSymbolicLink() && stats.mtimeMs !== time.getTime());
   if (undated.length === 0) return listing;
   const result = new Map(listing);
   for (const [at, [path]] of undated.entries()) {
-    dateAsCached(join(folder, path));
+    lutimesSync(join(folder, path), time, time);
     result.set(path, lstatSync(join(folder, path)));
     if ((at + 1) % ENTRIES_PER_TURN === 0) await nextTurn();
   }

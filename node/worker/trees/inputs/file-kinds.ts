@@ -59,11 +59,11 @@ export function modificationTime(sharing: InputSharing): number {
 }
 
 /**
- * Gives a folder or a link the time of cached files. A folder can be the result of a step too, as `node_modules` is.
+ * Gives a folder the time of cached files. A folder can be the result of a step too, as `node_modules` is.
  * @throws a system error
  */
-export function dateAsCached(path: string): void {
-  lutimesSync(path, CACHE_TIME, CACHE_TIME);
+export function dateAsCached(folder: string): void {
+  lutimesSync(folder, CACHE_TIME, CACHE_TIME);
 }
 
 /** Returns the name of a file in the cache. Files with the same name can be hard links to each other. */

@@ -80,6 +80,20 @@ describe('the caches of jobs', () => {
     expect([await run('x'), await run('y'), await run('y')]).toEqual(['outer x', 'outer y', 'outer y']);
   });
 
+  it('leave an outer cache whole if they cannot be fetched', async () => {
+    const { caches, trees, makeWork, forgetFolders } = await openCaches();
+    const job = jobWith(['a', 'a/b'].map((path) => ({ key: path, path })));
+    const [first, second] = [await makeWork('first'), await makeWork('second')];
+    await mkdir(join(first, 'a/b'), { recursive: true });
+    await writeFile(join(first, 'a/b/deps'), 'deps');
+    await caches.store(job, first, 'succeeded');
+    await forgetFolders();
+    const materialise = trees.materialise.bind(trees);
+    vi.spyOn(trees, 'materialise').mockImplementationOnce(materialise).mockRejectedValue(new Fault('corrupt', 'lost'));
+    expect(await caches.restore(job, second, never)).toMatchObject([{ key: 'a' }]);
+    expect(await readdir(join(second, 'a/b'))).toEqual(['deps']);
+  });
+
   it('are older than the inputs, so that no program considers a cached result up to date', async () => {
     const { caches, trees, makeWork, folder } = await openCaches();
     const job = jobWith([{ key: 'k', path: 'build' }]);

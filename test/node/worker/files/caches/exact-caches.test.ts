@@ -60,9 +60,10 @@ describe.each([{}, { keepTimes: true }])('a cache with %j', (common) => {
 
   it('looks the same on the machine that has stored it as on another', async () => {
     const { run, counts, forgetFolders } = await openMachine(common);
-    const showAll = `${SHOW}; find . -printf '%p %y %U:%G %T@\\n' | sort`;
+    const showAll = `${SHOW}; find . -type l -mmin -9 -print -o -printf '%p %y %U:%G %T@\\n' | sort`;
     await run(`${FILL}; ln lib/a twin; touch -h -d @7.0003 link lib/a; touch -d @8.0007 lib`);
     const here = await run(showAll);
+    expect(here.includes('\n./link\n'), 'the link is new').toBe('keepTimes' in common);
     await forgetFolders();
     expect(await run(showAll)).toBe(here);
     expect(await run(showAll)).toBe(here);
