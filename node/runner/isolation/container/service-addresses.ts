@@ -22,8 +22,8 @@ const FIRST_SERVICE = 2;
 const PORT_SETTINGS = [
   // `PGPORT=5433`, `--listen 0.0.0.0:81`
   /(?:(?<!re|sup|ex|im|trans)port|addr|listen|bind|urls)[\w.-]*[=:\s]+(\S+)/gi,
-  // `-p 5433`
-  /(?:^|[\s=])-p\s?(\d+)\b/g,
+  // `-p 5433`, `-P3307`
+  /(?:^|[\s=])-p[\s=]?(\d+)\b/gi,
   // `:81`, `localhost:81`
   /(?:^|[\s=,/*+\]]|0\.0\.0\.0|127\.0\.0\.1|localhost):(\d+)(?![\w.])/g,
 ];

@@ -56,6 +56,7 @@ it.each<[string, Specs[number], boolean]>([
   ['another port among options', { image: 'db:1', env: { JAVA_OPTS: '-Xmx512m -Dserver.port=81' } }, false],
   ['another address to listen at', { image: 'db:1', command: ['runserver', '0.0.0.0:81'] }, false],
   ['another port in a variable', { image: 'db:1', env: { PGPORT: '5433' } }, false],
+  ['another port after -P', { image: 'db:1', command: ['mysqld', '-P', '3307'] }, false],
   ['another port in its command', { image: 'db:1', command: ['postgres', '-p', '5433'] }, false],
   ['another port as a default', { image: 'db:1', command: ['-c', 'db --port ${P:-81}'] }, false],
   ['another awaited port', { image: 'db:1', env: { HEALTHCHECK_TCP_PORT: '1' } }, false],
