@@ -15,8 +15,9 @@ _each() {
   done
 }
 
-# `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. `_move FROM
-# TO` is like `mv`, but also moves a read-only folder, which the system would refuse.
+# `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. It follows
+# links to folders of the project. `_move FROM TO` is like `mv`, but also moves a read-only folder, which the system
+# would refuse.
 _merge() {
   [ -w "$2" ] || chmod u+w "$2"
   _is_folder "$1" || return 0
@@ -24,9 +25,12 @@ _merge() {
   _each "$1" _merge_entry "$1" "$2"
 }
 _merge_entry() {
-  if _is_folder "$1/$3" && _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
+  if _is_folder "$1/$3" && { _is_folder "$2/$3" || _leads_into_project "$2/$3"; }; then _merge "$1/$3" "$2/$3"; return; fi
   if _exists "$2/$3"; then rm -rf "${2:?}/$3"; fi
   _move "$1/$3" "$2/$3"
+}
+_leads_into_project() {
+  [ -d "$1" ] && case $(cd -P "$1" && pwd)/ in "$(cd -P "$_project" && pwd)"/*) ;; *) false ;; esac
 }
 _move() {
   if [ -w "$1" ] || ! _is_folder "$1"; then mv -f "$1" "$2"; return; fi
@@ -168,10 +172,20 @@ _redirect_links() {
   done' "$_root/$1" {} + 2>/dev/null || :
 }
 
+# `_copy_private_links` replaces the hard links to private files of other users in `$_to`, which a machine with root
+# refuses to store unless the job is root too.
+_copy_private_links() {
+  _uid=$(id -u 2>/dev/null) && [ "$_uid" != 0 ] || return 0
+  find "$_to" -type f -links +1 ! -perm -004 ! -user "$_uid" -exec sh -c 'for _file; do
+    cp -p "$_file" "$0" && mv -f "$0" "$_file"
+  done' "$_files/.copy" {} + 2>/dev/null || :
+}
+
 # `_publish FOLDER` moves the selection in `$_to` to that folder of the work folder, which stays absent if the selection
 # is empty. Only a complete selection becomes an output: after a failure or a signal, it may still have excluded files.
 _publish() {
   _final=$_root/$1
+  _copy_private_links
   cd "$_root" && rm -rf "$_final" && mkdir -p "${_final%/*}" || exit
   rmdir "$_to" 2>/dev/null || mv "$_to" "$_final"
 }

@@ -219,6 +219,24 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
     expect(read('given/out/result')).toBe('built');
   });
 
+  it.each(['member', 'worker'])(
+    'on the %s, with private files of a service and a user that is not root',
+    async (machine) => {
+      const write = `umask 077; chdir "${PROJECT}"; mkdir "e2e"; open F, ">e2e/b.xml"; print F "private"; close F;`;
+      const { read } = await run(machine, {
+        reports: {
+          image: { name: USERS_IMAGE, docker: { user: '1234' } },
+          services: [
+            { name: USERS_IMAGE, command: ['perl', '-e', `until (-e "${PROJECT}/a.xml") {} ${write} mkdir "done"`] },
+          ],
+          script: [': >a.xml', 'until [ -e done ]; do :; done'],
+          artifacts: { paths: ['**/*.xml'] },
+        },
+      });
+      expect(read('reports/e2e/b.xml')).toBe('private');
+    },
+  );
+
   describe('of a server', () => {
     /** Jobs cannot reach a server on the loopback interface, so the hook brings the repository. */
     async function runFromServer(machine: string, script: string[], hook: string[], more: object) {

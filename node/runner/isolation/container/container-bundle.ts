@@ -43,6 +43,8 @@ export interface WantedContainer {
   readonly shared: readonly SharedPath[];
   /** The path at which the container sees `Assignment.commandLine`. By default it does not see it. */
   readonly commandLine?: string;
+  /** Whether it can use the files of all users of the job, as the job's root can. By default only root can. */
+  readonly overridesPermissions?: boolean;
   /** The GPUs that the container gets. By default it gets none. */
   readonly gpus?: readonly GpuDevice[];
   /** The control group of a privileged container, which is root on the machine. It is absent for all others. */
@@ -169,7 +171,7 @@ function makeAccountFile(
 }
 
 function processOf(
-  { image, entrypoint, command, env, cwd, commandLine }: WantedContainer,
+  { image, entrypoint, command, env, cwd, commandLine, overridesPermissions }: WantedContainer,
   user: ContainerUser,
 ): ContainerProcess {
   const program = commandIn(image, entrypoint, command);
@@ -181,6 +183,7 @@ function processOf(
     env: withCommandLine({ PATH: DEFAULT_PATH, HOME: user.home, ...variablesOf(image.env), ...env }, commandLine),
     cwd: cwd ?? posix.resolve('/', image.workdir),
     user,
+    ...(overridesPermissions === true && { overridesPermissions }),
   };
 }
 

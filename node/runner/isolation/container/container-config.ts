@@ -68,6 +68,8 @@ export interface ContainerProcess {
   readonly env: Readonly<Record<string, string>>;
   readonly cwd: string;
   readonly user: ContainerUser;
+  /** See `WantedContainer`. */
+  readonly overridesPermissions?: boolean;
 }
 
 export interface ContainerSurroundings {
@@ -131,7 +133,7 @@ export function containerConfig(
  * Returns the part of a `config.json` that describes a process. A process that enters a running container needs it too.
  */
 export function processConfig(
-  { command, env, cwd, user }: ContainerProcess,
+  { command, env, cwd, user, overridesPermissions = false }: ContainerProcess,
   terminal: 'none' | 'ofRuntime',
 ): ProcessConfig {
   const { uid, gid, additionalGids } = user;
@@ -142,7 +144,7 @@ export function processConfig(
     args: command,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
     cwd,
-    capabilities: capabilitySets(CAPABILITIES, user),
+    capabilities: capabilitySets(CAPABILITIES, user, overridesPermissions ? ['CAP_DAC_OVERRIDE'] : []),
     noNewPrivileges: false,
   };
 }
@@ -150,10 +152,15 @@ export function processConfig(
 /**
  * Returns the capability sets of a process. Only root has capabilities from the beginning; other users can gain them
  * through programs such as sudo.
+ * @param ambient those that another user has nevertheless. That grants nothing, because a job can choose to be root
  */
-export function capabilitySets(bounding: readonly string[], { uid }: ContainerUser): object {
-  const held = uid === 0 ? bounding : [];
-  return { bounding, permitted: held, effective: held };
+export function capabilitySets(
+  bounding: readonly string[],
+  { uid }: ContainerUser,
+  ambient: readonly string[] = [],
+): object {
+  if (uid === 0) return { bounding, permitted: bounding, effective: bounding };
+  return { bounding, permitted: ambient, effective: ambient, inheritable: ambient, ambient };
 }
 
 function sharedMemoryBytes({ env }: ContainerProcess): number {

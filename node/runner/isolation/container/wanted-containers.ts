@@ -63,7 +63,8 @@ export function wantedHelpers(all: JobInImage, receivers: readonly string[]): re
     const first = { ...common, name: CONTAINERS.before, command: before, env, shared: [...common.shared, ...files] };
     helpers.push(runsBeforeInImage(all) ? inImageOfJob(first, all.images.job) : first);
   }
-  if (after !== undefined) helpers.push({ ...common, name: CONTAINERS.after, command: after });
+  if (after !== undefined)
+    helpers.push({ ...common, name: CONTAINERS.after, command: after, overridesPermissions: true });
   return helpers;
 }
 
