@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { backoffMs } from '../../../src/base/backoff.ts';
+import { Fault } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { BucketLog } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -21,7 +22,7 @@ import type { JournalMarks } from './journal-marks.ts';
 import { hasObject } from './journal-rescue.ts';
 import type { Journal } from './journal.ts';
 import type { ObjectRepair, RepairResult } from './object-repair.ts';
-import { findUnmarkedWriter, type UnmarkedWriterDependencies } from './unmarked-writer.ts';
+import { hasUnmarkedWriter, type UnmarkedWriterDependencies } from './unmarked-writer.ts';
 
 export interface CollectorDependencies extends Pick<UnmarkedWriterDependencies, 'exists'> {
   readonly log: Pick<BucketLog, 'read' | 'leads' | 'beginRound'>;
@@ -171,11 +172,15 @@ export class BucketCollector {
 
   async #isOnlyWriter(inventory: BucketInventory): Promise<boolean> {
     const { marks, logger } = this.#dependencies;
-    const writer = await findUnmarkedWriter(this.#dependencies, inventory);
-    if (writer === 'found') await marks.holdForSecondWriter();
-    if (writer === 'unknown')
-      logger.warn('nothing is deleted from the bucket until all members are up, because it may have a second writer');
-    return writer === 'none';
+    try {
+      if (!(await hasUnmarkedWriter(this.#dependencies, inventory))) return true;
+    } catch (err) {
+      if (!(err instanceof Fault)) throw err;
+      logger.warn({ err }, 'nothing is deleted from the bucket in this round, because it may have a second writer');
+      return false;
+    }
+    await marks.holdForSecondWriter();
+    return false;
   }
 
   #isRoundOver(round: Timestamp): boolean {

@@ -15,6 +15,7 @@ import { entriesOfObjects, idsOf, type BucketInventory, isLacking, type UsedObje
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
 import { relocatePacked } from './relocate.ts';
+import { unlessUnreadable } from './single-failures.ts';
 import { writeChanges, writeIndex, writeParts } from './write-objects.ts';
 
 export interface HousekeepingDependencies {
@@ -27,6 +28,8 @@ export interface HousekeepingDependencies {
 }
 
 const REQUESTS_AT_ONCE = 8;
+/** After this many refused deletions, the key probably cannot delete at all. */
+const REFUSALS_PER_ROUND = 1024;
 /** A pack is rewritten once less than this fraction of it is in use. */
 const SPARSE_PART = 1 / 2;
 
@@ -75,10 +78,16 @@ export class Housekeeping {
     const { objects, journal, marks } = this.#dependencies;
     // The inventory can take long, so a second writer may have appeared, or even have been taken over.
     if ((await marks.compare()).length > 0 || (await journal.catchUp()).round !== view.round) return;
+    const refusals: unknown[] = [];
     await forEachAtOnce(unused, REQUESTS_AT_ONCE, async (object) => {
       const verdict = this.#verdictOn(object, inventory);
-      if (!verdict.stays) await objects.delete(object, verdict);
+      if (verdict.stays) return;
+      // An object that is locked must not hold up the others.
+      await objects.delete(object, verdict).catch((error: unknown) => {
+        if (!isRefusal(error) || refusals.push(error) >= REFUSALS_PER_ROUND) throw error;
+      });
     });
+    if (refusals.length > 0) throw refusals[0];
     await marks.deleteReplaced(view);
     await objects.removeUnfinished(view.round - this.#limits.bucketUploadMs);
   }
@@ -115,7 +124,12 @@ export class Housekeeping {
     // A large blob fills its object, which can only seem sparse if another program has replaced it.
     const small = entries.filter(({ checksums, isDamaged }) => checksums === null && !isDamaged);
     for (const batch of inBatches(small, ({ size }) => size, limits)) {
-      const read = (await reader.readFromPacks(batch)).map((blob) => ({ blob, bytes: blob.bytes }));
+      const read: { readonly blob: CatalogEntry; readonly bytes: Uint8Array }[] = [];
+      // A pack that cannot be read, such as an archived one, stays as it is.
+      await forEachAtOnce(Map.groupBy(batch, ({ object }) => object).values(), REQUESTS_AT_ONCE, async (pack) => {
+        const blobs = await unlessUnreadable(objects, () => reader.readFromPacks(pack));
+        for (const blob of blobs ?? []) read.push({ blob, bytes: blob.bytes });
+      });
       await journal.append(await relocatePacked(objects, round, read), round);
     }
   }

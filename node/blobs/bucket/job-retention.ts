@@ -11,7 +11,7 @@ import { keepingOf, logsAccount } from '../local/stored-keeping.ts';
 import type { CatalogChange, CatalogEntry } from './catalog-format.ts';
 import { isNewUse } from './coverage.ts';
 import type { Journal } from './journal.ts';
-import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
+import { blobsBelow, ownedContent, type ReadFolder, reportingDamage } from './owned-content.ts';
 
 export interface JobRetentionDependencies {
   readonly log: Pick<BucketLog, 'owners' | 'beginRelease' | 'endRelease'>;
@@ -114,12 +114,7 @@ export class JobRetention {
     let awaitsUpload = false;
     let hasDamagedFolder = false;
     const { log, journal, now } = this.#dependencies;
-    const readFolder: ReadFolder = (name) =>
-      this.#dependencies.readFolder(name).catch(async (error: unknown) => {
-        const [entry = null] = await journal.findCurrent([name]);
-        if (entry !== null) hasDamagedFolder = true;
-        throw error;
-      });
+    const readFolder = reportingDamage(this.#dependencies, () => (hasDamagedFolder = true));
     // Blobs expire by this time, so a clock that is ahead must not skip a job whose blobs are still wanted.
     const time = Math.min(journal.round, now());
     const changes: CatalogChange[] = [];

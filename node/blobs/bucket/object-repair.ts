@@ -24,7 +24,7 @@ export interface ObjectRepairDependencies {
 export interface RepairResult {
   /** The number of damaged blobs that were found intact. */
   readonly healed: number;
-  /** The objects that may have or name the last copy of a damaged blob, because a read or a copy has failed. */
+  /** The objects that may have or name the last copy of a damaged blob, because a request has failed or a new copy is unchecked. */
   readonly unexamined: ReadonlySet<string>;
 }
 
@@ -55,7 +55,11 @@ export class ObjectRepair {
     await this.#check(inventory, idsOf(inventory, isLacking), (entries) => this.#findCutOff(inventory, entries));
     if (!inventory.isJournalWhole) await this.#dependencies.housekeeping.rewriteJournal();
     const healedInPlace = await this.read(inventory, idsOf(inventory, isDamagedButListed));
-    const { healed, unexamined } = await this.#recoverFrom(objectsToSearch(inventory, searched), signal);
+    const { healed, unexamined } = await this.#recoverFrom(
+      objectsToSearch(inventory, searched),
+      'mayBeDeleted',
+      signal,
+    );
     return { healed: healedInPlace + healed, unexamined };
   }
 
@@ -94,6 +98,7 @@ export class ObjectRepair {
     const ids = searched === 'all' ? objectsToSearch(inventory, searched) : searched;
     const unexamined = await forEachSpare(this.#dependencies, { ids, blobs: 'all', signal }, async (copies) => {
       for (const { entry } of copies) inUse.add(entry.object);
+      return false;
     });
     return { healed: await this.read(inventory, [...inUse], signal), unexamined };
   }
@@ -103,7 +108,7 @@ export class ObjectRepair {
     const { catalog, objects } = this.#dependencies;
     const listed = catalog.head.damagedBlobs === 0 ? [] : objects.listEither('content');
     const ids = await Array.fromAsync(listed, ({ id }) => id);
-    return await this.#recoverFrom([...new Set(ids)], signal);
+    return await this.#recoverFrom([...new Set(ids)], 'stay', signal);
   }
 
   /** @param findWrong returns the entries of one object whose `isDamaged` is wrong */
@@ -144,12 +149,17 @@ export class ObjectRepair {
   /**
    * Looks for damaged blobs in other objects, above all in those that would soon be deleted. A second upload or a pack
    * that has been rewritten may hold the last copy.
+   * @param sources what becomes of these objects afterwards
    */
-  async #recoverFrom(ids: readonly string[], signal: AbortSignal | undefined): Promise<RepairResult> {
+  async #recoverFrom(
+    ids: readonly string[],
+    sources: 'mayBeDeleted' | 'stay',
+    signal: AbortSignal | undefined,
+  ): Promise<RepairResult> {
     const { catalog, journal } = this.#dependencies;
     if (catalog.head.damagedBlobs === 0) return { healed: 0, unexamined: new Set() };
     const recovered = new Set<string>();
-    const visit = async (copies: readonly SpareCopy[]): Promise<void> => {
+    const visit = async (copies: readonly SpareCopy[]): Promise<boolean> => {
       let left = copies;
       // A single wrong answer may be the fault of the connection.
       for (let tries = 0; tries < 2 && left.length > 0; tries += 1) {
@@ -160,6 +170,8 @@ export class ObjectRepair {
         for (const hash of moved) recovered.add(hash);
         left = left.filter(({ name }) => !moved.has(name.hash));
       }
+      // The bucket may have damaged the new copies too. The next round reads them before it deletes this object.
+      return sources === 'mayBeDeleted' && left.length < copies.length;
     };
     const unexamined = await forEachSpare(this.#dependencies, { ids, blobs: 'damaged', signal }, visit);
     return { healed: recovered.size, unexamined };

@@ -4,6 +4,7 @@ import type { BlobName, WantedBlob } from '../../../src/content/cas/digest.ts';
 import { type ContentRoot, walkContent } from '../../../src/content/cas/walk-content.ts';
 import type { BucketLog, OwnedContent } from '../api/bucket.ts';
 import { UnreadableObject } from './bucket-failures.ts';
+import type { Journal } from './journal.ts';
 
 /**
  * Reads a folder from a disk or from the bucket.
@@ -47,6 +48,22 @@ export async function* blobsBelow(
     page = [];
   }
   if (page.length > 0) yield page;
+}
+
+/**
+ * Wraps `readFolder`, so that it reports a folder that the catalog lists but that cannot be read. The catalog itself
+ * learns of such damage only later.
+ */
+export function reportingDamage(
+  { readFolder, journal }: { readonly readFolder: ReadFolder; readonly journal: Pick<Journal, 'findCurrent'> },
+  onDamage: () => void,
+): ReadFolder {
+  return (name) =>
+    readFolder(name).catch(async (error: unknown) => {
+      const [entry = null] = await journal.findCurrent([name]);
+      if (entry !== null) onDamage();
+      throw error;
+    });
 }
 
 function nullIfLost(error: unknown): null {

@@ -37,12 +37,13 @@ const JOURNAL_READS_AT_ONCE = 4;
 /**
  * Passes the spare copies in each object to `visit`. An object's index names them. Objects of version 0.5 have none, so
  * the remains of the journal are searched for those.
- * @returns the objects that a later search still needs, because a request has failed
+ * @param visit returns whether the object must stay for a later search
+ * @returns the objects that a later search still needs, also because a request has failed
  */
 export async function forEachSpare(
   { objects, journal }: SpareCopyDependencies,
   { ids, blobs: wanted, signal }: SpareSearch,
-  visit: (copies: readonly SpareCopy[]) => Promise<void>,
+  visit: (copies: readonly SpareCopy[]) => Promise<boolean>,
 ): Promise<ReadonlySet<string>> {
   const unexamined = new Set<string>();
   const examineAll = (all: readonly string[], atOnce: number, examine: (id: string) => Promise<void>): Promise<void> =>
@@ -65,7 +66,7 @@ export async function forEachSpare(
   await examineAll(ids, OBJECTS_AT_ONCE, async (id) => {
     const blobs = await readIndex(objects, id);
     if (blobs === null) withoutIndex.set(id, new Map());
-    else await visit(await sparesAmong(blobs));
+    else if (await visit(await sparesAmong(blobs))) unexamined.add(id);
   });
   if (withoutIndex.size === 0) return unexamined;
 
@@ -74,9 +75,9 @@ export async function forEachSpare(
     const located = (await locationsIn(objects, id)).filter(({ object }) => withoutIndex.has(object));
     for (const copy of await sparesAmong(located)) withoutIndex.get(copy.object)?.set(formatName(copy.name), copy);
   });
-  await examineAll([...withoutIndex.keys()], OBJECTS_AT_ONCE, (id) =>
-    visit([...(withoutIndex.get(id)?.values() ?? [])]),
-  );
+  await examineAll([...withoutIndex.keys()], OBJECTS_AT_ONCE, async (id) => {
+    if (await visit([...(withoutIndex.get(id)?.values() ?? [])])) unexamined.add(id);
+  });
   // These objects and the journal that describes them are only of use together.
   const together = [...withoutIndex.keys(), ...remains];
   return together.some((id) => unexamined.has(id)) ? unexamined.union(new Set(together)) : unexamined;

@@ -1,14 +1,12 @@
 // Finds a second writer that runs version 0.5, as when an operator rehearses an upgrade on a copy of the disks. That
 // version writes neither marks nor indexes, so only its objects show it.
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
-import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, endOf } from './catalog-format.ts';
 import type { BucketInventory } from './inventory.ts';
 import type { Journal } from './journal.ts';
 import { readChanges } from './read-objects.ts';
-import { unlessUnreadable } from './single-failures.ts';
 
 export interface UnmarkedWriterDependencies {
   readonly objects: BucketObjects;
@@ -23,28 +21,23 @@ const JOURNAL_READS_AT_ONCE = 4;
 /**
  * Looks for a blob that only another cluster can have uploaded: an unused object of the journal adds it, none drops it,
  * and neither the catalog nor a member has it. A member whose own upload has failed still has its blobs.
- * @returns `unknown` while a member that may have such a blob is away
+ * @throws Fault if an object of the journal cannot be read, or a member that may have such a blob is away
  */
-export async function findUnmarkedWriter(
+export async function hasUnmarkedWriter(
   dependencies: UnmarkedWriterDependencies,
   inventory: BucketInventory,
-): Promise<'found' | 'none' | 'unknown'> {
+): Promise<boolean> {
   const { objects, exists } = dependencies;
   const unlisted = await findUnlistedBlobs(dependencies, inventory);
-  if (unlisted.size === 0) return 'none';
+  if (unlisted.size === 0) return false;
   const listed = await Array.fromAsync(objects.list('catalog'), ({ id }) => id);
   // A list may lack the latest segments.
   const committed = inventory.view.segments.map(({ id }) => id);
   await readJournal(objects, [...new Set([...listed, ...committed])], async (changes) => {
     for (const { kind, name } of changes) if (kind === 'drop') unlisted.delete(formatName(name));
   });
-  try {
-    for (const name of unlisted.values()) if (!(await exists(name))) return 'found';
-    return 'none';
-  } catch (error) {
-    if (error instanceof Fault) return 'unknown';
-    throw error;
-  }
+  for (const name of unlisted.values()) if (!(await exists(name))) return true;
+  return false;
 }
 
 /** Returns the blobs of unused objects without an index that the catalog does not list, by their formatted names. */
@@ -73,7 +66,5 @@ async function readJournal(
   ids: readonly string[],
   visit: (changes: readonly CatalogChange[]) => Promise<void>,
 ): Promise<void> {
-  await forEachAtOnce(ids, JOURNAL_READS_AT_ONCE, async (id) =>
-    visit((await unlessUnreadable(objects, () => readChanges(objects, id))) ?? []),
-  );
+  await forEachAtOnce(ids, JOURNAL_READS_AT_ONCE, async (id) => visit((await readChanges(objects, id)) ?? []));
 }

@@ -16,7 +16,7 @@ import type { JobRetention } from './job-retention.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
 import type { ObjectRepair } from './object-repair.ts';
-import { blobsBelow, ownedContent, type ReadFolder } from './owned-content.ts';
+import { blobsBelow, ownedContent, type ReadFolder, reportingDamage } from './owned-content.ts';
 import { readIndex } from './read-objects.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 import { unlessUnreadable } from './single-failures.ts';
@@ -183,12 +183,14 @@ export class Verification {
   }
 
   async #lacksBlob({ roots }: OwnedContent, mustBeListed: boolean): Promise<boolean> {
-    const { journal, readFolder, exists } = this.#dependencies;
+    const { journal, exists } = this.#dependencies;
+    let hasDamagedFolder = false;
+    const readFolder = reportingDamage(this.#dependencies, () => (hasDamagedFolder = true));
     for await (const names of blobsBelow(roots, readFolder)) {
       const entries = await journal.findCurrent(names);
       for (const [at, name] of names.entries())
         if ((entries[at]?.isDamaged ?? mustBeListed) && !(await exists(name))) return true;
     }
-    return false;
+    return hasDamagedFolder;
   }
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import {
   blobOf,
@@ -351,6 +352,35 @@ describe('housekeeping in the bucket', () => {
     await cluster.collect();
     expect(cluster.objects.map((key) => cluster.bucket.objects.get(key)?.length)).toEqual([2 * KIB]);
     await expectReadable(cluster.a, blobs.slice(3, 5));
+  });
+
+  it('goes on beside a sparse pack that cannot be read', async () => {
+    const cluster = await BucketCluster.start();
+    const blobs = blobsOf(10, KIB);
+    await cluster.store(blobs);
+    const [pack] = cluster.objects;
+    await cluster.store([blobOf(20, MIB + 1)]);
+    await cluster.loseDisks();
+    need(cluster, blobs.slice(3, 5));
+    cluster.bucket.beforeRequest = ({ method, key }) => {
+      if (method === 'get' && key === pack) throw new Rejection('forbidden', 'InvalidObjectState');
+    };
+    for (const ms of [IDLE_MS, GRACE_MS]) await cluster.collect(ms);
+    expect(cluster.objects).toEqual([pack]);
+  });
+
+  it('deletes all objects but those that the bucket has locked', async () => {
+    const cluster = await BucketCluster.start();
+    for (const blob of blobsOf(12, KIB)) await cluster.store([blob]);
+    const locked = cluster.objects.toSorted().slice(0, 10);
+    await cluster.loseDisks();
+    cluster.bucket.beforeRequest = ({ method, key }) => {
+      if (method === 'delete' && locked.includes(key)) throw new Rejection('forbidden', 'AccessDenied');
+    };
+    await cluster.collect(IDLE_MS);
+    cluster.pass(GRACE_MS);
+    await cluster.leadUntil(() => cluster.objects.length === locked.length);
+    await expect.poll(async () => (await statusOf(cluster.a)).failure?.message).toContain('AccessDenied');
   });
 
   it('finds missing objects, which the copies on the disks then replace', async () => {

@@ -289,6 +289,23 @@ describe('a lost journal', () => {
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });
 
+  it('stays held if the verification is the first to read a damaged folder', async () => {
+    const cluster = await BucketCluster.start();
+    const folder = folderOf([LARGE]);
+    await cluster.store([folder]);
+    const [ofFolder = ''] = cluster.objects;
+    await cluster.store([LARGE]);
+    lose(cluster, '/catalog/');
+    await rebuild(cluster);
+    cluster.bucket.damage(ofFolder);
+    cluster.log.owned = [outputs('job', folder, Date.now() - DAY_MS)];
+    // The member cannot record the damage.
+    cluster.bucket.beforeRequest = ({ method, key }) => {
+      if (method === 'put' && key.includes('/catalog/')) throw new Fault('peerUnreachable', 'cut');
+    };
+    expect(await cluster.verify()).toMatchObject({ affectedCount: 1, awaitsContent: true });
+  });
+
   it('stays held while it exceeds the space, which may be that of an old backup', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([LARGE]);
@@ -480,7 +497,7 @@ describe('a verification', () => {
 });
 
 describe('a round of collection', () => {
-  it.each(['lost', 'changed', 'briefly hidden'])(
+  it.each(['lost', 'changed', 'briefly hidden', 'twice changed'])(
     'saves a %s blob from the old pack that it would otherwise delete',
     async (damage) => {
       const cluster = await BucketCluster.start();
@@ -495,6 +512,13 @@ describe('a round of collection', () => {
       await cluster.loseDisks();
       if (damage === 'lost') lose(cluster, rewritten.join());
       else cluster.bucket.objects.set(rewritten.join(), new Uint8Array(KIB));
+      if (damage === 'twice changed') {
+        cluster.bucket.beforeAnswer = ({ method, key }) => {
+          if (method === 'put' && key.includes('/content/')) cluster.bucket.damage(key);
+        };
+        await cluster.collect(2 * DAY_MS);
+        cluster.bucket.beforeAnswer = () => {};
+      }
       if (damage === 'briefly hidden') {
         cluster.bucket.beforeRequest = ({ method, key }) => {
           if (method === 'get' && key.includes('/index/'))

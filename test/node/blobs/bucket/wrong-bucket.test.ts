@@ -184,7 +184,23 @@ describe('a copy of the cluster', () => {
     await cluster.loseDisks();
 
     const keys = cluster.bucket.keys();
-    cluster.pass(2 * DAY_MS);
+    const own = image.segments.map(({ id }) => `one/catalog/${id}`);
+    let failures = 0;
+    cluster.bucket.beforeRequest = ({ method, key }) => {
+      if (
+        method === 'get' &&
+        key.includes('/catalog/') &&
+        keys.includes(key) &&
+        !own.includes(key) &&
+        (failures += 1) <= 2
+      )
+        throw new Fault('peerUnreachable', 'cut');
+    };
+    for (let rounds = 0; rounds < 3; rounds += 1) {
+      const { round } = cluster.log.view;
+      cluster.pass(2 * DAY_MS);
+      await cluster.leadUntil(() => cluster.log.view.round > round);
+    }
     await cluster.leadUntil(async () => (await statusOf(cluster.a)).holds.includes('secondWriter'));
     expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
     expect(cluster.bucket.keys()).toEqual(expect.arrayContaining([...keys]));
