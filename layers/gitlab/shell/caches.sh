@@ -24,6 +24,7 @@ _has_no_link() { [ "$1" = "$_root" ] || { [ "$1" ] && [ ! -L "$1" ] && _has_no_l
 _complete_cache() {
   _to=$_files/.kept/$1
   [ -d "$_to" ] || return 0
+  _copy_private_links
   _each "$_to" _is_no_folder || _list_attributes "$_to" "$_to.parents" || return
   [ ! -f "$_to.moves" ] || _move_reserved <"$_to.moves" || return
   (cd "$_to" && _drop_special)

@@ -25,12 +25,16 @@ _merge() {
   _each "$1" _merge_entry "$1" "$2"
 }
 _merge_entry() {
-  if _is_folder "$1/$3" && { _is_folder "$2/$3" || _leads_into_project "$2/$3"; }; then _merge "$1/$3" "$2/$3"; return; fi
+  if _is_folder "$1/$3"; then
+    if _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
+    if _resolve_in_project "$2/$3"; then _merge "$1/$3" "$_target"; return; fi
+  fi
   if _exists "$2/$3"; then rm -rf "${2:?}/$3"; fi
   _move "$1/$3" "$2/$3"
 }
-_leads_into_project() {
-  [ -d "$1" ] && case $(cd -P "$1" && pwd)/ in "$(cd -P "$_project" && pwd)"/*) ;; *) false ;; esac
+_resolve_in_project() {
+  [ -d "$1" ] && _target=$(cd -P "$1" && pwd) || return
+  case $_target/ in "$(cd -P "$_project" && pwd)"/*) ;; *) false ;; esac
 }
 _move() {
   if [ -w "$1" ] || ! _is_folder "$1"; then mv -f "$1" "$2"; return; fi

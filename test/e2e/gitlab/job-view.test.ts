@@ -231,6 +231,13 @@ describe('what a job of a team finds', needs('containers', 'sandboxes', 'skopeo'
           ],
           script: [': >a.xml', 'until [ -e done ]; do :; done'],
           artifacts: { paths: ['**/*.xml'] },
+          cache: { paths: ['e2e/*.xml'] },
+        },
+        later: {
+          needs: [{ job: 'reports', artifacts: false }],
+          image: USERS_IMAGE,
+          cache: { paths: ['e2e/*.xml'] },
+          script: ['test -s e2e/b.xml'],
         },
       });
       expect(read('reports/e2e/b.xml')).toBe('private');

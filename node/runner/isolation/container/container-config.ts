@@ -144,7 +144,7 @@ export function processConfig(
     args: command,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
     cwd,
-    capabilities: capabilitySets(CAPABILITIES, user, overridesPermissions ? ['CAP_DAC_OVERRIDE'] : []),
+    capabilities: capabilitySets(CAPABILITIES, user, overridesPermissions ? ['CAP_DAC_OVERRIDE', 'CAP_FOWNER'] : []),
     noNewPrivileges: false,
   };
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { readdirSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../../../node/blobs/trees/scan-folder.ts';
@@ -180,6 +180,8 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
       'dependencies/0/artifacts.attributes': '5 644 ./public/app\n',
     });
     symlinkSync('site', join(path, 'build/public'));
+    mkdirSync(join(path, 'dependencies/0/artifacts/own'));
+    for (const link of ['build/own', 'dependencies/0/artifacts/own/own']) symlinkSync('.', join(path, link));
     const script = 'echo $(readlink public) $(cat site/app public/index) $(date -r site/app +%s)';
     expect(run(path, await specOf({ script })).stdout).toMatch(/\nsite as 5\n$/);
   });
