@@ -29,6 +29,39 @@ describe('pytest in a script', needs('pytestPlugins'), () => {
     expect(run.log).toEqual([]);
   });
 
+  test('repeats no step if the script fails after tests with -x', async () => {
+    const run = await runUnasked({ ...files, run: `${PYTEST} -x && echo publish >>"$SHARED/log" && false` }, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 1, log: ['publish'] });
+  });
+
+  test('keeps the order that a plugin has chosen', async () => {
+    const logging = (name: string): string =>
+      `def test_${name}():\n    open(environ["SHARED"] + "/log", "a").write("${name}\\n")\n`;
+    const ordered = {
+      'conftest.py': 'def pytest_collection_modifyitems(items):\n    items.sort(key=lambda item: item.name)\n',
+      'test_a.py': `from os import environ\n${logging('1')}${logging('3')}`,
+      'test_b.py': `from os import environ\n${logging('2')}`,
+    };
+    const run = await runUnasked({ ...ordered, run: `true && ${PYTEST} -p no:randomly` }, 'sh run');
+    expect(run.log, run.printed).toEqual(['1', '2', '3']);
+  });
+
+  test.each([
+    ['restores the project before a retry', ':', ['attempt']],
+    ['restores nothing beside a server', 'sleep 600 & trap "kill $!" EXIT', ['attempt', 'attempt']],
+  ])('%s', async (_, start, log) => {
+    const flaky = `import os
+def test_a():
+    open("server.log", "a").write("attempt\\n")
+    if not os.path.exists(os.environ["SHARED"] + "/failed"):
+        os.mkdir(os.environ["SHARED"] + "/failed")
+        assert False
+`;
+    const script = `${start}\n${PYTEST} && cat server.log >>"$SHARED/log"`;
+    const run = await runUnasked({ 'test_a.py': flaky, run: script }, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 0, log });
+  });
+
   test.each([`${PYTEST} -s <answers`, `cat answers | ${PYTEST} -s`])('gets its input: %s', async (script) => {
     const asking = { 'test_a.py': 'def test_a():\n    assert input() == "yes"\n', answers: 'yes\n' };
     const run = await runUnasked({ ...asking, run: script }, 'sh run');

@@ -2,7 +2,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Test } from '../../../../src/testing/test.ts';
 import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
-import { findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
+import { findFramework, findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
 import { readStepLines, withReasonFirst } from './common/step-files.ts';
@@ -60,13 +60,13 @@ const OBSERVER: Observer = {
 };
 
 export async function detectPytest(request: FrameworkRequest): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(-m)?py\.?test(-3)?$/);
+  const found = findFramework(request, /^(-m)?py\.?test(-3)?$/);
   if (found === null && request.name !== 'pytest') return null;
   return { ...pythonFramework('pytest', found, request), startupMs: 500, claimsUnits: true };
 }
 
 export async function detectUnittest(request: FrameworkRequest): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(-m)?unittest$/);
+  const found = findFramework(request, /^(-m)?unittest$/);
   if (found !== null && /(^| )-[a-zA-Z]*m ?unittest$/.test(found.program.slice(-2).join(' ')))
     return { ...pythonFramework('unittest', found, request), startupMs: 200, claimsUnits: true };
   if (request.name === 'unittest') throw new NotDivided('it does not contain `-m unittest`', OBSERVER);
@@ -74,7 +74,7 @@ export async function detectUnittest(request: FrameworkRequest): Promise<Framewo
 }
 
 export async function detectDjango(request: FrameworkRequest): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(manage\.py|django-admin(\.py)?|(-m)?django)$/);
+  const found = findFramework(request, /^(manage\.py|django-admin(\.py)?|(-m)?django)$/);
   if (found?.args[0] === 'test') return { ...pythonFramework('django', found, request), startupMs: 2000 };
   if (request.name === 'django') throw new NotDivided("it is not Django's command `test`", OBSERVER);
   return null;

@@ -117,7 +117,8 @@ export class HeldScript {
         failed.throwIfAborted();
         return ran;
       },
-      reset: (stop) => branch.reset(stop).catch(failScriptIfLost),
+      // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
+      reset: async (stop) => (start.hasNeighbours ? undefined : await branch.reset(stop).catch(failScriptIfLost)),
     });
   }
 }

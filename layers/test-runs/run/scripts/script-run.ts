@@ -2,10 +2,12 @@ import { addAbortListener } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import type { CaseResult } from '../../../../src/testing/test.ts';
 import { type DispatchContext, warnOfUnsplitCommand, createSteps } from '../dispatch/dispatch-tests.ts';
 import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-command.ts';
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
+import { isFailed } from '../frameworks/common/plugin-events.ts';
 import { hasConsent } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
@@ -79,6 +81,8 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether an attempt has failed for another reason than its divided tests. */
   #hasFailedItself = false;
   #hasNoTests = false;
+  /** Whether a framework that the script has started runs its tests itself. */
+  #hasRefusals = false;
 
   constructor(options: ScriptRunOptions) {
     const { context, framework, script, slots } = options;
@@ -138,7 +142,7 @@ export class ScriptRun implements AsyncDisposable {
 
   async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, given: StepControl): Promise<FinishedStep> {
     const control = { ...given, graceMs: TEARDOWN_MS };
-    if (this.#state === 'whole') return await copy.run(step, folder, control);
+    if (this.#state === 'whole') return await this.#asWhole(await copy.run(step, folder, control));
     if (this.#state === 'settled') {
       // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions. So this
       // attempt passes without running.
@@ -160,13 +164,15 @@ export class ScriptRun implements AsyncDisposable {
     if (ran.exitCode === 0) for (const key of this.#divided.keys()) if (!reached.has(key)) this.#divided.delete(key);
     if (this.divided.length === 0) {
       if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
-      return ran;
+      return await this.#asWhole(ran);
     }
     const ending = await this.#endingOf(ran);
     this.#hasPassed = ending === 'passed';
     if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
     // Only undivided tests are worth another attempt. The other steps count like a final check, which is not retried.
-    const isSettled = ending !== 'stopped' && !(await this.#hasUndividedCases(ran));
+    const undivided = await this.#undividedCases(ran);
+    const isSettled =
+      ending !== 'stopped' && !(ending === 'failedItself' ? undivided.some(isFailed) : undivided.length > 0);
     if (isSettled) this.#state = 'settled';
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
     // The script returns no changed files: the batches have returned theirs, and its other files are no test results.
@@ -184,11 +190,18 @@ export class ScriptRun implements AsyncDisposable {
       : 'failedItself';
   }
 
-  /** Returns whether the script has also run tests itself. Only further attempts retry or repeat those. */
-  async #hasUndividedCases(ran: FinishedStep): Promise<boolean> {
+  /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
+  async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
+    if (!this.#hasRefusals || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
+    const cases = await this.#undividedCases(ran);
+    return cases.length === 0 || cases.some(isFailed) ? ran : { ...ran, omitsSummary: true };
+  }
+
+  /** Returns the cases that the script has run itself. Only further attempts retry or repeat those. */
+  async #undividedCases(ran: FinishedStep): Promise<readonly CaseResult[]> {
     const { framework, script } = this.#options;
     const { results } = await framework.readResults([testOfCommand(script.id)], ran);
-    return results.get(script.id)?.cases.some(({ name }) => name !== script.id) ?? false;
+    return results.get(script.id)?.cases.filter(({ name }) => name !== script.id) ?? [];
   }
 
   async #noteWhole(exitCode: number): Promise<void> {
@@ -196,6 +209,7 @@ export class ScriptRun implements AsyncDisposable {
     const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
     const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
     if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
+    this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     warnOfUnsplitCommand(this.#options.context, 'it');
     this.#state = 'whole';

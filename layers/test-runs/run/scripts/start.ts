@@ -5,8 +5,8 @@ import { PROJECT } from '../project/project-files.ts';
 /** The placeholders in the command of a start for the paths that differ between workers. */
 const WORK_FOLDER = '/quorate-work-folder';
 const INTERPRETERS = '/quorate-interpreters';
-/** The number of fields before the words of a request: the number of those words, and seven further fields. */
-const HEADER_FIELDS = 8;
+/** The number of fields before the words of a request: the number of those words, and eight further fields. */
+const HEADER_FIELDS = 9;
 /** A program that a package has installed, and that its interpreter gets as the first argument. */
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
@@ -44,6 +44,8 @@ export interface FrameworkStart {
    * tracer.
    */
   readonly wrapper: string | null;
+  /** Whether other processes, such as a server or a parallel step, may change the project during the tests. */
+  readonly hasNeighbours: boolean;
   /** Replaces the placeholders in a text that contains words of `command` with the paths of this worker. */
   onWorker(text: string): string;
 }
@@ -72,8 +74,8 @@ export async function* readStarts(
 }
 
 function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
-  const [, id = '', cwd = '', output, input, engine, wrapper, variables = '', name = '', program = '', ...args] =
-    fields;
+  const [, id = '', cwd = '', output, input, engine, wrapper, company, variables = '', ...words] = fields;
+  const [name = '', program = '', ...args] = words;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
   // `onWorker` inserts the paths into text that is already quoted, so they must have no quotes or backslashes.
   const canRestore = !/['"\\]/.test(work + program);
@@ -91,6 +93,7 @@ function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 
     hasInput: input === 'given',
     engine: engine || null,
     wrapper: wrapper || null,
+    hasNeighbours: company === 'neighbours' || Boolean(engine),
     onWorker: (text) => text.split(`${INTERPRETERS}/${name}`).join(program).split(WORK_FOLDER).join(work),
   };
 }

@@ -15,6 +15,12 @@ test.each([
   ['npx jest test/vitest', 'jest'],
   ['node --experimental-vm-modules node_modules/jest/bin/jest.js', 'jest'],
   ['pnpm exec playwright test', 'playwright'],
+  ['timeout -s KILL 10m uv run --with httpx python -m pytest', 'pytest'],
+  ['node -r ./setup.js node_modules/.bin/jest', 'jest'],
+  ['timeout 600 with-database pytest', 'command'],
+  ['uv run --frozen ./with-database.sh pytest', 'command'],
+  ['python run.py pytest', 'command'],
+  ['node with-database.js jest', 'command'],
 ])('detects `%s`', async (command, name) => {
   expect((await suiteOf(FILES, command.split(' '))).framework.name).toBe(name);
 });

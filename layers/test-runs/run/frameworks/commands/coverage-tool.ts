@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { Detect, FinalPart, Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
-import { findProgram, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH } from '../javascript/node-plugin.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { withReasonFirst } from '../common/step-files.ts';
@@ -50,7 +50,7 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./coverage-tool.sh', import.me
  * @throws NotDivided if the command cannot be divided
  */
 export async function detectCoverageTool(request: FrameworkRequest, detect: Detect): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(c8|nyc)(\.js)?$/);
+  const found = findFramework(request, /^(c8|nyc)(\.js)?$/);
   if (found === null) return null;
   const name = basename(found.program.at(-1) ?? '', '.js');
   const commandStart = startOfCommand(found.args);

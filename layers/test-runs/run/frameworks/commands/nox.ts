@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram } from '../common/invocation.ts';
+import { findFramework } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -23,7 +23,7 @@ const Sessions = z.array(z.object({ session: z.string() }));
  * @throws NotDivided if the sessions cannot be divided
  */
 export function detectNox(request: FrameworkRequest): Framework | null {
-  const found = findProgram(request.command, /^nox$/);
+  const found = findFramework(request, /^nox$/);
   if (found === null) return null;
   const args = sortArguments(found.args, FLAGS);
   const noxfile = textOfFiles(request.folder, ['noxfile.py']);

@@ -1,5 +1,5 @@
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram } from '../common/invocation.ts';
+import { findFramework } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 
@@ -31,7 +31,7 @@ interface Environment {
  * @throws NotDivided if the environments cannot be divided
  */
 export function detectTox(request: FrameworkRequest): Framework | null {
-  const found = findProgram(request.command, /^tox$/);
+  const found = findFramework(request, /^tox$/);
   if (found === null) return null;
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);

@@ -3,7 +3,8 @@
 # `quorate_begin_command` starts to show and log the output, and notes the time.
 quorate_begin_command() {
   mkfifo "$QUORATE_TEST_IN/output" || exit
-  tee "$QUORATE_TEST_OUT/command.log" <"$QUORATE_TEST_IN/output" &
+  # In the project, ask.sh would take this process for a server of the script.
+  (cd / && exec tee "$QUORATE_TEST_OUT/command.log") <"$QUORATE_TEST_IN/output" &
   quorate_tee=$!
   : >"$QUORATE_TEST_IN/began"
   date +%s.%N >"$QUORATE_TEST_OUT/command.times"

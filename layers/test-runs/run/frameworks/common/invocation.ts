@@ -5,6 +5,12 @@ import { quote } from '../../../../../src/base/text.ts';
 const LAUNCHER =
   /^(env|cross-env|dotenv|nice|time|timeout|xvfb-run|(python|pypy)[\d.]*|coverage|uvx?|poetry|pipenv|pdm|hatch|pixi|conda|node|np[mx]|pnp[mx]|yarn|bunx?)$/;
 
+/** The other words that a launcher can have before its program: its commands, durations and further tools. */
+const OF_LAUNCHER = /^(run|exec|x|dlx|tool|workspaces?|bundle|c8|nyc|tsx|[\d.]+[smhd]?)$/;
+/** The words that take a value, although that may look like a script or is not marked as an option's. */
+const TAKES_NAME = /^(-r|--require|--import|--(experimental-)?loader|workspace)$/;
+const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
+
 /**
  * The programs of frameworks. `findProgram` matches no word after such a program, because that word is an argument,
  * such as a folder that is named like another framework.
@@ -29,6 +35,27 @@ export function findProgram(command: readonly string[], name: RegExp): ProgramIn
   if (index < 0 || (index > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
   if (command.slice(0, index).some((word) => FRAMEWORK.test(word))) return null;
   return { program: command.slice(0, index + 1), args: command.slice(index + 1) };
+}
+
+/** As `findProgram`, but a framework behind a wrapper counts only if the user has named it. */
+export function findFramework(
+  { command, name }: { readonly command: readonly string[]; readonly name: string | null },
+  program: RegExp,
+): ProgramInvocation | null {
+  const found = findProgram(command, program);
+  return found !== null && name === null && hasWrapper(found.program.slice(0, -1)) ? null : found;
+}
+
+/** Returns whether launchers start another program, which may have steps of its own around the framework. */
+function hasWrapper(words: readonly string[]): boolean {
+  return words.some((word, at) => {
+    const previous = words[at - 1] ?? '';
+    if (/^-|=/.test(word) || TAKES_NAME.test(previous)) return false;
+    const name = basename(word).replace(/\.[cm]?js$/, (ending) => (word.includes('node_modules/') ? '' : ending));
+    if (LAUNCHER.test(name) || OF_LAUNCHER.test(name)) return false;
+    // A word after an option is probably its value.
+    return SCRIPT.test(word) || !/^-[^=]*[^-=]$/.test(previous);
+  });
 }
 
 /** Returns the arguments without these flags and their values. */

@@ -5,7 +5,7 @@ import { quote } from '../../../../../src/base/text.ts';
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
-import { findProgram, shellWords } from '../common/invocation.ts';
+import { findFramework, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { summaryOf } from '../common/transcript.ts';
@@ -71,7 +71,7 @@ const GRADLE: JavaTool = {
 
 export async function detectGradle(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, needsList } = request;
-  const args = findProgram(command, /^gradlew?$/)?.args ?? (name === 'gradle' ? command.slice(1) : null);
+  const args = findFramework(request, /^gradlew?$/)?.args ?? (name === 'gradle' ? command.slice(1) : null);
   if (args === null) return null;
   if (args.includes('-t') || args.includes('--continuous'))
     throw new UsageError('a continuous build never ends', 'remove --continuous');

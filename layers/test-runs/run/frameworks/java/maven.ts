@@ -7,7 +7,7 @@ import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { readJunit } from '../../results/read-junit.ts';
 import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
-import { findProgram, shellWords } from '../common/invocation.ts';
+import { findFramework, findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { readStepLines, withReasonFirst } from '../common/step-files.ts';
 import { type ClassRun, javaSuite, type JavaTool, type BuildObservation, observerOf } from './java-suite.ts';
@@ -55,7 +55,7 @@ const MAVEN: JavaTool = {
 
 export async function detectMaven(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, folder, env, needsList, isFollowed } = request;
-  const args = findProgram(command, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
+  const args = findFramework(request, PROGRAM)?.args ?? (name === 'maven' ? command.slice(1) : null);
   if (args === null) return null;
   const files = ['maven.config', 'jvm.config'].map((file) => join(folder, '.mvn', file)).filter(existsSync);
   const configured = files.map((file) => readFileSync(file, 'utf8'));

@@ -6,7 +6,7 @@ import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
 import type { FinalPart, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
-import { findProgram } from '../common/invocation.ts';
+import { findFramework } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
 import { readStepLines, withReasonFirst } from '../common/step-files.ts';
@@ -177,7 +177,7 @@ async function readListing(result: TestStepResult): Promise<PluginListing> {
 export function findNodeTool(request: FrameworkRequest, tool: string, undivided: RegExp): NodeInvocation | null {
   const { command, folder, name } = request;
   const named = command.map((word) => (PLAYWRIGHT_PROGRAM.test(word) ? 'playwright' : word));
-  const found = findProgram(named, new RegExp(`^_?${tool}(\\.[cm]?js|@.+)?$`));
+  const found = findFramework({ command: named, name }, new RegExp(`^_?${tool}(\\.[cm]?js|@.+)?$`));
   if (found === null && name !== tool) return null;
   const program = command.slice(0, found?.program.length);
   const args = command.slice(program.length);

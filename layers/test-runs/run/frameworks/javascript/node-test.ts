@@ -1,6 +1,6 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
-import { findProgram, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
+import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
@@ -16,7 +16,7 @@ const LCOV = '--test-reporter=lcov --test-reporter-destination="$QUORATE_TEST_OU
 
 /** Returns the framework for the test runner of Node, which lists only whole files, or null for any other command. */
 export async function detectNodeTest(request: FrameworkRequest): Promise<Framework | null> {
-  const found = findProgram(request.command, /^(node|tsx)$/);
+  const found = findFramework(request, /^(node|tsx)$/);
   if (found === null || !found.args.includes('--test') || !found.args[0]?.startsWith('-')) return null;
   const { program, args } = found;
   if (args.includes('--watch')) throw new UsageError('--watch never ends', 'remove it');

@@ -38,13 +38,34 @@ else
   _output=redirected
 fi
 
+is_in_parallel_make() { case " $MAKEFLAGS" in *' -j'* | *' --jobserver'*) ;; *) false ;; esac; }
+
 # A package manager that labels its output gives each script a pipe without data, and so does a parallel make.
 _input=none
 if [ -f /dev/fd/0 ]; then
   _input=given
-elif [ -p /dev/fd/0 ] && [ $_output = shown ]; then
-  case " $MAKEFLAGS" in *' -j'* | *' --jobserver'*) ;; *) _input=given ;; esac
+elif [ -p /dev/fd/0 ] && [ $_output = shown ] && ! is_in_parallel_make; then
+  _input=given
 fi
+
+# Succeeds if a process may change the project meanwhile: it works there, or has a file open there. A package
+# manager that labels its output runs other packages in parallel, so only this package's folder counts then.
+has_neighbours() (
+  _folder=$(pwd -P)
+  [ $_output = labelled ] || _folder=$(cd -P "$_starts/../../project" && pwd)
+  cd / || exit
+  if is_in_parallel_make || [ ! -d /proc/$$/fd ]; then exit 0; fi
+  _process=$$ _waiting=' '
+  while [ "$_process" -gt 1 ]; do
+    _waiting="$_waiting$_process "
+    _process=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") || break
+  done
+  for _process in /proc/[0-9]*; do
+    case $_waiting in *" ${_process#/proc/} "*) ;; *) set -- "$@" "$_process/cwd" "$_process/fd/" ;; esac
+  done
+  # shellcheck disable=SC2010,SC2012 # BusyBox's readlink takes only one file.
+  QUOTING_STYLE=literal ls -l "$@" | sed 's|$|/|' | grep -qF -e "-> $_folder/"
+) 2>/dev/null
 
 # Prints what the script has put around this process that tests would escape if they were started from outside.
 find_wrapper() {
@@ -88,7 +109,9 @@ mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
 _engine=$(cat "$_starts/engine" 2>/dev/null)
-printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$(env)" "$@" \
+_company=alone
+if has_neighbours; then _company=neighbours; fi
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$(env)" "$@" \
   >"$_own/request" || exit 200
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
 exit "$_code"

@@ -30,7 +30,7 @@ const OBSERVER: Observer = {
  */
 export async function detectRails(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, split, needsList, hasConsent } = request;
-  const [verb = '', ...args] = findRubyProgram(command, /^rails$/)?.args ?? [];
+  const [verb = '', ...args] = findRubyProgram({ command, name }, /^rails$/)?.args ?? [];
   const runsOnlyTests = TEST_COMMAND.test(verb) && (!verb.includes(':') || !args.some((word) => TASK.test(word)));
   if (name !== 'rails' && !runsOnlyTests) return null;
   if (command.some((word) => /^RUBY(?:OPT|LIB)=/.test(word))) throw new NotDivided('it sets RUBYOPT or RUBYLIB');

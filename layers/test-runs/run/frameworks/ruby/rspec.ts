@@ -35,7 +35,7 @@ export function observingRSpec(whole: string): Readonly<Record<string, string>> 
  */
 export async function detectRSpec(request: FrameworkRequest): Promise<Framework | null> {
   const { command, name, split, needsList, isFollowed } = request;
-  if (name !== 'rspec' && findRubyProgram(command, /^rspec$/) === null) return null;
+  if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
   let notices: readonly string[] = [];

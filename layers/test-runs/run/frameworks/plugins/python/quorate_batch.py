@@ -9,7 +9,19 @@ import pytest
 from quorate_cases import HookWrapper, attachments_of, cases_of, group_of, id_of, names_of, outside_case
 from quorate_coverage_data import export_coverage_run
 from quorate_listing import listed_collector, listed_items, reasons_for_one_process, reasons_to_run_whole, test_of
-from quorate_step import IS_ONE_UNIT, NEEDS_LIST, STEP, Fields, Selection, emit, function_of, note, now, select
+from quorate_step import (
+    IS_ONE_UNIT,
+    IS_ONLY_WORKER,
+    NEEDS_LIST,
+    STEP,
+    Fields,
+    Selection,
+    emit,
+    function_of,
+    note,
+    now,
+    select,
+)
 
 
 def failed_teardowns(error: BaseException) -> list[str | None]:
@@ -110,8 +122,8 @@ class Batch:
         self.output_folder: object = None
         items = [item for item in session.items if item in self.tests]
         selection.remaining.update(self.tests[item] for item in items)
-        if session.config.pluginmanager.has_plugin("django"):
-            # pytest-django runs the tests that flush the database after those of all other files.
+        if IS_ONLY_WORKER or session.config.pluginmanager.has_plugin("django"):
+            # pytest's own order stays. Also, pytest-django runs the tests that flush the database after those of all other files.
             session.items = [item for item in items if selection.claim(self.unit_of(item))]
         else:
             session.items = sorted(items, key=self.unit_of)

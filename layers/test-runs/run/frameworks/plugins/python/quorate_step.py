@@ -32,8 +32,9 @@ IS_LAST_STEP = STEP in ("conclude", "report")
 WORKER = "gw%d" % (int(os.environ.get("QUORATE_TEST_WORKER", "1")) - 1)
 LCOV = os.path.join(OUT, "coverage.%d.lcov" % os.getpid())
 STOPS_EARLY = "it stops after a failure; --split file divides it"
+IS_ONLY_WORKER = IS_IN_PLACE or os.environ.get("QUORATE_TEST_WORKERS", "1") == "1"
 # A single worker gets all tests in one batch, so only the framework itself can stop early.
-LEAVES_STOP_TO_FRAMEWORK = (IS_IN_PLACE or os.environ.get("QUORATE_TEST_WORKERS", "1") == "1") and not NEEDS_LIST
+LEAVES_STOP_TO_FRAMEWORK = IS_ONLY_WORKER and not NEEDS_LIST
 
 # Tests may replace the clock and the file system, but not the functions that these objects hold.
 now = partial(time.clock_gettime, time.CLOCK_MONOTONIC)

@@ -12,7 +12,7 @@ const FILES = {
 
 describe('an environment that a launcher creates on a worker', needs('python'), () => {
   test('is noticed by the listing that has created it', async () => {
-    const { framework, list } = await suiteOf(FILES, ['env', 'sh', 'launch', '-m', 'unittest']);
+    const { framework, list } = await suiteOf(FILES, ['env', 'sh', 'launch', '-m', 'unittest'], { name: 'unittest' });
     await list();
     expect(framework.configured?.().notices).toEqual([expect.stringContaining(NOTICE), expect.stringMatching(OUTSIDE)]);
     await list();
