@@ -87,6 +87,9 @@ export const ISOLATED_PATHS = { work: '/quorate/work', outputs: '/quorate/output
  */
 export const BEFORE_IN_IMAGE = 'QUORATE_BEFORE_IN_IMAGE';
 
+/** The variable of `env` that lets `helper.after` use the files of all users of the job, as the job's root can. */
+export const AFTER_FOR_ALL_USERS = 'QUORATE_AFTER_FOR_ALL_USERS';
+
 /** The variable of a job in an image, or of a service, that sets the size of its `/dev/shm`. */
 export const SHM_SIZE = 'QUORATE_SHM_SIZE';
 

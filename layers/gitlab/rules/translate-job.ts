@@ -2,7 +2,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isDockerDaemon } from '../../../src/content/images/docker-daemon.ts';
 import { INPUT_TIME_VARIABLE } from '../../../src/jobs/input-time.ts';
-import { BEFORE_IN_IMAGE, SHM_SIZE } from '../../../src/jobs/isolation.ts';
+import { AFTER_FOR_ALL_USERS, BEFORE_IN_IMAGE, SHM_SIZE } from '../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { planCaches } from './job/caches.ts';
 import { type CiJob, FOLDERS, hasHooks } from './job/ci-job.ts';
@@ -69,6 +69,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
   const forMachine = {
     // The script dates the checkout and the artifacts itself.
     [INPUT_TIME_VARIABLE]: 'fixed',
+    ...(containers.hasHelper && { [AFTER_FOR_ALL_USERS]: 'true' }),
     ...(hasHooksInHelper && { [BEFORE_IN_IMAGE]: 'true' }),
     ...(shmSize !== '' && { [SHM_SIZE]: shmSize }),
   };

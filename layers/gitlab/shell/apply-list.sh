@@ -1,6 +1,6 @@
 # This script applies the list `$0`. Another job has written the list, so only permission bits are set, and a line is
-# ignored if it is malformed, leaves the project or names a link. Sorting lets one process serve many files. In a
-# path, `//n` stands for a newline.
+# ignored if it is malformed, leaves the project or leads through a link. Sorting lets one process serve many files.
+# In a path, `//n` stands for a newline.
 
 # A number of paths that fits into the arguments of a program on every system.
 _files_per_call=200
@@ -14,12 +14,7 @@ _apply() {
   touch -c -d "$_time" "$@" && { [ "$_mode" = 644 ] || chmod "$_mode" "$@"; } || exit
 }
 _is_inside() {
-  case $1 in */.. | */. | */) return 1 ;; *) [ ! -L "$1" ] && _leads_inside "${1%/*}" ;; esac
-}
-_leads_inside() {
-  case $1 in . | "$_checked") return ;; esac
-  [ -L "$1" ] || { _is_inside "$1"; return; }
-  case $(cd -P "$1" 2>/dev/null && pwd)/ in "$(pwd -P)"/*) ;; *) return 1 ;; esac
+  case $1 in . | "$_checked") ;; */.. | */. | */) return 1 ;; *) [ ! -L "$1" ] && _is_inside "${1%/*}" ;; esac
 }
 # shellcheck disable=SC2086 # The batch has one path per line.
 _apply_batch() { _apply $_batch; _batch= _count=0; }

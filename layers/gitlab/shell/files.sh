@@ -15,9 +15,8 @@ _each() {
   done
 }
 
-# `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. It follows
-# links to folders of the project. `_move FROM TO` is like `mv`, but also moves a read-only folder, which the system
-# would refuse.
+# `_merge FROM TO` moves the contents of a folder into another one, and replaces the files that are there. `_move FROM
+# TO` is like `mv`, but also moves a read-only folder, which the system would refuse.
 _merge() {
   [ -w "$2" ] || chmod u+w "$2"
   _is_folder "$1" || return 0
@@ -25,16 +24,12 @@ _merge() {
   _each "$1" _merge_entry "$1" "$2"
 }
 _merge_entry() {
-  if _is_folder "$1/$3"; then
-    if _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
-    if _resolve_in_project "$2/$3"; then _merge "$1/$3" "$_target"; return; fi
+  if _is_folder "$1/$3" && _is_folder "$2/$3"; then _merge "$1/$3" "$2/$3"; return; fi
+  if _is_folder "$1/$3" && [ -d "$2/$3" ]; then
+    printf 'WARNING: %s: a restored folder replaces this link, and its target stays as it is\n' ".${2#"$_project"}/$3"
   fi
   if _exists "$2/$3"; then rm -rf "${2:?}/$3"; fi
   _move "$1/$3" "$2/$3"
-}
-_resolve_in_project() {
-  [ -d "$1" ] && _target=$(cd -P "$1" && pwd) || return
-  case $_target/ in "$(cd -P "$_project" && pwd)"/*) ;; *) false ;; esac
 }
 _move() {
   if [ -w "$1" ] || ! _is_folder "$1"; then mv -f "$1" "$2"; return; fi

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import {
+  AFTER_FOR_ALL_USERS,
   BEFORE_IN_IMAGE,
   BUILDS_FOLDER,
   HELPER_FOLDERS,
@@ -63,8 +64,8 @@ export function wantedHelpers(all: JobInImage, receivers: readonly string[]): re
     const first = { ...common, name: CONTAINERS.before, command: before, env, shared: [...common.shared, ...files] };
     helpers.push(runsBeforeInImage(all) ? inImageOfJob(first, all.images.job) : first);
   }
-  if (after !== undefined)
-    helpers.push({ ...common, name: CONTAINERS.after, command: after, overridesPermissions: true });
+  const overridesPermissions = all.assignment.spec.env?.[AFTER_FOR_ALL_USERS] === 'true';
+  if (after !== undefined) helpers.push({ ...common, name: CONTAINERS.after, command: after, overridesPermissions });
   return helpers;
 }
 

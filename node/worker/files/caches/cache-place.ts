@@ -59,8 +59,11 @@ export async function vacate(used: CacheOfJob, removeFolder: (path: string) => P
   if ((await statFolder(used)) === null) return;
   const folder = cacheFolderOf(used);
   const { atime, mtime } = await lstat(dirname(folder));
-  await removeFolder(folder);
+  // A removal in place could fail halfway.
+  const replaced = `${used.work}.replaced`;
+  await rename(folder, replaced);
   await utimes(dirname(folder), atime, mtime);
+  await removeFolder(replaced);
 }
 
 /**

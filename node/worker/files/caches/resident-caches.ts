@@ -78,8 +78,9 @@ export class ResidentCaches implements CachePolicy {
       await stored.store(ended, null);
       current = await stored.current(ended);
     } finally {
-      // Outputs and caches in the folder were linked to their blobs too. If outputs cannot be listed, some may have been.
+      // Outputs and caches in the folder were linked to their blobs too.
       const hasCaches = ended.job.spec.caches?.some((inner) => isInsideCache(inner, ended.cache)) === true;
+      // If outputs cannot be listed, some may have been linked.
       const mayHaveLinks = isToStore || hasCaches || (await hasOutputs(ended).catch(() => true));
       if (mayHaveLinks && mayStay) mayStay = await detachFromBlobs(folder);
       if (current !== null && mayStay) await folders.keep(cacheIdentityOf(ended, current), { bytes }, folder);

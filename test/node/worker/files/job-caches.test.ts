@@ -77,13 +77,14 @@ describe('the caches of jobs', () => {
     };
     await run('x');
     await run('y');
-    expect([await run('x'), await run('y'), await run('y')]).toEqual(['outer x', 'outer y', 'outer y']);
+    for (const branch of ['x', 'y', 'y']) expect(await run(branch)).toBe(`outer ${branch}`);
   });
 
   it('leave an outer cache whole if they cannot be fetched', async () => {
     const { caches, trees, makeWork, forgetFolders } = await openCaches();
     const job = jobWith(['a', 'a/b'].map((path) => ({ key: path, path })));
-    const [first, second] = [await makeWork('first'), await makeWork('second')];
+    const first = await makeWork('first');
+    const second = await makeWork('second');
     await mkdir(join(first, 'a/b'), { recursive: true });
     await writeFile(join(first, 'a/b/deps'), 'deps');
     await caches.store(job, first, 'succeeded');

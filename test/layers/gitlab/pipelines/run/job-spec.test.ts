@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../../../node/blobs/trees/scan-folder.ts';
@@ -157,7 +157,7 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
     expect(['builds/project/real', 'caches'].map((folder) => readdirSync(join(path, folder)))).toEqual([['a'], []]);
   });
 
-  it('puts artifacts over caches over sources, and never through a link out of the project', async () => {
+  it('puts artifacts over caches over sources, and never through a link', async () => {
     const { path } = await projectFolder({
       'build/d/a': 's',
       'build/d/b': 's',
@@ -168,22 +168,10 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
       'builds/outside/x': 'o',
     });
     symlinkSync('../outside', join(path, 'build/link'));
-    expect(run(path, await specOf({ script: 'cat d/* link/x', cache: { paths: ['d'] } })).stdout).toMatch(/\nscaa$/);
+    const { stdout } = run(path, await specOf({ script: 'cat d/* link/x', cache: { paths: ['d'] } }));
+    expect(stdout).toMatch(/\nscaa$/);
+    expect(stdout).toContain('WARNING: ./link: a restored folder replaces this link');
     expect(readFileSync(join(path, 'builds/outside/x'), 'utf8')).toBe('o');
-  });
-
-  it('puts artifacts through a link to a folder of the project, with their times', async () => {
-    const { path } = await projectFolder({
-      'build/site/index': 's',
-      'build/site/app': 's',
-      'dependencies/0/artifacts/public/app': 'a',
-      'dependencies/0/artifacts.attributes': '5 644 ./public/app\n',
-    });
-    symlinkSync('site', join(path, 'build/public'));
-    mkdirSync(join(path, 'dependencies/0/artifacts/own'));
-    for (const link of ['build/own', 'dependencies/0/artifacts/own/own']) symlinkSync('.', join(path, link));
-    const script = 'echo $(readlink public) $(cat site/app public/index) $(date -r site/app +%s)';
-    expect(run(path, await specOf({ script })).stdout).toMatch(/\nsite as 5\n$/);
   });
 
   it('does not start its commands if it was cancelled during its preparation', async () => {
