@@ -93,8 +93,8 @@ address, and ?sse=none removes it. A cluster can move to another bucket, but not
         '--accept-loss': 'give up what a move cannot copy, the catalog lacks, or the space cannot hold',
       },
       epilog: `
-Requires the scope admin. Exits with 1 if content is lost, if a second cluster has written to the bucket, if a rebuilt
-catalog exceeds the space, or during a move.`,
+Requires the scope admin. Exits with 1 if content is lost or still being repaired, if a second cluster has written to
+the bucket, if a rebuilt catalog exceeds the space, or during a move.`,
     },
   },
 });

@@ -15,6 +15,8 @@ A copy of the members' disks has probably been started. Stop it for good. Then, 
 const MOVING = `The move has not ended, so the previous bucket is still needed: see quorate storage show.
 Wait for its end before you use --accept-loss, which would give up what cannot be copied now.`;
 
+const REPAIRING = `The members are uploading what the bucket lacks. Repeat this command in a minute to see whether that has worked.`;
+
 const AWAITS_CONTENT = `The rebuilt catalog lacks content, so nothing is deleted in the bucket.
 Bring the missing objects back if you can, and verify again. To go on without them, run:
   quorate storage verify --accept-loss`;
@@ -29,8 +31,9 @@ export const verifyBucket: Action<typeof STORAGE>['verify'] = async (
   { read, takeOver, acceptLoss, ...options },
 ) => {
   const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver, acceptLoss }));
-  const { lostBlobs, affectedCount, hasSecondWriter, isMoving, awaitsSpace } = result;
-  const isSound = lostBlobs === 0 && affectedCount === 0 && !hasSecondWriter && !isMoving && !awaitsSpace;
+  const { lostBlobs, blobsOnDisks, affectedCount, hasSecondWriter, isMoving, awaitsSpace } = result;
+  const isWhole = lostBlobs === 0 && blobsOnDisks === 0 && affectedCount === 0;
+  const isSound = isWhole && !hasSecondWriter && !isMoving && !awaitsSpace;
   return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
 };
 
@@ -48,6 +51,7 @@ function describe(view: VerificationView, columns: number | null): string {
     summary,
     ...(rows.length === 0 ? [] : [table(['AFFECTED', 'PROJECT', 'NAME', 'INCOMPLETE'], rows, columns)]),
     ...(unnamed === 0 ? [] : [`${formatNumber(unnamed)} more are affected.`]),
+    ...(blobsOnDisks === 0 ? [] : [REPAIRING]),
     ...(view.isMoving ? [MOVING] : []),
     ...(view.awaitsContent ? [AWAITS_CONTENT] : []),
     ...(view.awaitsSpace ? [AWAITS_SPACE] : []),
