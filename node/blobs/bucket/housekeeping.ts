@@ -15,7 +15,7 @@ import { entriesOfObjects, idsOf, type BucketInventory, isLacking, type UsedObje
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
 import { relocatePacked } from './relocate.ts';
-import { unlessUnreadable } from './single-failures.ts';
+import { expectSingleFailure, unlessUnreadable } from './single-failures.ts';
 import { writeChanges, writeIndex, writeParts } from './write-objects.ts';
 
 export interface HousekeepingDependencies {
@@ -28,8 +28,8 @@ export interface HousekeepingDependencies {
 }
 
 const REQUESTS_AT_ONCE = 8;
-/** After this many refused deletions, the key probably cannot delete at all. */
-const REFUSALS_PER_ROUND = 1024;
+/** After this many failed deletions, the key probably cannot delete at all. */
+const FAILED_DELETIONS_PER_ROUND = 256;
 /** A pack is rewritten once less than this fraction of it is in use. */
 const SPARSE_PART = 1 / 2;
 
@@ -78,18 +78,19 @@ export class Housekeeping {
     const { objects, journal, marks } = this.#dependencies;
     // The inventory can take long, so a second writer may have appeared, or even have been taken over.
     if ((await marks.compare()).length > 0 || (await journal.catchUp()).round !== view.round) return;
-    const refusals: unknown[] = [];
+    const failures: unknown[] = [];
     await forEachAtOnce(unused, REQUESTS_AT_ONCE, async (object) => {
       const verdict = this.#verdictOn(object, inventory);
       if (verdict.stays) return;
-      // An object that is locked must not hold up the others.
-      await objects.delete(object, verdict).catch((error: unknown) => {
-        if (!isRefusal(error) || refusals.push(error) >= REFUSALS_PER_ROUND) throw error;
+      // An object that is locked or broken must not hold up the others.
+      await objects.delete(object, verdict).catch(async (error: unknown) => {
+        await expectSingleFailure(objects, error);
+        if (failures.push(error) >= FAILED_DELETIONS_PER_ROUND) throw error;
       });
     });
-    if (refusals.length > 0) throw refusals[0];
     await marks.deleteReplaced(view);
     await objects.removeUnfinished(view.round - this.#limits.bucketUploadMs);
+    if (failures.length > 0) throw failures[0];
   }
 
   /** Returns the ids of the objects with content that `deleteUnused` would delete. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import type { ContentNeed } from '../../../../node/blobs/needed/needs.ts';
-import { Rejection } from '../../../../src/base/errors.ts';
+import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import {
   blobOf,
@@ -369,19 +369,22 @@ describe('housekeeping in the bucket', () => {
     expect(cluster.objects).toEqual([pack]);
   });
 
-  it('deletes all objects but those that the bucket has locked', async () => {
-    const cluster = await BucketCluster.start();
-    for (const blob of blobsOf(12, KIB)) await cluster.store([blob]);
-    const locked = cluster.objects.toSorted().slice(0, 10);
-    await cluster.loseDisks();
-    cluster.bucket.beforeRequest = ({ method, key }) => {
-      if (method === 'delete' && locked.includes(key)) throw new Rejection('forbidden', 'AccessDenied');
-    };
-    await cluster.collect(IDLE_MS);
-    cluster.pass(GRACE_MS);
-    await cluster.leadUntil(() => cluster.objects.length === locked.length);
-    await expect.poll(async () => (await statusOf(cluster.a)).failure?.message).toContain('AccessDenied');
-  });
+  it.each([new Rejection('forbidden', 'AccessDenied'), new Fault('peerUnreachable', 'InternalError')])(
+    'deletes all objects but those that answer $message',
+    async (error) => {
+      const cluster = await BucketCluster.start();
+      for (const blob of blobsOf(12, KIB)) await cluster.store([blob]);
+      const locked = cluster.objects.toSorted().slice(0, 10);
+      await cluster.loseDisks();
+      cluster.bucket.beforeRequest = ({ method, key }) => {
+        if (method === 'delete' && locked.includes(key)) throw error;
+      };
+      await cluster.collect(IDLE_MS);
+      cluster.pass(GRACE_MS);
+      await cluster.leadUntil(() => cluster.objects.length === locked.length);
+      await expect.poll(async () => (await statusOf(cluster.a)).failure?.message).toContain(error.message);
+    },
+  );
 
   it('finds missing objects, which the copies on the disks then replace', async () => {
     const cluster = await BucketCluster.start();
