@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { runnerLayout, runnerRoot } from '../platform/attempts/attempt-layout.ts';
 import { every } from '../platform/every.ts';
-import { type DiskRoom, roomNow } from '../platform/fs/disk-room.ts';
+import { type DiskRoom, roomNow, roomWithInodes } from '../platform/fs/disk-room.ts';
 import { settleFreeSpace } from '../platform/fs/settle-free-space.ts';
 import type { NodeWarnings } from '../platform/node-warnings.ts';
 import { THIS_BOOT } from '../platform/this-boot.ts';
@@ -80,6 +80,7 @@ export async function openWorker(
   // Input files are the quickest to get again, and images the slowest.
   const machineDisk: MachineDisk = new MachineDisk({
     room: () => roomNow(dataDir),
+    inodes: () => roomWithInodes(dataDir).inodes,
     settle: () => settleFreeSpace(dataDir),
     idle: () => [ended, plainTrees, folders, images],
     logger,

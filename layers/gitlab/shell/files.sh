@@ -97,6 +97,7 @@ _keep_matches() {
 _keep() {
   if [ "${1%/*}" != "$_parent" ] || [ "$_count" = "$_files_per_copy" ]; then _flush || return; fi
   if _exists "$_to/$1"; then
+    if _is_behind_absolute_link "${1%/*}"; then _leave_out "$1"; return; fi
     if _is_folder "$1" && [ ! -L "$_to/$1" ]; then _each "$1" _keep_entry "$1"; fi
     return
   fi
@@ -110,11 +111,14 @@ _flush() {
   eval "set -- $_batch"
   _batch= _count=0
   [ $# != 0 ] || return 0
-  if _has_link "$_parent"; then printf 'WARNING: %s: left out, because a link above it is kept\n' "$@"; return; fi
+  if _has_link "$_parent"; then _leave_out "$@"; return; fi
   [ -d "$_to/$_parent" ] || mkdir -p "$_to/$_parent" || return
   cp -RPpl "$@" "$_to/$_parent/" 2>/dev/null || { (cd "$_to" && rm -rf "$@") && cp -RPp "$@" "$_to/$_parent/"; }
 }
 _has_link() { [ "$1" != . ] && { [ -L "$_to/$1" ] || _has_link "${1%/*}"; }; }
+# shellcheck disable=SC3013 # Every shell has `-ef`.
+_is_behind_absolute_link() { [ "$_to/$1" -ef "$1" ] && [ "$(cd -P "$1" && pwd)" != "$(pwd -P)${1#.}" ]; }
+_leave_out() { printf 'WARNING: %s: left out, because a link above it is kept\n' "$@"; }
 _keep_untracked() {
   if [ ! -e .git ]; then echo 'WARNING: untracked: the project has no repository'; return; fi
   if ! git -c safe.directory='*' -c core.quotePath=false ls-files --others >"$_files/.untracked"; then

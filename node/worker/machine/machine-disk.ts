@@ -16,6 +16,11 @@ export interface IdleContent {
 export interface MachineDiskDependencies {
   /** @throws a system error */
   readonly room: () => DiskRoom;
+  /**
+   * Returns the free and total number of inodes.
+   * @throws a system error
+   */
+  readonly inodes?: () => DiskRoom;
   /** Waits until `room` counts what was deleted as free. It never rejects. */
   readonly settle?: () => Promise<void>;
   /** Returns the kinds of idle content in the order in which they give way. */
@@ -25,6 +30,8 @@ export interface MachineDiskDependencies {
 
 /** How often the free space is checked while jobs may be filling the disk. */
 export const DISK_WATCH_MS = 1_000;
+/** The inodes that should be free. Small files can use up the inodes of a disk that has much free space. */
+const AMPLE_INODES = { part: AMPLE_FREE_SPACE.part, max: 32_768 };
 /** How long the removal of ended attempts is awaited. One that has failed never ends. */
 const REMOVAL_WAIT_MS = 5_000;
 const REMOVAL_POLL_MS = 100;
@@ -107,23 +114,38 @@ export class MachineDisk {
   async watch(): Promise<void> {
     const room = this.#roomOrNull();
     const lacking = room === null ? 0 : shareInBytes(room.total, AMPLE_FREE_SPACE) - room.free;
-    if (this.#isWatching || lacking <= 0) return;
+    if (this.#isWatching) return;
     this.#isWatching = true;
-    await this.#free(lacking);
+    if (lacking > 0) await this.#free(lacking);
+    if (this.#lacksInodes()) await this.#free(Infinity, () => !this.#lacksInodes());
     this.#isWatching = false;
   }
 
-  /** Tries to free this many bytes. */
-  async #free(bytes: number): Promise<void> {
+  /**
+   * Tries to free this many bytes.
+   * @param isEnough can end the removal before the next kind of content
+   */
+  async #free(bytes: number, isEnough = (): boolean => false): Promise<void> {
     const { idle, logger } = this.#dependencies;
     const freeNow = (): number => this.#roomOrNull()?.free ?? 0;
     const before = freeNow();
     await this.#oneAtATime.run(async () => {
       for (const content of idle()) {
-        if (freeNow() >= before + bytes) return;
+        if (freeNow() >= before + bytes || isEnough()) return;
         await content.giveWay(before + bytes).catch((err: unknown) => logger.warn({ err }, 'no room could be made'));
       }
     });
+  }
+
+  #lacksInodes(): boolean {
+    try {
+      // A file system without a fixed number of inodes reports a total of 0.
+      const { free = 0, total = 0 } = this.#dependencies.inodes?.() ?? {};
+      return free < Math.min(total * AMPLE_INODES.part, AMPLE_INODES.max);
+    } catch {
+      // A disk that cannot be measured fails the next write, which reports it.
+      return false;
+    }
   }
 
   #roomOrNull(): DiskRoom | null {

@@ -82,11 +82,14 @@ describe.each(SHELLS)('the script of a job in %s', needs('busybox'), (shell) => 
     expect(read('builds/group/app/out')).toBe(`${values.A}|${values.B}|.||unset|0|/dev|a|b|`);
   });
 
-  it('keeps a link, and names the files that are selected through it', async () => {
-    const job = keeping('mkdir real; touch real/a; ln -s real link', { paths: ['link', 'link/*'] });
-    const stdout = expect.stringContaining('WARNING: ./link/a: left out');
-    expect(await run(job)).toMatchObject({ status: 0, files: ['link'], stdout });
-  });
+  it.each(['real', '"$PWD/real"'])(
+    'keeps a link to %s, and names the files that are selected through it',
+    async (target) => {
+      const job = keeping(`mkdir real; touch real/a; ln -s ${target} link`, { paths: ['link', 'link/*'] });
+      const stdout = expect.stringContaining('WARNING: ./link/a: left out');
+      expect(await run(job)).toMatchObject({ status: 0, files: ['link'], stdout });
+    },
+  );
 
   // Some of the links form cycles, so they must not be in the folder that `run` lists.
   it.each(['artifacts-with-links', 'caches/0'])(

@@ -69,6 +69,18 @@ it('makes room for jobs that write more than they have requested', async () => {
   expect(idle).toEqual([140, 200, 200]);
 });
 
+it.each([
+  [{ free: 5, total: 1000 }, 2],
+  [{ free: 100, total: 1000 }, 0],
+  [{ free: 0, total: 0 }, 0],
+])('with the inodes %j, removes %i kinds of idle content', async (inodes, removed) => {
+  const kind = { giveWay: vi.fn(async () => void (inodes.free += 60)) };
+  const room = () => ({ free: 900, total: 1000 });
+  const logger = pino({ level: 'silent' });
+  await new MachineDisk({ room, inodes: () => inodes, idle: () => [kind, kind, kind], logger }).watch();
+  expect(kind.giveWay).toHaveBeenCalledTimes(removed);
+});
+
 it('waits until the folders of ended attempts are removed', async () => {
   const removed = await makeTempFolder('removed');
   onTestFinished(() => removed.remove());
