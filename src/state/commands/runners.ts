@@ -27,7 +27,7 @@ import { staleRunner, unknownRunner } from '../placement/placement.ts';
 import { type ChangeSet, type CommandResult, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { RunnerRecord } from '../tables/records.ts';
-import { expectRestart } from '../tables/restarting-workers.ts';
+import { expectProbes, expectRestart } from '../tables/restarting-workers.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { type CommandOf, defineLogCommand } from './definition.ts';
 import { refuseRemoved } from './members.ts';
@@ -112,6 +112,7 @@ export function putRegistration(changes: ChangeSet, registration: Registration, 
     ...(lostAfterMs !== undefined && { lostAfterMs }),
   });
   if (known !== undefined && known.incarnation !== incarnation) {
+    expectProbes(state, known, labels, now.at);
     if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, storedText(changes.state, 'the runner process was restarted'));
   }

@@ -311,7 +311,8 @@ export interface ClusterRecord {
   readonly restarting?: readonly RestartingWorker[];
 }
 
-export interface RestartingWorker extends Required<Pick<RunnerRecord, 'total' | 'labels' | 'worker'>> {
+export interface RestartingWorker
+  extends Required<Pick<RunnerRecord, 'total' | 'labels' | 'worker'>>, Pick<RunnerRecord, 'devices'> {
   readonly until: Timestamp;
 }
 

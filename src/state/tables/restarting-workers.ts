@@ -13,14 +13,24 @@ const RESTART_MS = 5 * 60 * 1000;
  */
 const REMEMBERED_MAX = 16;
 
-export function expectRestart(state: ClusterState, { total, labels, worker }: RunnerRecord, now: Timestamp): void {
+export function expectRestart(
+  state: ClusterState,
+  { total, labels, worker, devices }: RunnerRecord,
+  now: Timestamp,
+): void {
   const { cluster } = state;
   // Earlier levels remember no worker, and those before `restartingWorkers` only the privileged ones.
   if (cluster === null || !clusterHas(state, 'spec.services.privileged')) return;
   // Workers of managed pools need not be remembered, because the pool declares what its future machines offer.
   if (worker === undefined || state.pools.has(worker.pool)) return;
   const remembersAll = clusterHas(state, 'restartingWorkers');
-  const stopped = { total, labels, worker, until: now + RESTART_MS };
+  const stopped = {
+    total,
+    labels,
+    worker,
+    until: now + RESTART_MS,
+    ...(remembersAll && devices !== undefined && { devices }),
+  };
   if (!remembersAll && !isPrivileged(stopped)) return;
   // Privileged workers have a list of their own, so that no ordinary one displaces them.
   const { same = [], apart = [] } = Object.groupBy(restartingWorkers(cluster, now), (other) =>
@@ -29,6 +39,17 @@ export function expectRestart(state: ClusterState, { total, labels, worker }: Ru
   const all = [...same.filter((other) => !isReplacedBy(other, stopped, remembersAll)), stopped];
   const kept = all.length > REMEMBERED_MAX ? all.toSpliced(remembersAll ? mostDispensable(all) : 0, 1) : all;
   state.cluster = { ...cluster, restarting: [...apart, ...kept] };
+}
+
+/** Remembers what a worker offered before its restart, because it registers before it has probed its isolations. */
+export function expectProbes(
+  state: ClusterState,
+  earlier: RunnerRecord,
+  labels: RunnerRecord['labels'],
+  now: Timestamp,
+): void {
+  const lacksLabel = Object.keys(earlier.labels).some((name) => !Object.hasOwn(labels, name));
+  if (lacksLabel && clusterHas(state, 'restartingWorkers')) expectRestart(state, earlier, now);
 }
 
 function isPrivileged({ labels }: RestartingWorker): boolean {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ASSIGNED_LABEL, deviceLabels } from '../../../../src/resources/devices.ts';
 import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
 import { listRunners } from '../../../../src/api/endpoints/runners.ts';
 import { toExplanationView } from '../../../../src/api/views/explanation-view.ts';
@@ -269,6 +270,32 @@ it.each([
   replica.system(admit(1), connect(W1, { labels: { kind: 'rare' } }), about('leaveRunner'));
   const spec = { command: ['true'], constraints: ['kind == rare'], infeasible: 'refuse' as const };
   expect(codesOf(replica.local(submit(1, { spec })))).toEqual([code]);
+});
+
+it('accepts the jobs of a worker that has registered again before probing its isolations', () => {
+  const replica = founded(poolToken(), admit(1), connect(W1, { labels: { 'isolation.sandbox': 'yes' } }));
+  replica.system(connect(W1, { incarnation: 'after-a-reboot' as never }));
+  const spec = { command: ['true'], isolation: 'sandbox' as const, infeasible: 'refuse' as const };
+  expect(replica.state.runners.get(W1)?.labels).not.toHaveProperty(['isolation.sandbox']);
+  expect(codesOf(replica.local(submit(1, { spec })))).toEqual(['ok']);
+});
+
+it('accepts the jobs for a device of a restarting worker', () => {
+  const labels = { [ASSIGNED_LABEL]: 'yes', ...deviceLabels([{ kind: 'board', labels: { chip: 'esp32' } } as never]) };
+  const total = { cpuMilli: 1000, memoryBytes: 2 ** 30, gpu: 0, diskBytes: 0, custom: { board: 1000 } };
+  const replica = founded(poolToken(), admit(1), connect(W1, { labels, total }), about('leaveRunner'));
+  const wanting = (chip: string) => ({
+    spec: {
+      command: ['true'],
+      resources: { custom: { board: 1 } },
+      constraints: [`chip == ${chip}`],
+      infeasible: 'refuse' as const,
+    },
+  });
+  expect(codesOf(replica.local(submit(1, wanting('esp32')), submit(2, wanting('other'))))).toEqual([
+    'ok',
+    'infeasible',
+  ]);
 });
 
 it('reports the restarting workers that could run a job', () => {
