@@ -125,7 +125,7 @@ export interface VerifyReport {
   readonly blobs: number;
   /** The blobs that were missing from the catalog or counted as damaged, and were found intact in the bucket. */
   readonly recoveredBlobs: number;
-  /** The damaged blobs that a member still has, and uploads again. */
+  /** The damaged blobs that a member still has, and uploads again or has uploaded during the verification. */
   readonly blobsOnDisks: number;
   /** The damaged blobs of which there is no other copy. */
   readonly lostBlobs: number;

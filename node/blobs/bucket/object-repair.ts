@@ -37,10 +37,16 @@ const REQUESTS_AT_ONCE = 8;
 export class ObjectRepair {
   readonly #dependencies: ObjectRepairDependencies;
   readonly #limits: BlobLimits;
+  #damagedSoFar = 0;
 
   constructor(dependencies: ObjectRepairDependencies, limits: BlobLimits) {
     this.#dependencies = dependencies;
     this.#limits = limits;
+  }
+
+  /** How many blobs this member has marked as damaged since its start. */
+  get damagedSoFar(): number {
+    return this.#damagedSoFar;
   }
 
   /**
@@ -124,6 +130,7 @@ export class ObjectRepair {
       if (wrong.length === 0) continue;
       await objects.expectOwner();
       const lost = wrong.filter(({ isDamaged }) => !isDamaged);
+      this.#damagedSoFar += lost.length;
       if (lost.length > 0)
         logger.error({ blobs: lost.length, object: lost[0]?.object }, 'objects in the bucket are missing or damaged');
       const checks = wrong.map(({ name, object, isDamaged }): CatalogChange => ({

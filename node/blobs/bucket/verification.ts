@@ -72,6 +72,7 @@ export class Verification {
     const ending = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
     let recoveredBlobs = ending.length > 0 ? await this.#addUnlisted(signal) : 0;
 
+    const before = { damaged: catalog.head.damagedBlobs, marked: repair.damagedSoFar, recovered: recoveredBlobs };
     const inventory = await takeInventory(this.#dependencies);
     if (readsAll) recoveredBlobs += await repair.read(inventory, [...inventory.used.keys()], signal);
     // A rebuild cannot know which of two copies is intact, and the spare one will be deleted.
@@ -84,7 +85,11 @@ export class Verification {
     // After a rebuild, any blob may have been lost.
     const completeSince = ending.length > 0 ? -Infinity : (inventory.view.completeSince ?? Infinity);
     const affected = await this.#findAffected(completeSince, signal);
-    const damage = await this.#countDamage(inventory.view);
+    const { blobsOnDisks, lostBlobs } = await this.#countDamage(inventory.view);
+    // Members may have uploaded damaged blobs again meanwhile, and nothing has checked those objects.
+    const damaged = before.damaged + repair.damagedSoFar - before.marked;
+    const unchecked = damaged - (recoveredBlobs - before.recovered) - lostBlobs;
+    const damage = { blobsOnDisks: Math.max(blobsOnDisks, unchecked), lostBlobs };
     signal.throwIfAborted();
     if (acceptsLoss) await log.acceptGaps();
     // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.

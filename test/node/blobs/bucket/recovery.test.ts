@@ -227,6 +227,20 @@ describe('an object whose reads fail while the bucket works', () => {
   });
 });
 
+describe('a verification', () => {
+  it('reports a blob that a member has uploaded again meanwhile, because it has not read that', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store([LARGE]);
+    cluster.bucket.damage(cluster.objects[0]!);
+    cluster.bucket.beforeRequest = async ({ method, key }) => {
+      const isLastStep = method === 'get' && key.includes('/index/');
+      if (isLastStep) await expect.poll(async () => (await statusOf(cluster.a)).damagedBlobs).toBe(0);
+    };
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ blobsOnDisks: 1, lostBlobs: 0 });
+    expect(await cluster.verify({ readsAll: true })).toMatchObject({ blobsOnDisks: 0, lostBlobs: 0 });
+  });
+});
+
 describe('a lost journal', () => {
   it('is written again by a member that has the catalog, although it does not lead', async () => {
     const cluster = await BucketCluster.start({ members: ['a', 'b'], limits: { bucketSegmentCacheBytes: 1 } });
