@@ -20,7 +20,7 @@ import type {
   TreeBlobs,
   TreePart,
 } from '../../blobs/index.ts';
-import { chooseSharing, type InputFile } from './inputs/file-kinds.ts';
+import { sharingChooser } from './inputs/file-kinds.ts';
 import { dateInputs } from './inputs/file-times.ts';
 import { findOutputs, jobFolders } from './outputs/find-outputs.ts';
 import { type InputBlobs, InputFiles } from './inputs/input-files.ts';
@@ -214,7 +214,7 @@ export class DiskJobTrees implements JobTreeStore {
 
   /** Returns the source of folders and files for one job. */
   #sourceFor({ sharing, optionalBeside }: InputTerms): TreeSource {
-    const sharingOf = (file: InputFile): InputSharing => chooseSharing(file, sharing);
+    const sharingOf = sharingChooser(sharing);
     return {
       read: (name) => this.#blobs.readFolder(name),
       prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),

@@ -45,12 +45,18 @@ export function fileMode(kind: FileKind, sharing: InputSharing): number {
 }
 
 /**
- * Returns how a job gets a file. The user of a job can read a private file only as its owner, so the job needs a copy.
- * Small files are copied here, which is much cheaper than the process that the runner would start for each.
+ * Returns a function that decides how one job gets each of its files. Two kinds of small files are copied although
+ * links are wanted:
+ * - A private file, which the job's user can read only as its owner. The runner would start a process for each.
+ * - A file that equals an earlier one, because a write to either would change both, and `mv` would refuse them.
  */
-export function chooseSharing({ digest, kind }: InputFile, wanted: InputSharing): InputSharing {
-  const isCopied = (KINDS[kind].mode & OTHERS_MAY_READ) === 0 && digest.size <= LIMITS.batchedBlobBytes;
-  return wanted === 'shared' && isCopied ? 'own' : wanted;
+export function sharingChooser(wanted: InputSharing): (file: InputFile) => InputSharing {
+  const firstOfName = new Map<string, InputFile>();
+  return (file) => {
+    if (wanted !== 'shared' || file.digest.size > LIMITS.batchedBlobBytes) return wanted;
+    const isPrivate = (KINDS[file.kind].mode & OTHERS_MAY_READ) === 0;
+    return isPrivate || firstOfName.getOrInsert(cacheFileName(file), file) !== file ? 'own' : 'shared';
+  };
 }
 
 /** Returns the modification time that input files get, in seconds since the epoch. */

@@ -92,6 +92,18 @@ describe('the files of jobs', () => {
     expect((await lstat(path('made/run'))).mode & 0o111).toBe(0o111);
   });
 
+  it('are separate files for the next job, even if they are equal', async () => {
+    for (const name of ['actual', 'expected']) await writeFile(path(`outputs/${name}`), '42');
+    const root = rootOf(await keep());
+    for (const folder of ['first', 'second']) {
+      await trees.materialise([{ root, at: '' }], path(folder), never);
+      const actual = await lstat(path(`${folder}/actual`));
+      const expected = await lstat(path(`${folder}/expected`));
+      expect(actual.ino).not.toBe(expected.ino);
+      expect(actual).toMatchObject({ mode: expected.mode, mtimeMs: expected.mtimeMs });
+    }
+  });
+
   it('stay unreadable for other users', async () => {
     for (const mode of [0o600, 0o700, 0o640]) await writeFile(path(`outputs/${mode.toString(8)}`), 'key', { mode });
     await trees.materialise([{ root: rootOf(await keep()), at: '' }], path('made'), never);
