@@ -14,7 +14,7 @@ import { hasBytes, hasEnd, hasRightEnd, intactAmong } from './read-objects.ts';
 import { type OwnedObjects, unlessBroken } from './single-failures.ts';
 
 export interface EvidenceDependencies {
-  readonly objects: Pick<BucketObjects, 'get' | 'isPrefixLost' | 'hasOwnerFailed'> & OwnedObjects;
+  readonly objects: Pick<BucketObjects, 'get' | 'listMarks' | 'isPrefixLost' | 'hasOwnerFailed'> & OwnedObjects;
   readonly observations: Pick<Observations, 'recordCheck'>;
   readonly logger: Logger;
   /** A monotonic clock in milliseconds. */
@@ -144,19 +144,22 @@ export class ObjectEvidence {
         throw error;
       },
     );
-    if (hasFailed && !(await this.#canReadOther(blobs))) this.#silentUntil = this.#dependencies.clock() + retryMs;
+    if (hasFailed && !(await this.#answersOthers(blobs))) this.#silentUntil = this.#dependencies.clock() + retryMs;
   }
 
   /**
-   * Returns whether the object that was seen last, apart from those of these blobs, can be read. The owner object alone
-   * does not show an outage, because the service may have lost it together with them.
+   * Returns whether the service answers a list, or a read of the object that was seen last apart from those of these
+   * blobs. The owner object alone does not show an outage, because the service may have lost it together with them.
    */
-  async #canReadOther(blobs: readonly CatalogedBlob[]): Promise<boolean> {
+  async #answersOthers(blobs: readonly CatalogedBlob[]): Promise<boolean> {
+    const { objects } = this.#dependencies;
     const failing = new Set(blobs.map(({ object }) => object));
     const other = this.#sightings.keys().find((object) => !failing.has(object));
-    if (other === undefined) return false;
-    const reading = hasBytes(this.#dependencies.objects, other).catch(nullIfBucketFails);
-    return (await withTimeout(reading, this.#limits.bucketProbeMs)) === true;
+    const requests = [objects.listMarks().then(() => true), ...(other === undefined ? [] : [hasBytes(objects, other)])];
+    const answers = requests.map((request) =>
+      withTimeout(request.catch(nullIfBucketFails), this.#limits.bucketProbeMs),
+    );
+    return (await Promise.all(answers)).includes(true);
   }
 
   /** Probes each object at the last of its blobs. An object whose read is refused yields no evidence. */

@@ -140,11 +140,17 @@ export class BucketService {
     const previous = previousBucketOf(this.#member.replica.state);
     const isReturn = previous !== null && (await this.#leadsTo(previous, access));
     if (previous !== null && !isReturn) throw toRejection(STILL_MOVING);
-    if (await this.#liesWithin(bucket, access, target)) {
+    const isWithin = await this.#liesWithin(bucket, access, target);
+    if (isWithin === true) {
       const why = 'so deleting that after the move would delete everything';
       throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}`);
     }
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
+    if (isWithin === null && !isReturn && (await this.#showsPresentContent(bucket, access))) {
+      const why = 'because this endpoint shows the present content, and the present one does not answer';
+      const next = 'set the present address with this endpoint and without --move, or choose a prefix outside of it';
+      throw new Rejection('conflict', `${target.name} may lie within the present prefix, ${why}: ${next}`);
+    }
     // The way back must stay open, because it is the only way to give the previous bucket a new key.
     if (isHeld === true && !isReturn)
       throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
@@ -166,7 +172,7 @@ export class BucketService {
     if ((await readOwner(limited(target))) === null)
       throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
-    if (await this.#liesWithin(bucket, access, target)) return { kind: 'setBucket' };
+    if ((await this.#liesWithin(bucket, access, target)) === true) return { kind: 'setBucket' };
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
       throw lacking(
@@ -177,22 +183,43 @@ export class BucketService {
       if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
       return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
     }
-    const { segments, checkpoint } = journalOf(state, bucket, bucket.position);
-    const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
-    if (last !== undefined && !(await hasJournalObject(limited(target), bucket.origin, last.id)))
+    if ((await this.#hasEndOfJournal(bucket, target)) === false)
       throw lacking('the cluster has written more since it was copied');
     return { kind: 'setBucket' };
   }
 
-  /** Returns whether a target is known to be the present prefix under another name, or to lie below it. */
-  async #liesWithin(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<boolean> {
+  /** Returns null while the journal is empty. */
+  async #hasEndOfJournal(bucket: BucketRecord, target: StorageTarget): Promise<boolean | null> {
+    const { segments, checkpoint } = journalOf(this.#member.replica.state, bucket, bucket.position);
+    const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
+    return last === undefined ? null : await hasJournalObject(limited(target), bucket.origin, last.id);
+  }
+
+  /** Returns whether the present prefix is up to date when it is reached through the bucket and endpoint of `access`. */
+  async #showsPresentContent(bucket: BucketRecord, access: BucketAccess): Promise<boolean> {
+    if (parseS3Address(bucket.address)?.bucket !== parseS3Address(access.address)?.bucket) return false;
+    const address = locationOf(bucket.address) + access.address.replace(/^[^?]*/, '');
+    try {
+      return (await this.#hasEndOfJournal(bucket, await this.#dependencies.connect({ ...access, address }))) === true;
+    } catch (error) {
+      // A key for the new prefix may not read the present one.
+      if (isOfBucket(error)) return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Returns whether a target is the present prefix under another name, or lies below it. Returns null if only the
+   * present bucket could tell, and that fails.
+   */
+  async #liesWithin(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<boolean | null> {
     const [ofBucket, ofTarget] = [bucket, access].map(({ address }) => parseS3Address(address));
     const outer = ofBucket?.prefix ?? '';
     const inner = ofTarget?.prefix ?? '';
     if (!inner.startsWith(outer)) return false;
     if (ofBucket?.bucket === ofTarget?.bucket && (await this.#hasEndpointOf(bucket, access))) return true;
     const place = { origin: bucket.origin, path: inner.slice(outer.length) };
-    return (await this.#askPresent(bucket, (present) => liesWithin(limited(target), present, place))) === true;
+    return await this.#askPresent(bucket, (present) => liesWithin(limited(target), present, place));
   }
 
   /** Returns null if the present bucket fails. That may be the reason for leaving it. */

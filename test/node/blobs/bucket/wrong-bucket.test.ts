@@ -88,6 +88,17 @@ describe('the last copy on a disk', () => {
     await expectReadable(cluster.a, [first]);
   });
 
+  it('stays if the service lists its objects, but has lost the bytes of all', async () => {
+    const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { retryMs: DAY_MS, bucketRoomMs: 200 } });
+    const blobs = blobsOf(7, MIB / 2);
+    await cluster.store(blobs);
+    cluster.bucket.beforeRequest = ({ method }) => {
+      if (method === 'get') throw new Fault('peerUnreachable', 'InternalError');
+    };
+    await turnOver(cluster).catch(nullIfBucketFails);
+    await expectReadable(cluster.a, blobs);
+  });
+
   it('stays while the bucket is only slow to say that it has lost the object', async () => {
     const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { bucketProbeMs: 1, bucketRoomMs: 200 } });
     const blobs = blobsOf(7, MIB / 2);
