@@ -45,6 +45,8 @@ const MEASURE_MS = 2_000;
 const KEPT_PART = 0.5;
 /** Copies that the job does not need take at most this part of the free space, so that running jobs can still write. */
 const OPTIONAL_COPIES_PART = 1 / 16;
+/** How much a job's equal inputs may take as copies. It limits the time that they add to its start. */
+const EQUAL_COPIES_BYTES = 256 * 1024 * 1024;
 
 const FOLDER_TIMES = { shared: 'any', own: 'any', writable: 'ordered', cache: 'cached' } as const;
 
@@ -214,7 +216,10 @@ export class DiskJobTrees implements JobTreeStore {
 
   /** Returns the source of folders and files for one job. */
   #sourceFor({ sharing, optionalBeside }: InputTerms): TreeSource {
-    const sharingOf = sharingChooser(sharing);
+    const sharingOf = sharingChooser(
+      sharing,
+      Math.min(this.#files.room().free * OPTIONAL_COPIES_PART, EQUAL_COPIES_BYTES),
+    );
     return {
       read: (name) => this.#blobs.readFolder(name),
       prefetch: async (folders) => await this.#blobs.prefetchFolders?.(folders),

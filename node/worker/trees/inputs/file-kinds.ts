@@ -31,6 +31,8 @@ const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
  * `make` do not mistake a cached result for newer than its source.
  */
 const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
+/** The space for which ext4 provides one inode by default. A smaller file counts as this large. */
+const INODE_BYTES = 16 * 1024;
 const OWNER_MAY_WRITE = 0o200;
 const OTHERS_MAY_READ = 0o004;
 
@@ -49,13 +51,23 @@ export function fileMode(kind: FileKind, sharing: InputSharing): number {
  * links are wanted:
  * - A private file, which the job's user can read only as its owner. The runner would start a process for each.
  * - A file that equals an earlier one, because a write to either would change both, and `mv` would refuse them.
+ * @param spareBytes the space for copies of the second kind. The job's files were expected to fit as links
  */
-export function sharingChooser(wanted: InputSharing): (file: InputFile) => InputSharing {
+export function sharingChooser(wanted: InputSharing, spareBytes: number): (file: InputFile) => InputSharing {
+  if (wanted !== 'shared') return () => wanted;
   const firstOfName = new Map<string, InputFile>();
+  // A file is asked about again if it is not cached.
+  const copies = new WeakSet<InputFile>();
+  let leftBytes = spareBytes;
   return (file) => {
-    if (wanted !== 'shared' || file.digest.size > LIMITS.batchedBlobBytes) return wanted;
-    const isPrivate = (KINDS[file.kind].mode & OTHERS_MAY_READ) === 0;
-    return isPrivate || firstOfName.getOrInsert(cacheFileName(file), file) !== file ? 'own' : 'shared';
+    if (file.digest.size > LIMITS.batchedBlobBytes) return 'shared';
+    if ((KINDS[file.kind].mode & OTHERS_MAY_READ) === 0 || copies.has(file)) return 'own';
+    if (firstOfName.getOrInsert(cacheFileName(file), file) === file) return 'shared';
+    const bytes = Math.max(file.digest.size, INODE_BYTES);
+    if (bytes > leftBytes) return 'shared';
+    leftBytes -= bytes;
+    copies.add(file);
+    return 'own';
   };
 }
 
