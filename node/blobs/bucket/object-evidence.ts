@@ -48,6 +48,9 @@ export class ObjectEvidence {
   /** The bucket has not answered, and is not asked again before this time. */
   #silentUntil = Number.NEGATIVE_INFINITY;
   #isSuspecting = false;
+  #listing: Promise<void> | null = null;
+  /** Whether the latest list has failed, and no object was seen since. */
+  #hasListFailed = false;
 
   constructor(dependencies: EvidenceDependencies, limits: BlobLimits) {
     this.#dependencies = dependencies;
@@ -144,22 +147,29 @@ export class ObjectEvidence {
         throw error;
       },
     );
-    if (hasFailed && !(await this.#answersOthers(blobs))) this.#silentUntil = this.#dependencies.clock() + retryMs;
+    if (hasFailed && (await this.#failsOthers(blobs))) this.#silentUntil = this.#dependencies.clock() + retryMs;
   }
 
   /**
-   * Returns whether the service answers a list, or a read of the object that was seen last apart from those of these
+   * Returns whether a list has failed, and so does a read of the object that was seen last apart from those of these
    * blobs. The owner object alone does not show an outage, because the service may have lost it together with them.
    */
-  async #answersOthers(blobs: readonly CatalogedBlob[]): Promise<boolean> {
+  async #failsOthers(blobs: readonly CatalogedBlob[]): Promise<boolean> {
     const { objects } = this.#dependencies;
+    const { bucketProbeMs, bucketAnswerMs } = this.#limits;
     const failing = new Set(blobs.map(({ object }) => object));
     const other = this.#sightings.keys().find((object) => !failing.has(object));
-    const requests = [objects.listMarks().then(() => true), ...(other === undefined ? [] : [hasBytes(objects, other)])];
-    const answers = requests.map((request) =>
-      withTimeout(request.catch(nullIfBucketFails), this.#limits.bucketProbeMs),
-    );
-    return (await Promise.all(answers)).includes(true);
+    // Any error counts as a failure. A slow list continues, and the next eviction uses its result.
+    this.#listing ??= withTimeout(objects.listMarks(), bucketAnswerMs)
+      .catch(() => null)
+      .then((names) => {
+        this.#hasListFailed = names === null || names === TIMED_OUT;
+        this.#listing = null;
+      });
+    const reading =
+      other !== undefined && withTimeout(hasBytes(objects, other).catch(nullIfBucketFails), bucketProbeMs);
+    const [isReadable] = await Promise.all([reading, withTimeout(this.#listing, bucketProbeMs)]);
+    return this.#hasListFailed && isReadable !== true;
   }
 
   /** Probes each object at the last of its blobs. An object whose read is refused yields no evidence. */
@@ -173,6 +183,7 @@ export class ObjectEvidence {
       try {
         // A single wrong answer may be the fault of the connection.
         if ((await test(last)) || (await test(last))) {
+          this.#hasListFailed = false;
           const { end = 0, verified = null } = sightings.get(last.object) ?? {};
           sightings.set(last.object, { end: Math.max(end, read.end), verified: verifies ? read : verified });
         } else await onMissing(inside);

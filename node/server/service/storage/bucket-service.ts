@@ -147,7 +147,7 @@ export class BucketService {
     }
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (isWithin === null && !isReturn && (await this.#showsPresentContent(bucket, access))) {
-      const why = 'because this endpoint shows the present content, and the present one does not answer';
+      const why = 'because this endpoint shows the present content, and the present one does not';
       const next = 'set the present address with this endpoint and without --move, or choose a prefix outside of it';
       throw new Rejection('conflict', `${target.name} may lie within the present prefix, ${why}: ${next}`);
     }
@@ -219,13 +219,16 @@ export class BucketService {
     if (!inner.startsWith(outer)) return false;
     if (ofBucket?.bucket === ofTarget?.bucket && (await this.#hasEndpointOf(bucket, access))) return true;
     const place = { origin: bucket.origin, path: inner.slice(outer.length) };
-    return await this.#askPresent(bucket, (present) => liesWithin(limited(target), present, place));
+    // A name that shows an empty bucket, as a wrongly routed one does, says nothing about the target.
+    return await this.#askPresent(bucket, async (present) =>
+      (await readOwner(present)) === null ? null : await liesWithin(limited(target), present, place),
+    );
   }
 
   /** Returns null if the present bucket fails. That may be the reason for leaving it. */
   async #askPresent(
     { address, sealed }: BucketRecord,
-    ask: (present: StorageTarget) => Promise<boolean>,
+    ask: (present: StorageTarget) => Promise<boolean | null>,
   ): Promise<boolean | null> {
     const { credentials, connect } = this.#dependencies;
     const env = credentials.open(sealed);

@@ -88,16 +88,24 @@ describe('the last copy on a disk', () => {
     await expectReadable(cluster.a, [first]);
   });
 
-  it('stays if the service lists its objects, but has lost the bytes of all', async () => {
-    const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { retryMs: DAY_MS, bucketRoomMs: 200 } });
-    const blobs = blobsOf(7, MIB / 2);
-    await cluster.store(blobs);
-    cluster.bucket.beforeRequest = ({ method }) => {
-      if (method === 'get') throw new Fault('peerUnreachable', 'InternalError');
-    };
-    await turnOver(cluster).catch(nullIfBucketFails);
-    await expectReadable(cluster.a, blobs);
-  });
+  it.each(['at once', 'late'])(
+    'stays if the service lists its objects %s, but has lost the bytes of all',
+    async (when) => {
+      const limits = { retryMs: DAY_MS, bucketRoomMs: 200, bucketProbeMs: 20 };
+      const cluster = await BucketCluster.start({ ...SMALL_DISK, limits });
+      const listed = Promise.withResolvers<void>();
+      if (when === 'at once') listed.resolve();
+      const blobs = blobsOf(7, MIB / 2);
+      await cluster.store(blobs);
+      cluster.bucket.beforeRequest = ({ method }) => {
+        if (method === 'get') throw new Fault('peerUnreachable', 'InternalError');
+        return method === 'list' ? listed.promise : undefined;
+      };
+      await turnOver(cluster).catch(nullIfBucketFails);
+      listed.resolve();
+      await expectReadable(cluster.a, blobs);
+    },
+  );
 
   it('stays while the bucket is only slow to say that it has lost the object', async () => {
     const cluster = await BucketCluster.start({ ...SMALL_DISK, limits: { bucketProbeMs: 1, bucketRoomMs: 200 } });

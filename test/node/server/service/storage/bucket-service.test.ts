@@ -226,19 +226,23 @@ describe('setting the bucket', () => {
     expect(buckets.first.keys()).toEqual(['quorate-storage.json']);
   });
 
-  it('does not move to another name of the same objects while the present one fails', async () => {
-    const { log, buckets, set } = setUp();
-    await set();
-    const { round = 0, origin } = bucketOf(log.state) ?? {};
-    log.system({ kind: 'appendBucketSegment', segment: { id: 'last', sha256: 'h', bytes: 1 }, round });
-    const key = `${origin}/catalog/last`;
-    buckets.other.objects.set(key, Uint8Array.of(0));
-    buckets.first.isDown = true;
-    const inner = { address: `${ADDRESS}/v2`, credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true };
-    await expect(set(inner)).rejects.toThrow('may lie within the present prefix');
-    buckets.other.objects.delete(key);
-    expect(await set(inner)).toMatchObject({ movingFrom: ADDRESS });
-  });
+  it.each(['fails', 'is empty'])(
+    'does not move to another name of the same objects while the present one %s',
+    async (how) => {
+      const { log, buckets, set } = setUp();
+      await set();
+      const { round = 0, origin } = bucketOf(log.state) ?? {};
+      log.system({ kind: 'appendBucketSegment', segment: { id: 'last', sha256: 'h', bytes: 1 }, round });
+      const key = `${origin}/catalog/last`;
+      buckets.other.objects.set(key, Uint8Array.of(0));
+      if (how === 'fails') buckets.first.isDown = true;
+      else buckets.first.objects.clear();
+      const inner = { address: `${ADDRESS}/v2`, credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true };
+      await expect(set(inner)).rejects.toThrow('may lie within the present prefix');
+      buckets.other.objects.delete(key);
+      expect(await set(inner)).toMatchObject({ movingFrom: ADDRESS });
+    },
+  );
 
   it('does not take back a bucket that a restored cluster has adopted, even after a recovery', async () => {
     const { log, buckets, set } = setUp();
