@@ -159,9 +159,9 @@ export class ObjectEvidence {
     const { bucketProbeMs, bucketAnswerMs } = this.#limits;
     const failing = new Set(blobs.map(({ object }) => object));
     const other = this.#sightings.keys().find((object) => !failing.has(object));
-    // Any error counts as a failure. A slow list continues, and the next eviction uses its result.
+    // A refusal is an answer, and any other error a failure. A slow list continues, and the next eviction uses its result.
     this.#listing ??= withTimeout(objects.listMarks(), bucketAnswerMs)
-      .catch(() => null)
+      .catch((error: unknown) => (isRefusal(error) ? [] : null))
       .then((names) => {
         this.#hasListFailed = names === null || names === TIMED_OUT;
         this.#listing = null;

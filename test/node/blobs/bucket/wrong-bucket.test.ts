@@ -88,7 +88,7 @@ describe('the last copy on a disk', () => {
     await expectReadable(cluster.a, [first]);
   });
 
-  it.each(['at once', 'late'])(
+  it.each(['at once', 'late', 'only for other keys'])(
     'stays if the service lists its objects %s, but has lost the bytes of all',
     async (when) => {
       const limits = { retryMs: DAY_MS, bucketRoomMs: 200, bucketProbeMs: 20 };
@@ -99,6 +99,7 @@ describe('the last copy on a disk', () => {
       await cluster.store(blobs);
       cluster.bucket.beforeRequest = ({ method }) => {
         if (method === 'get') throw new Fault('peerUnreachable', 'InternalError');
+        if (method === 'list' && when === 'only for other keys') throw new Rejection('forbidden', 'AccessDenied');
         return method === 'list' ? listed.promise : undefined;
       };
       await turnOver(cluster).catch(nullIfBucketFails);
