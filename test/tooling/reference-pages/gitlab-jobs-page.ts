@@ -16,6 +16,7 @@ The project is at \`/builds/GROUP/PROJECT\`. A [helper](../guides/isolation.md#h
 | - | - |
 | plain processes | \`/builds\` is a folder of the job's work folder, so \`CI_PROJECT_DIR\` differs between jobs |
 | files | They belong to the image's user, and are not writable for others. Another user of the job can only read them, unless \`FF_DISABLE_UMASK_FOR_DOCKER_EXECUTOR\` is \`false\` |
+| links | Artifacts and caches are never restored through a link. A folder replaces the link, **so its target keeps the old files**. If a link is kept itself, files that later paths select through it are left out. The log warns of both; name the real folder in \`paths\` |
 | helper | It has the git, git-lfs and certificate authorities of the machine, and no package manager. If the machine lacks git or git-lfs, or fails to fetch the sources, the programs of the image are used |
 | stages | \`script\` and \`after_script\` share one start of the container, so the entrypoint runs once, and background processes last until the end |
 | services | A job without an \`image\` ignores them. They start after the checkout, and [by default](../guides/isolation.md#services) share the job's address. A server that trusts \`localhost\`, as PostgreSQL does, then accepts any password |

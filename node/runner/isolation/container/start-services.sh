@@ -57,7 +57,8 @@ withdraw_names() {
   for withdrawal in $withdrawals; do
     [ "${withdrawal%%:*}" = "$1" ] || continue
     for file in "$folder"/*.hosts; do
-      flock "$folder" sed -E "/ (${withdrawal#*:})\$/ {
+      # Without the dot, flock would create a file if the folder has just been removed.
+      flock "$folder/." sed -E "/ (${withdrawal#*:})\$/ {
         s/^127\.0\.0\.1 /224.0.0.0 /
         s/^$job_address /$(printf "%-${#job_address}s" 224.0.0.0) /
         s/^::1 /### /
