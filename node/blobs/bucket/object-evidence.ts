@@ -159,7 +159,7 @@ export class ObjectEvidence {
     const { bucketProbeMs, bucketAnswerMs } = this.#limits;
     const failing = new Set(blobs.map(({ object }) => object));
     const other = this.#sightings.keys().find((object) => !failing.has(object));
-    // A refusal is an answer, and any other error a failure. A slow list continues, and the next eviction uses its result.
+    // A refused list shows that the service is up. A slow list continues, and the next eviction uses its result.
     this.#listing ??= withTimeout(objects.listMarks(), bucketAnswerMs)
       .catch((error: unknown) => (isRefusal(error) ? [] : null))
       .then((names) => {

@@ -188,7 +188,7 @@ export class BucketService {
     return { kind: 'setBucket' };
   }
 
-  /** Returns null while the journal is empty. */
+  /** Returns whether a target has the last object of the journal, or null while the journal is empty. */
   async #hasEndOfJournal(bucket: BucketRecord, target: StorageTarget): Promise<boolean | null> {
     const { segments, checkpoint } = journalOf(this.#member.replica.state, bucket, bucket.position);
     const last = segments.at(-1) ?? checkpoint?.parts.at(-1);
@@ -209,8 +209,8 @@ export class BucketService {
   }
 
   /**
-   * Returns whether a target is the present prefix under another name, or lies below it. Returns null if only the
-   * present bucket could tell, and that fails.
+   * Returns whether a target is the present prefix under another name, or lies below it. Returns null if that is
+   * unknown, because the present bucket fails or lacks its owner object.
    */
   async #liesWithin(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<boolean | null> {
     const [ofBucket, ofTarget] = [bucket, access].map(({ address }) => parseS3Address(address));

@@ -59,7 +59,7 @@ export class ExactCaches implements CachePolicy {
 
   async restore(used: CacheOfJob, found: ContentName, staging: string, signal: AbortSignal): Promise<void> {
     const entries = (await this.#reuseKept(used, found, staging)) ?? (await this.#fetch(used, found, staging, signal));
-    // Among files with their real times, an old link would fall to a job that deletes old entries.
+    // With `keepTimes`, links get the present time, or a job that prunes its cache by age would delete them.
     const listing = await dateLinks(staging, entries, used.cache.keepTimes === true ? new Date() : RESTORED_TIME);
     chmodSync(staging, FOLDER_MODE);
     dateAsCached(staging);

@@ -123,7 +123,7 @@ class Batch:
         items = [item for item in session.items if item in self.tests]
         selection.remaining.update(self.tests[item] for item in items)
         if IS_ONLY_WORKER or session.config.pluginmanager.has_plugin("django"):
-            # pytest's own order stays. Also, pytest-django runs the tests that flush the database after those of all other files.
+            # A single worker keeps pytest's order. pytest-django needs it too, to run tests that flush the database last.
             session.items = [item for item in items if selection.claim(self.unit_of(item))]
         else:
             session.items = sorted(items, key=self.unit_of)
