@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { errorCode } from '../../../src/base/errors.ts';
 import { attemptLayout, parseAttemptName } from '../../platform/attempts/attempt-layout.ts';
 import { type DiskShare, isFreeBelow, type DiskRoom } from '../../platform/fs/disk-room.ts';
 import { nullIfAbsent, readIfPresent } from '../../platform/fs/files.ts';
@@ -87,8 +88,11 @@ export async function imagesOfAttempts(attempts: string): Promise<ReadonlySet<st
   const lists = names.map(async (name) => {
     const key = parseAttemptName(name);
     if (key === null) return [];
-    // An attempt without a container has no such file.
-    const list = await readIfPresent(join(attemptLayout(attempts, key).container, 'images'));
+    // An attempt without a container has no such file, and an ended one may have a file in place of the folder.
+    const list = await readIfPresent(join(attemptLayout(attempts, key).container, 'images')).catch((error: unknown) => {
+      if (errorCode(error) === 'ENOTDIR') return null;
+      throw error;
+    });
     return list?.toString().split('\n') ?? [];
   });
   return new Set((await Promise.all(lists)).flat());
