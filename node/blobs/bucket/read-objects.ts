@@ -107,6 +107,9 @@ export async function readIndex(objects: Objects, id: string): Promise<readonly 
   return (await read()) ?? (await read());
 }
 
+/** The parts of a checkpoint are large, so few are read at a time. */
+export const JOURNAL_READS_AT_ONCE = 4;
+
 /** Returns the changes of a segment or of a part of a checkpoint, or null if it is missing or damaged. */
 export async function readChanges(objects: Objects, id: string): Promise<readonly CatalogChange[] | null> {
   const read = async (): Promise<readonly CatalogChange[] | null> => {

@@ -4,12 +4,10 @@ import { formatName } from '../../../src/content/cas/digest.ts';
 import { keepingOf } from '../local/stored-keeping.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import { additionOf, type CatalogChange, type CatalogedBlob, endOf, type ObjectLocation } from './catalog-format.ts';
-import { readChanges, readIndex } from './read-objects.ts';
+import { JOURNAL_READS_AT_ONCE, readChanges, readIndex } from './read-objects.ts';
 import { type OwnedObjects, unlessUnreadable } from './single-failures.ts';
 
 const INDEX_READS_AT_ONCE = 32;
-/** The parts of a checkpoint are large, so few are read at a time. */
-const JOURNAL_READS_AT_ONCE = 4;
 
 /**
  * Yields changes that add every blob whose bytes the bucket lists, some of them repeatedly.

@@ -5,7 +5,7 @@ import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogedBlob, CatalogEntry, ObjectLocation } from './catalog-format.ts';
 import type { Journal } from './journal.ts';
-import { readChanges, readIndex } from './read-objects.ts';
+import { JOURNAL_READS_AT_ONCE, readChanges, readIndex } from './read-objects.ts';
 import { expectSingleFailure } from './single-failures.ts';
 
 export interface SpareCopyDependencies {
@@ -31,8 +31,6 @@ interface LocatedBlob extends ObjectLocation {
 }
 
 const OBJECTS_AT_ONCE = 8;
-/** The parts of a checkpoint are large, so few are read at a time. */
-const JOURNAL_READS_AT_ONCE = 4;
 
 /**
  * Passes the spare copies in each object to `visit`. An object's index names them. Objects of version 0.5 have none, so

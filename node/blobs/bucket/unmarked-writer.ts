@@ -6,7 +6,7 @@ import type { BucketObjects } from './bucket-objects.ts';
 import { type CatalogChange, endOf } from './catalog-format.ts';
 import type { BucketInventory } from './inventory.ts';
 import type { Journal } from './journal.ts';
-import { readChanges } from './read-objects.ts';
+import { JOURNAL_READS_AT_ONCE, readChanges } from './read-objects.ts';
 
 export interface UnmarkedWriterDependencies {
   readonly objects: BucketObjects;
@@ -14,9 +14,6 @@ export interface UnmarkedWriterDependencies {
   /** Returns whether a member or the bucket has an intact copy of a blob. */
   readonly exists: (name: BlobName) => Promise<boolean>;
 }
-
-/** The parts of a checkpoint are large, so few are read at a time. */
-const JOURNAL_READS_AT_ONCE = 4;
 
 /**
  * Looks for a blob that only another cluster can have uploaded: an unused object of the journal adds it, none drops it,

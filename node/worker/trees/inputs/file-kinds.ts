@@ -32,7 +32,7 @@ const INPUT_TIME = Date.UTC(2000, 0, 1) / 1000;
  */
 const CACHE_TIME = Date.UTC(1999, 0, 1) / 1000;
 /** The space for which ext4 provides one inode by default. A smaller file counts as this large. */
-const INODE_BYTES = 16 * 1024;
+const LEAST_COPY_BYTES = 16 * 1024;
 const OWNER_MAY_WRITE = 0o200;
 const OTHERS_MAY_READ = 0o004;
 
@@ -63,7 +63,7 @@ export function sharingChooser(wanted: InputSharing, spareBytes: number): (file:
     if (file.digest.size > LIMITS.batchedBlobBytes) return 'shared';
     if ((KINDS[file.kind].mode & OTHERS_MAY_READ) === 0 || copies.has(file)) return 'own';
     if (firstOfName.getOrInsert(cacheFileName(file), file) === file) return 'shared';
-    const bytes = Math.max(file.digest.size, INODE_BYTES);
+    const bytes = Math.max(file.digest.size, LEAST_COPY_BYTES);
     if (bytes > leftBytes) return 'shared';
     leftBytes -= bytes;
     copies.add(file);
