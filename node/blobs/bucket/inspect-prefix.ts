@@ -22,6 +22,20 @@ export async function hasContent(target: StorageTarget, origin: string): Promise
   return false;
 }
 
+/**
+ * Returns whether a copy lacks a content object of the original, or a part of one. The caller must limit the time of
+ * both targets, which also limits the memory.
+ */
+export async function lacksContentOf(copy: StorageTarget, original: StorageTarget, origin: string): Promise<boolean> {
+  const folder = objectKey(origin, 'content', '');
+  const [copied, wanted] = await Promise.all([
+    Array.fromAsync(copy.list(folder)),
+    Array.fromAsync(original.list(folder)),
+  ]);
+  const sizes = new Map(copied.map(({ key, size }) => [key, size]));
+  return wanted.some(({ key, size }) => (sizes.get(key) ?? -1) < size);
+}
+
 export async function hasHold(target: StorageTarget, origin: string): Promise<boolean> {
   const found = await Promise.all(
     BUCKET_HOLDS.map((hold) => exists(target, objectKey(origin, 'marks', holdName(hold)))),

@@ -30,7 +30,9 @@ export const bucketView = z
     warnings: z
       .array(z.string())
       .optional()
-      .describe('The operations that the member could not perform. Present only in the answer to setting the bucket.'),
+      .describe(
+        'What the member could not do, or a change of endpoint. Present only in the answer to setting the bucket.',
+      ),
   })
   .meta({ id: 'Bucket' });
 export type BucketView = Wire<typeof bucketView>;

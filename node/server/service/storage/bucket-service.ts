@@ -19,6 +19,7 @@ import {
   hasJournalSince,
   holdUntilVerified,
   isFenced,
+  lacksContentOf,
   liesWithin,
 } from '../../../blobs/bucket/inspect-prefix.ts';
 import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
@@ -44,6 +45,17 @@ export interface BucketRequest {
 type Change =
   | { readonly kind: 'setBucket' }
   | { readonly kind: 'moveBucket'; readonly after: Timestamp; readonly isReturn: boolean };
+
+interface Plan {
+  readonly change: Change;
+  readonly warnings: readonly string[];
+}
+
+const SET: Plan = { change: { kind: 'setBucket' }, warnings: [] };
+const MOVES_TO_ENDPOINT =
+  'this is another endpoint than before, so the cluster moves its content there; if you did not mean that, set the previous endpoint with --move';
+const NOT_COMPARED =
+  'this is another endpoint than before, and its objects could not be compared with those of the previous one; run quorate storage verify';
 
 /** The present bucket may be gone for good, so a move waits only this long for each of its answers. */
 const PRESENT_BUCKET_MS = 5000;
@@ -103,8 +115,8 @@ export class BucketService {
     return await addressToStore(requested, { state, current, own: this.#dependencies.credentials.own });
   }
 
-  /** Tries and claims the bucket. Returns the command that makes the cluster use it, and the warnings of `tryBucket`. */
-  async #prepare(access: BucketAccess, move: boolean): Promise<{ change: Change; warnings: readonly string[] }> {
+  /** Tries and claims the bucket. Returns the command that makes the cluster use it. */
+  async #prepare(access: BucketAccess, move: boolean): Promise<Plan> {
     const { state } = this.#member.replica;
     if (state.cluster === null) throw new Rejection('wrongState', 'there is no cluster yet');
     const { clusterId } = state.cluster;
@@ -124,19 +136,19 @@ export class BucketService {
         const next = 'to take it back, restore a backup of this cluster with --adopt-bucket';
         throw new Rejection('conflict', `a restored cluster has adopted ${target.name}: ${next}`);
       }
-      let change: Change = { kind: 'setBucket' };
+      let plan: Plan = SET;
       if (bucket !== null && !(await this.#leadsTo(bucket, access)))
-        change = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);
+        plan = move ? await this.#planMove(bucket, access, target) : await this.#planSwitch(bucket, access, target);
       else if (bucket !== null && move && previousBucketOf(state) === null) throw nothingToMove(target);
       await claimPrefix(limited(target), { origin, clusterId });
-      return { change, warnings };
+      return { change: plan.change, warnings: [...warnings, ...plan.warnings] };
     } catch (error) {
       throw asRejection(error);
     }
   }
 
   /** @throws Rejection `conflict` */
-  async #planMove(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Change> {
+  async #planMove(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Plan> {
     const previous = previousBucketOf(this.#member.replica.state);
     const isReturn = previous !== null && (await this.#leadsTo(previous, access));
     if (previous !== null && !isReturn) throw toRejection(STILL_MOVING);
@@ -157,7 +169,7 @@ export class BucketService {
     // The catalog may not list all objects that are already there, as after the adoption of an outdated prefix.
     if (isHeld !== false || (!isReturn && (await hasContent(limited(target), bucket.origin))))
       await holdUntilVerified(limited(target), bucket.origin);
-    return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn };
+    return { change: { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn }, warnings: [] };
   }
 
   /**
@@ -165,14 +177,14 @@ export class BucketService {
    * which copies what the cluster has written since. Otherwise the copy must be up to date.
    * @throws Rejection `conflict`
    */
-  async #planSwitch(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Change> {
+  async #planSwitch(bucket: BucketRecord, access: BucketAccess, target: StorageTarget): Promise<Plan> {
     const { state } = this.#member.replica;
     const lacking = (next: string): Rejection =>
       new Rejection('conflict', `${target.name} at this endpoint lacks the content of the cluster: ${next}`);
     if ((await readOwner(limited(target))) === null)
       throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
-    if ((await this.#liesWithin(bucket, access, target)) === true) return { kind: 'setBucket' };
+    if ((await this.#liesWithin(bucket, access, target)) === true) return SET;
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
       throw lacking(
@@ -181,11 +193,16 @@ export class BucketService {
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
       if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
-      return { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
+      const change: Change = { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
+      return { change, warnings: [MOVES_TO_ENDPOINT] };
     }
     if ((await this.#hasEndOfJournal(bucket, target)) === false)
       throw lacking('the cluster has written more since it was copied');
-    return { kind: 'setBucket' };
+    const isIncomplete = await this.#askPresent(bucket, (present) =>
+      lacksContentOf(target.until(AbortSignal.timeout(PRESENT_BUCKET_MS)), present, bucket.origin),
+    );
+    if (isIncomplete === true) throw lacking('some objects are missing or cut short there; copy them again');
+    return isIncomplete === null ? { ...SET, warnings: [NOT_COMPARED] } : SET;
   }
 
   /** Returns whether a target has the last object of the journal, or null while the journal is empty. */

@@ -126,8 +126,25 @@ describe('setting the bucket', () => {
       log.system({ kind: 'appendBucketSegment', segment: { id: 'later', sha256: 'h', bytes: 1 }, round });
       return await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT } });
     };
-    expect(await switchAfterCopy(6)).toMatchObject({ movingFrom: ADDRESS });
+    const warnings = [expect.stringContaining('moves its content there')];
+    expect(await switchAfterCopy(6)).toMatchObject({ movingFrom: ADDRESS, warnings });
     await expect(switchAfterCopy(5)).rejects.toThrow('has written more since');
+  });
+
+  it('compares the objects of a copy in a cluster that cannot move, or says that it could not', async () => {
+    const { log, buckets, set } = setUp(replicaAtLevel(5));
+    await set();
+    for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
+    const key = `${bucketOf(log.state)?.origin}/content/object`;
+    buckets.first.objects.set(key, new Uint8Array(2));
+    const other = { credentials: { ...KEY, endpoint: OTHER_ENDPOINT } };
+    await expect(set(other)).rejects.toThrow('missing or cut short');
+    buckets.other.objects.set(key, new Uint8Array(1));
+    await expect(set(other)).rejects.toThrow('missing or cut short');
+    buckets.other.objects.set(key, new Uint8Array(2));
+    expect(await set(other)).not.toHaveProperty('warnings');
+    buckets.other.isDown = true;
+    expect(await set()).toMatchObject({ warnings: [expect.stringContaining('could not be compared')] });
   });
 
   it('moves only if asked to, and during a move only back', async () => {
