@@ -181,10 +181,13 @@ export class BucketService {
     const { state } = this.#member.replica;
     const lacking = (next: string): Rejection =>
       new Rejection('conflict', `${target.name} at this endpoint lacks the content of the cluster: ${next}`);
-    if ((await readOwner(limited(target))) === null)
-      throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
+    const owner = await readOwner(limited(target));
+    if (owner === null) throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
     if ((await this.#liesWithin(bucket, access, target)) === true) return SET;
+    // A cluster that has adopted a copy must not take the original, whose owner may still run.
+    if (![state.cluster?.clusterId, bucket.clusterId].includes(owner.clusterId))
+      throw lacking(`it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL`);
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
       throw lacking(
@@ -192,7 +195,8 @@ export class BucketService {
       );
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
-      if (isHeld === null) await holdUntilVerified(limited(target), bucket.origin);
+      // After an earlier move, the target may be a prefix in which a copy of this cluster's disks has gone on writing.
+      if (isHeld === null || bucket.movedIn !== undefined) await holdUntilVerified(limited(target), bucket.origin);
       const change: Change = { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
       return { change, warnings: [MOVES_TO_ENDPOINT] };
     }

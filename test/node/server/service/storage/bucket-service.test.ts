@@ -206,6 +206,27 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
   });
 
+  it('holds a copy at another endpoint after an earlier move', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    const { origin, movedIn = 0 } = bucketOf(log.state) ?? {};
+    log.system({ kind: 'endBucketMove', movedIn });
+    buckets.first.objects.set(`${origin}/catalog/${movedIn.toString(16).padStart(12, '0')}`, Uint8Array.of(0));
+    await set();
+    expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(1);
+  });
+
+  it('refuses another endpoint whose prefix belongs to another cluster of the same origin', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    const owner = { origin: bucketOf(log.state)?.origin, clusterId: 'production' };
+    buckets.other.objects.set('quorate-storage.json', Buffer.from(JSON.stringify(owner)));
+    const other = { credentials: { ...KEY, endpoint: OTHER_ENDPOINT } };
+    await expect(set(other)).rejects.toThrow('belongs to the cluster production');
+    expect(ownerIn(buckets.other)).toEqual(owner);
+  });
+
   it('goes back in spite of that hold, and takes it along', async () => {
     const { buckets, set } = setUp();
     await set();
