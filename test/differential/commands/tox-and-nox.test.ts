@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { needs } from '../../support/needs/needs.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { matches } from './printed-cases.ts';
 
@@ -27,7 +29,7 @@ commands = python -c "exit(3)"
   compareWithFramework('environments', {
     ...suite,
     command: ['tox'],
-    flags: [...suite.flags, '--batch-size', '1'],
+    flags: [...suite.flags, '--workers', '2', '--batch-size', '1'],
     nameOf: ({ name }) => name,
   });
   compareWithFramework('only a skipped environment', { ...suite, command: ['tox', '-e', 'absent'] });
@@ -48,6 +50,45 @@ def absent(session): session.skip("not here")
     flags: ['--retries', '0'],
     ends: 'failed',
     reference: { read: matches(/^nox > \* (\S+): (\w+)/gm) },
+  });
+});
+
+describe.for(['tox', 'nox'] as const)('the environments of %s', (tool) => {
+  const runSteps = async (first: string, second: string, stopsEarly: boolean) => {
+    const files = {
+      'tox.ini': `[tox]
+env_list = first, second
+no_package = true
+[testenv]
+set_env = VIRTUALENV_NO_SEED = 1
+allowlist_externals = sh
+fail_fast = ${stopsEarly}
+commands =
+  first: sh -c "${first}"
+  second: sh -c "${second}"
+`,
+      'noxfile.py': `import nox
+nox.options.stop_on_first_error = ${stopsEarly ? 'True' : 'False'}
+@nox.session(python=False)
+def first(session): session.run("sh", "-c", "${first}")
+@nox.session(python=False)
+def second(session): session.run("sh", "-c", "${second}")
+`,
+    };
+    return await (await suiteOf(files, [tool])).run();
+  };
+
+  test('see what earlier ones have written, also in a retry', needs(tool), async () => {
+    const { exitCode, summary } = await runSteps('touch generated', 'test ! -e generated', false);
+    expect(exitCode).toBe(1);
+    expect(summary).toEqual(['passed first#first', 'failed second#second']);
+  });
+
+  test('do not run after a failure if the tool is set to stop', needs(tool), async () => {
+    const { path } = await projectFolder({});
+    const { exitCode } = await runSteps('false', `touch ${path}/published`, true);
+    expect(exitCode).toBe(1);
+    expect(existsSync(`${path}/published`)).toBe(false);
   });
 });
 

@@ -20,6 +20,11 @@ test.each([
   ['timeout 600 with-database pytest', 'command'],
   ['uv run --frozen ./with-database.sh pytest', 'command'],
   ['python run.py pytest', 'command'],
+  ['python -m tools.guard pytest', 'command'],
+  ['env -u CI python -u bin/guard pytest', 'command'],
+  ['coverage run -m tools.guard pytest', 'command'],
+  ['env -u CI python -X dev -W error -m pytest', 'pytest'],
+  ['uv run --python python3.12 --with httpx pytest', 'pytest'],
   ['node with-database.js jest', 'command'],
 ])('detects `%s`', async (command, name) => {
   expect((await suiteOf(FILES, command.split(' '))).framework.name).toBe(name);

@@ -12,6 +12,8 @@ export interface EnvironmentTool {
   readonly name: string;
   /** The tool's word for an environment. */
   readonly term: string;
+  /** Whether the command asks the tool to run the environments in parallel. */
+  readonly isParallel?: boolean;
   /** The command that prints the environments. */
   readonly list: readonly string[];
   /** Returns the environments in the order in which they run. The environments of one unit need each other's files. */
@@ -27,10 +29,13 @@ export interface EnvironmentTool {
 
 /**
  * Returns a framework in which each environment is one test. An environment is thus created only once, and all its
- * commands run as the tool runs them.
+ * commands run as the tool runs them. An environment is a step that may read what earlier ones have written, so all run
+ * in their order on one worker, unless the user has asked otherwise.
  */
 export function environmentsFramework(request: FrameworkRequest, tool: EnvironmentTool): Framework {
   const { name, term, list, after = '', conclude } = tool;
+  const isSerial = tool.isParallel !== true && request.hasConsent !== true && request.split === null;
+  const serialNotice = `the ${term}s of ${name} run in their order on one worker; --workers N divides them`;
   // The output is shown only for a single environment, because that of several would be interleaved.
   let isSingle = false;
   const runOne = ({ id }: Test, key: number): SubStep => {
@@ -65,11 +70,12 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
       const listed = result.exitCode === 0 ? tool.readList(await listedLines(result)) : [];
       if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
       isSingle = listed.length === 1;
-      return listed.map(({ name: id, unit }) => ({
-        ...testOfCommand(id),
-        ...(unit !== undefined && { unit, group: unit }),
-      }));
+      return listed.map(({ name: id, unit: own }) => {
+        const unit = isSerial && !isSingle ? `all ${term}s` : own;
+        return { ...testOfCommand(id), ...(unit !== undefined && { unit, group: unit }) };
+      });
     },
+    configured: () => (isSerial && !isSingle ? { notices: [serialNotice] } : {}),
     notices: [
       `each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`,
       ...(request.needsList ? [`filters and the quarantine apply to whole ${term}s, not to the tests in them`] : []),
@@ -93,15 +99,15 @@ export function sharesCoverage(commands: string): boolean {
 }
 
 /**
- * Sorts the arguments of a tool into the flags that select environments, the flags that are kept, and what follows
- * `--`.
+ * Sorts the arguments of a tool into the flags that select environments, the flags that are kept or dropped, and what
+ * follows `--`.
  * @param flags patterns for a flag with its values, each word followed by a null byte
  * @throws NotDivided if an argument matches no pattern
  */
 export function sortArguments(
   args: readonly string[],
   flags: Readonly<Record<'selecting' | 'kept' | 'dropped', RegExp>>,
-): Readonly<Record<'selecting' | 'kept' | 'positional', readonly string[]>> {
+): Readonly<Record<'selecting' | 'kept' | 'dropped' | 'positional', readonly string[]>> {
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const sorted = { selecting: [] as string[], kept: [] as string[], dropped: [] as string[] };
   let rest = [...args.slice(0, end), ''].join('\0');

@@ -13,6 +13,7 @@ const FLAGS = {
   ),
   dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-(o|q+)'),
 };
+const PARALLEL = /^(-p|--parallel)/;
 const SKIPPED = String.raw`: SKIP \(`;
 /**
  * A script that records whether tox skipped the environment, and passes if so. tox fails if it skips all of its
@@ -37,12 +38,16 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (mode: string, selecting: readonly string[]): readonly string[] =>
     found.program.concat(mode, '--colored', 'no', args.kept, selecting, args.positional);
-  const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post'];
+  const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post', 'fail_fast'];
   return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
+    isParallel: /^(p|run-parallel)$/.test(found.args[0] ?? '') || args.dropped.some((word) => PARALLEL.test(word)),
     list: tox('config', [...args.selecting, ...keys]),
-    readList: (lines) => inUnits(environmentsIn(lines)),
+    readList(lines) {
+      if (lines.includes('fail_fast = True')) throw new NotDivided('it stops after a failed environment');
+      return inUnits(environmentsIn(lines));
+    },
     run: (...selecting) => tox('run', selecting),
     after: `quorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code`,
     skipReason: (line, name) =>

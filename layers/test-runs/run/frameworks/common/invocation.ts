@@ -9,6 +9,7 @@ const LAUNCHER =
 const OF_LAUNCHER = /^(run|exec|x|dlx|tool|workspaces?|bundle|c8|nyc|tsx|[\d.]+[smhd]?)$/;
 /** The words that take a value, although that may look like a script or is not marked as an option's. */
 const TAKES_NAME = /^(-r|--require|--import|--(experimental-)?loader|workspace)$/;
+const PYTHON = /^(python|pypy)[\d.]*$/;
 const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
 
 /**
@@ -53,9 +54,16 @@ function hasWrapper(words: readonly string[]): boolean {
     if (/^-|=/.test(word) || TAKES_NAME.test(previous)) return false;
     const name = basename(word).replace(/\.[cm]?js$/, (ending) => (word.includes('node_modules/') ? '' : ending));
     if (LAUNCHER.test(name) || OF_LAUNCHER.test(name)) return false;
-    // A word after an option is probably its value.
-    return SCRIPT.test(word) || !/^-[^=]*[^-=]$/.test(previous);
+    return SCRIPT.test(word) || !mayBeValue(words.slice(0, at));
   });
+}
+
+/** Returns whether the word that follows these words may be the value of an option, and not a program or a module. */
+function mayBeValue(before: readonly string[]): boolean {
+  const previous = before.at(-1) ?? '';
+  const launcher = basename(before.findLast((word) => LAUNCHER.test(basename(word))) ?? '');
+  if (PYTHON.test(launcher) && /^-\w+$/.test(previous)) return /[WX]$/.test(previous);
+  return /^-[^=]*[^-=]$/.test(previous) && !(launcher === 'coverage' && previous === '-m');
 }
 
 /** Returns the arguments without these flags and their values. */

@@ -52,8 +52,8 @@ describe('a whole command', () => {
 });
 
 describe('tox and nox', () => {
-  const withTox = async (script: string) => {
-    const suite = await suiteOf({ tox: script }, ['./tox']);
+  const withTox = async (script: string, ...args: string[]) => {
+    const suite = await suiteOf({ tox: script }, ['./tox', ...args]);
     chmodSync(join(suite.root, 'tox'), 0o755);
     return suite;
   };
@@ -69,7 +69,7 @@ describe('tox and nox', () => {
     async (depends, command, units) => {
       const others = ['lint', 'py2'].map((name) => section(name, '', 'x'));
       const config = [section('py1', '', 'x'), section('report', depends, command), ...others].join('');
-      const tests = await (await withTox(`echo '${config}'`)).list();
+      const tests = await (await withTox(`echo '${config}'`, '-p')).list();
       expect(tests.map(({ id, unit }) => `${id} ${unit}`)).toEqual(units);
     },
   );
