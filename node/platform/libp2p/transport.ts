@@ -21,7 +21,7 @@ import type { ClusterKeySource } from './cluster-key.ts';
 import { encryption } from './encryption.ts';
 import type { Gate } from './gate.ts';
 import type { NetworkLimits } from './limits.ts';
-import { combineWindowUpdates } from './window-updates.ts';
+import { withFewerWrites } from './muxer-writes.ts';
 
 export interface TransportDependencies {
   readonly logger: Logger;
@@ -139,7 +139,7 @@ export function muxer(limits: NetworkLimits): ReturnType<typeof yamux> {
   })();
   return () => ({
     protocol: library.protocol,
-    createStreamMuxer: (connection) => library.createStreamMuxer(combineWindowUpdates(connection)),
+    createStreamMuxer: (connection) => library.createStreamMuxer(withFewerWrites(connection)),
   });
 }
 
