@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
 import { manifest } from '../cargo/crates.ts';
+import { IMPORT } from '../playwright/playwright-suites.ts';
 import { runScript, runUnasked } from './run-script.ts';
 
 const PYTEST = `${PYTHON} -m pytest`;
@@ -49,6 +50,7 @@ describe('pytest in a script', needs('pytestPlugins'), () => {
   test.each([
     ['restores the project before a retry', ':', ['attempt']],
     ['restores nothing beside a server', 'sleep 600 & trap "kill $!" EXIT', ['attempt', 'attempt']],
+    ['restores nothing while the script writes a file', 'exec 9>>server.log', ['attempt', 'attempt']],
   ])('%s', async (_, start, log) => {
     const flaky = `import os
 def test_a():
@@ -98,5 +100,20 @@ describe('Cargo in its place', { ...needs('cargo', 'nextest'), timeout: 120_000 
 }`;
     const run = await runUnasked({ ...files, 'tests/a.rs': telling, run: `${earlier} && cargo test` }, 'sh run');
     expect(run.log, run.printed).toEqual([folder]);
+  });
+});
+
+describe('Playwright in a script', needs('playwright'), () => {
+  const leaving = `${IMPORT}
+test('a', ({}, info) => process.getBuiltinModule('fs').writeFileSync(info.outputPath('left'), 'left\\n'));`;
+
+  test.each([
+    ['in its place', '', 'test-results', runUnasked],
+    ['in its place, with --output', '--output=out', 'out', runUnasked],
+    ['divided', '', 'test-results', runScript],
+  ])('leaves its output where later steps look: %s', async (_how, flags, folder, start) => {
+    const script = `playwright test ${flags} && cat ${folder}/*/left >>"$SHARED/log"`;
+    const run = await start({ 'a.spec.js': leaving, run: script }, 'sh run');
+    expect(run.log, run.printed).toEqual(['left']);
   });
 });

@@ -4,6 +4,7 @@ import { isToolCachePath } from '../files/returned-files.ts';
 import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
+import { IN_BATCH_OUTPUT } from '../frameworks/javascript/playwright.ts';
 import type { TestRunListener } from '../results/run-report.ts';
 import { isInScope } from '../workers/listing.ts';
 import { type Site, StepFailed, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
@@ -175,7 +176,8 @@ export class DividedStart {
   /** Returns a file that this script would find in another state if the framework had run by itself. */
   findPartialFile(script: HeldScript): string | undefined {
     const matters = (path: string): boolean => !isToolCachePath(path) || RAW_COVERAGE.test(path);
-    return this.#changes.entries().find(([path, { owner }]) => owner !== script && matters(path))?.[0];
+    const isPartial = (path: string, { owner }: Change): boolean => owner !== script || IN_BATCH_OUTPUT.test(path);
+    return this.#changes.entries().find(([path, change]) => isPartial(path, change) && matters(path))?.[0];
   }
 
   /** Returns a file that these tests have left in a folder. Later tests may need it, and not every worker has it. */

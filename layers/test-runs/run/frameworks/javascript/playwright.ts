@@ -8,11 +8,12 @@ import { findNodeTool, type PluginListing, pluginSteps } from './node-plugin.ts'
 
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 
-/**
- * The flags of a batch, which override earlier ones. Playwright empties its output folder at its start, so each batch
- * has its own.
- */
-const BATCH = '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests" --output="test-results/batch-$$"';
+/** The flags of a batch, which override earlier ones. */
+const BATCH = '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests"';
+/** Playwright empties its output folder at its start, so each batch has its own, unless it is the only one of a script. */
+const OUTPUT = '$([ -n "$QUORATE_TEST_IN_PLACE" ] || echo "--output=test-results/batch-$$")';
+/** Matches the files that a batch has written to another path than Playwright would. */
+export const IN_BATCH_OUTPUT = /(?:^|\/)test-results\/batch-\d+\//;
 const OMISSION = ' --test-list-invert="$QUORATE_TEST_IN/omitted" --pass-with-no-tests';
 
 const BLOBS = shellCode(readFileSync(new URL('./playwright-blobs.sh', import.meta.url), 'utf8'));
@@ -62,7 +63,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
 
 function batchOf(command: string, tests: readonly Test[], { playwright }: PluginListing): TestStep {
   const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
-  const script = `${command} ${BATCH}${omitted && OMISSION}`;
+  const script = `${command} ${BATCH} ${OUTPUT}${omitted && OMISSION}`;
   return {
     script: playwright?.mergesReports
       ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`

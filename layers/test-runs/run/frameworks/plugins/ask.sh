@@ -48,7 +48,11 @@ elif [ -p /dev/fd/0 ] && [ $_output = shown ] && ! is_in_parallel_make; then
   _input=given
 fi
 
-# Succeeds if a process may change the project meanwhile: it works there, or has a file open there. A package
+# shellcheck disable=SC2012 # BusyBox's readlink takes only one file.
+list_links() { QUOTING_STYLE=literal ls -l "$@" | sed 's|$|/|'; }
+
+# Succeeds if a process may change the project meanwhile: it works there, or has a file open there. The processes that
+# have started this one count only with a file that is open for writing, as the log of a server in them is. A package
 # manager that labels its output runs other packages in parallel, so only this package's folder counts then.
 has_neighbours() (
   _folder=$(pwd -P)
@@ -58,13 +62,13 @@ has_neighbours() (
   _process=$$ _waiting=' '
   while [ "$_process" -gt 1 ]; do
     _waiting="$_waiting$_process "
+    list_links "/proc/$_process/fd/" | grep '^l.w' | grep -qF -e "-> $_folder/" && exit 0
     _process=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") || break
   done
   for _process in /proc/[0-9]*; do
     case $_waiting in *" ${_process#/proc/} "*) ;; *) set -- "$@" "$_process/cwd" "$_process/fd/" ;; esac
   done
-  # shellcheck disable=SC2010,SC2012 # BusyBox's readlink takes only one file.
-  QUOTING_STYLE=literal ls -l "$@" | sed 's|$|/|' | grep -qF -e "-> $_folder/"
+  list_links "$@" | grep -qF -e "-> $_folder/"
 ) 2>/dev/null
 
 # Prints what the script has put around this process that tests would escape if they were started from outside.
