@@ -201,9 +201,10 @@ export class BucketService {
       return { change, warnings: [MOVES_TO_ENDPOINT] };
     }
     if ((await this.#hasEndOfJournal(bucket, target)) === false)
-      throw lacking('the cluster has written more since it was copied');
-    const isIncomplete = await this.#askPresent(bucket, (present) =>
-      lacksContentOf(target.until(AbortSignal.timeout(PRESENT_BUCKET_MS)), present, bucket.origin),
+      throw lacking('the cluster has written more since it was copied; copy it again, or use --move at level 6');
+    const copy = target.until(AbortSignal.timeout(PRESENT_BUCKET_MS));
+    const isIncomplete = await this.#askPresent(bucket, async (present) =>
+      (await readOwner(present)) === null ? null : await lacksContentOf(copy, present, bucket.origin),
     );
     if (isIncomplete === true) throw lacking('some objects are missing or cut short there; copy them again');
     return isIncomplete === null ? { ...SET, warnings: [NOT_COMPARED] } : SET;
