@@ -3,7 +3,7 @@
 import type { MessageStream } from '@libp2p/interface';
 
 type Send = MessageStream['send'];
-type Connection = Pick<MessageStream, 'send' | 'writeStatus' | 'writableNeedsDrain'>;
+type Connection = Pick<MessageStream, 'send' | 'status' | 'writableNeedsDrain'>;
 
 /** The header of a frame in the yamux specification: version u8, type u8, flags u16, stream u32, length u32. */
 const HEADER = { bytes: 12, stream: 4, length: 8 } as const;
@@ -82,7 +82,7 @@ export function joinFramesOfTurn(connection: Connection): Send {
 
   return (frame) => {
     const bytes = frame.byteLength <= JOINED_BYTES_MAX ? frame.subarray() : null;
-    const mayWait = bytes !== null && isPlain(bytes) && connection.writeStatus === 'writable';
+    const mayWait = bytes !== null && isPlain(bytes) && connection.status === 'open';
     if (!mayWait || waitingBytes + frame.byteLength > JOINED_BYTES_MAX) flush();
     if (!mayWait) return connection.send(frame);
     if (waiting.length === 0) setImmediate(flushAtEndOfTurn);

@@ -47,10 +47,10 @@ describe('joinFramesOfTurn', () => {
   function setUp() {
     const sent: string[] = [];
     const connection = {
-      writeStatus: 'writable' as MessageStream['writeStatus'],
+      status: 'open' as MessageStream['status'],
       writableNeedsDrain: false,
       send(bytes: Parameters<MessageStream['send']>[0]): boolean {
-        if (this.writeStatus !== 'writable') throw new Error('closed');
+        if (this.status !== 'open') throw new Error('closed');
         return sent.push(Buffer.from(bytes.subarray()).toString('hex')) > 0;
       },
     };
@@ -89,7 +89,7 @@ describe('joinFramesOfTurn', () => {
     expect(send(data(1))).toBe(true);
     connection.writableNeedsDrain = true;
     expect(send(data(1))).toBe(false);
-    connection.writeStatus = 'closed';
+    connection.status = 'closed';
     await nextTurn();
     expect(sent).toEqual([]);
     expect(() => send(data(1))).toThrow('closed');
