@@ -129,6 +129,8 @@ export interface VerifyReport {
   readonly blobsOnDisks: number;
   /** The damaged blobs of which there is no other copy. */
   readonly lostBlobs: number;
+  /** The objects that can be read although the bucket does not list them, so that they may be another service's. */
+  readonly unlistedObjects: number;
   /** The first of the `affectedCount` parts of jobs and names that lack a blob. */
   readonly affected: readonly Pick<OwnedContent, 'kind' | 'project' | 'name' | 'part'>[];
   readonly affectedCount: number;

@@ -23,17 +23,19 @@ export async function hasContent(target: StorageTarget, origin: string): Promise
 }
 
 /**
- * Returns whether a copy lacks a content object of the original, or a part of one. The caller must limit the time of
- * both targets, which also limits the memory.
+ * Returns whether a copy lacks a content object of the original, or a part of one. The answer is false for another name
+ * of the original, even while the cluster writes and deletes there. The caller must limit the time of both targets,
+ * which also limits the memory.
  */
 export async function lacksContentOf(copy: StorageTarget, original: StorageTarget, origin: string): Promise<boolean> {
   const folder = objectKey(origin, 'content', '');
-  const [copied, wanted] = await Promise.all([
-    Array.fromAsync(copy.list(folder)),
-    Array.fromAsync(original.list(folder)),
-  ]);
-  const sizes = new Map(copied.map(({ key, size }) => [key, size]));
-  return wanted.some(({ key, size }) => (sizes.get(key) ?? -1) < size);
+  const lacking = new Map<string, number>();
+  for await (const { key, size } of original.list(folder)) lacking.set(key, size);
+  for await (const { key, size } of copy.list(folder)) if (size >= (lacking.get(key) ?? 0)) lacking.delete(key);
+  if (lacking.size === 0) return false;
+  // An object may have been deleted between the two lists.
+  for await (const { key } of original.list(folder)) if (lacking.has(key)) return true;
+  return false;
 }
 
 export async function hasHold(target: StorageTarget, origin: string): Promise<boolean> {

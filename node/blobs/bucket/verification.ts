@@ -11,7 +11,7 @@ import type { BucketMove } from './bucket-move.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogChange } from './catalog-format.ts';
 import type { Housekeeping } from './housekeeping.ts';
-import { idsOf, type BucketInventory, lacksIndex, takeInventory } from './inventory.ts';
+import { idsOf, type BucketInventory, isLacking, lacksIndex, takeInventory } from './inventory.ts';
 import type { JobRetention } from './job-retention.ts';
 import type { JournalMarks } from './journal-marks.ts';
 import type { Journal } from './journal.ts';
@@ -90,6 +90,7 @@ export class Verification {
     const damaged = before.damaged + repair.damagedSoFar - before.marked;
     const unchecked = damaged - (recoveredBlobs - before.recovered) - lostBlobs;
     const damage = { blobsOnDisks: Math.max(blobsOnDisks, unchecked), lostBlobs };
+    const unlistedObjects = isMoving ? 0 : await this.#countUnlisted(inventory);
     signal.throwIfAborted();
     if (acceptsLoss) await log.acceptGaps();
     // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
@@ -98,7 +99,7 @@ export class Verification {
     // An adoption has the space of its backup, which an operator may have raised since.
     const awaitsSpace = mayAwait && catalog.head.bytes > spaceBytes();
     for (const hold of ending) if (hold !== 'rebuilt' || !(awaitsContent || awaitsSpace)) await marks.release(hold);
-    const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs };
+    const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs, unlistedObjects };
     return {
       ...totals,
       ...damage,
@@ -108,6 +109,16 @@ export class Verification {
       isMoving,
       hasSecondWriter: marks.holds.includes('secondWriter'),
     };
+  }
+
+  /**
+   * Counts the objects that the repair could read although the bucket does not list them. A replica, as of MinIO,
+   * forwards the reads of what it lacks, so these objects may exist only in its original.
+   */
+  async #countUnlisted(before: BucketInventory): Promise<number> {
+    const lacking = new Set(idsOf(before, isLacking));
+    if (lacking.size === 0) return 0;
+    return idsOf(await takeInventory(this.#dependencies), isLacking).filter((id) => lacking.has(id)).length;
   }
 
   /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */

@@ -24,6 +24,9 @@ export const verificationView = z
     ),
     blobsOnDisks: count.describe('The blobs that the bucket has lost, and that a member uploads again.'),
     lostBlobs: count.describe('The blobs that the bucket has lost, and of which there is no other copy.'),
+    unlistedObjects: count.describe(
+      'The objects that can be read although the bucket does not list them, as in a replica that forwards reads.',
+    ),
     affected: z
       .array(affectedView)
       .describe(`The jobs and names that lack a blob; at most ${LIMITS.bucketAffectedOwners}.`),

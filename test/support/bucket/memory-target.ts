@@ -27,6 +27,8 @@ export class MemoryBucket {
   enforcesRanges = true;
   /** Larger objects are refused, as by a proxy. */
   maxObjectBytes = Infinity;
+  /** The keys that lists leave out, although they can be read. */
+  readonly unlisted = new Set<string>();
   /** Awaited before a request takes effect. */
   beforeRequest: RequestHook = () => {};
   /** Awaited after a request has taken effect, so an error is a lost answer. */
@@ -106,7 +108,7 @@ class MemoryTarget implements StorageTarget {
 
   async *list(prefix: string): AsyncGenerator<StoredObject, void> {
     const found = await this.#request({ method: 'list', key: prefix }, (objects) =>
-      [...objects].filter(([key]) => key.startsWith(prefix)),
+      [...objects].filter(([key]) => key.startsWith(prefix) && !this.#bucket.unlisted.has(key)),
     );
     for (const [key, { length }] of found) yield { key, size: length, modifiedAt: 0 };
   }

@@ -15,6 +15,9 @@ A copy of the members' disks has probably been started. Stop it for good. Then, 
 const MOVING = `The move has not ended, so the previous bucket is still needed: see quorate storage show.
 Wait for its end before you use --accept-loss, which would give up what cannot be copied now.`;
 
+const UNLISTED = `The bucket does not list some objects that can be read. If it is a replica, it forwards these reads, and the
+original is still needed. Copy the objects, or wait for the replication, and verify again.`;
+
 const REPAIRING = `The members are uploading what the bucket lacks. Repeat this command in a minute to see whether that has worked.`;
 
 const AWAITS_CONTENT = `The rebuilt catalog lacks content, so nothing is deleted in the bucket.
@@ -31,8 +34,8 @@ export const verifyBucket: Action<typeof STORAGE>['verify'] = async (
   { read, takeOver, acceptLoss, ...options },
 ) => {
   const result = await connect(context, options).storage.verify(omitUndefined({ read, takeOver, acceptLoss }));
-  const { lostBlobs, blobsOnDisks, affectedCount, hasSecondWriter, isMoving, awaitsSpace } = result;
-  const isWhole = lostBlobs === 0 && blobsOnDisks === 0 && affectedCount === 0;
+  const { lostBlobs, blobsOnDisks, unlistedObjects, affectedCount, hasSecondWriter, isMoving, awaitsSpace } = result;
+  const isWhole = lostBlobs === 0 && blobsOnDisks === 0 && unlistedObjects === 0 && affectedCount === 0;
   const isSound = isWhole && !hasSecondWriter && !isMoving && !awaitsSpace;
   return { value: result, text: (columns) => describe(result, columns), exitCode: isSound ? EXIT.done : EXIT.failed };
 };
@@ -43,6 +46,7 @@ function describe(view: VerificationView, columns: number | null): string {
     ['checked', `${formatQuantity(blobs, 'blob')} in ${formatQuantity(objects, 'object')}`],
     ['recovered', recoveredBlobs === 0 ? null : `${formatQuantity(recoveredBlobs, 'blob')}, from the bucket`],
     ['repairing', blobsOnDisks === 0 ? null : `${formatQuantity(blobsOnDisks, 'blob')}, from the disks of the members`],
+    ['not listed', view.unlistedObjects === 0 ? null : formatQuantity(view.unlistedObjects, 'object')],
     ['lost', formatQuantity(lostBlobs, 'blob')],
   ]);
   const rows = affected.map(({ kind, project, name, part }) => [kind, project, name, part].map((text) => plain(text)));
@@ -52,6 +56,7 @@ function describe(view: VerificationView, columns: number | null): string {
     ...(rows.length === 0 ? [] : [table(['AFFECTED', 'PROJECT', 'NAME', 'INCOMPLETE'], rows, columns)]),
     ...(unnamed === 0 ? [] : [`${formatNumber(unnamed)} more are affected.`]),
     ...(blobsOnDisks === 0 ? [] : [REPAIRING]),
+    ...(view.unlistedObjects === 0 ? [] : [UNLISTED]),
     ...(view.isMoving ? [MOVING] : []),
     ...(view.awaitsContent ? [AWAITS_CONTENT] : []),
     ...(view.awaitsSpace ? [AWAITS_SPACE] : []),

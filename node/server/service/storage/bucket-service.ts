@@ -54,6 +54,7 @@ interface Plan {
 const SET: Plan = { change: { kind: 'setBucket' }, warnings: [] };
 const MOVES_TO_ENDPOINT =
   'this is another endpoint than before, so the cluster moves its content there; if you did not mean that, set the previous endpoint with --move';
+const END_REPLICATION = 'end the replication, and repeat this command';
 const NOT_COMPARED =
   'this is another endpoint than before, and its objects could not be compared with those of the previous one; run quorate storage verify';
 
@@ -155,7 +156,8 @@ export class BucketService {
     const isWithin = await this.#liesWithin(bucket, access, target);
     if (isWithin === true) {
       const why = 'so deleting that after the move would delete everything';
-      throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}`);
+      const next = `if it is a replica, ${END_REPLICATION}`;
+      throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}: ${next}`);
     }
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (isWithin === null && !isReturn && (await this.#showsPresentContent(bucket, access))) {
@@ -184,7 +186,9 @@ export class BucketService {
     const owner = await readOwner(limited(target));
     if (owner === null) throw lacking('check AWS_ENDPOINT_URL, or add --move to copy the content there');
     const canMove = levelHas(levelOf(state), 'bucketMoves') && previousBucketOf(state) === null;
-    if ((await this.#liesWithin(bucket, access, target)) === true) return SET;
+    // A replica that forwards reads looks like another name of the present prefix, except in its lists.
+    if ((await this.#liesWithin(bucket, access, target)) === true)
+      return await this.#planWithoutMove(bucket, target, lacking(`it is an incomplete replica; ${END_REPLICATION}`));
     // A cluster that has adopted a copy must not take the original, whose owner may still run.
     if (![state.cluster?.clusterId, bucket.clusterId].includes(owner.clusterId))
       throw lacking(`it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL`);
@@ -202,11 +206,20 @@ export class BucketService {
     }
     if ((await this.#hasEndOfJournal(bucket, target)) === false)
       throw lacking('the cluster has written more since it was copied; copy it again, or use --move at level 6');
+    return await this.#planWithoutMove(
+      bucket,
+      target,
+      lacking('some objects are missing or cut short there; copy them again'),
+    );
+  }
+
+  /** @throws `incomplete` if the target lacks an object of the present bucket */
+  async #planWithoutMove(bucket: BucketRecord, target: StorageTarget, incomplete: Rejection): Promise<Plan> {
     const copy = target.until(AbortSignal.timeout(PRESENT_BUCKET_MS));
     const isIncomplete = await this.#askPresent(bucket, async (present) =>
       (await readOwner(present)) === null ? null : await lacksContentOf(copy, present, bucket.origin),
     );
-    if (isIncomplete === true) throw lacking('some objects are missing or cut short there; copy them again');
+    if (isIncomplete === true) throw incomplete;
     return isIncomplete === null ? { ...SET, warnings: [NOT_COMPARED] } : SET;
   }
 

@@ -47,6 +47,19 @@ async function rebuild(cluster: BucketCluster): Promise<void> {
   await cluster.uploaded();
 }
 
+describe('a replica that forwards reads', () => {
+  it('fails a verification with its unlisted objects, which lost ones are not', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(BLOBS);
+    const [forwarded = '', lost = ''] = cluster.bucket.keys('/content/');
+    cluster.bucket.unlisted.add(forwarded);
+    cluster.bucket.objects.delete(lost);
+    expect(await cluster.verify()).toMatchObject({ unlistedObjects: 1 });
+    cluster.bucket.unlisted.clear();
+    expect(await cluster.verify()).toMatchObject({ unlistedObjects: 0 });
+  });
+});
+
 describe('outputs that have never reached the bucket', () => {
   async function startWithLostOutputs(): Promise<BucketCluster> {
     const cluster = await BucketCluster.start();

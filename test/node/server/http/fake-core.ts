@@ -143,6 +143,7 @@ export class FakeCore implements CoreServices {
       recoveredBlobs: 0,
       blobsOnDisks: 0,
       lostBlobs: 0,
+      unlistedObjects: 0,
       affected: [],
       affectedCount: 0,
       hasSecondWriter: false,

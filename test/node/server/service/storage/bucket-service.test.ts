@@ -147,6 +147,17 @@ describe('setting the bucket', () => {
     expect(await set()).toMatchObject({ warnings: [expect.stringContaining('could not be compared')] });
   });
 
+  it('refuses an incomplete replica that shows the objects of the present bucket', async () => {
+    const { log, buckets, set } = setUp();
+    await set();
+    for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
+    buckets.first.objects.set(`${bucketOf(log.state)?.origin}/content/object`, Uint8Array.of(1));
+    buckets.other.beforeRequest = ({ method, key }) => {
+      if (method === 'put' && key.includes('/trial/')) buckets.first.objects.set(key, Uint8Array.of(0));
+    };
+    await expect(set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT } })).rejects.toThrow('incomplete replica');
+  });
+
   it('moves only if asked to, and during a move only back', async () => {
     const { buckets, set } = setUp();
     await set();
