@@ -117,3 +117,19 @@ test('a', ({}, info) => process.getBuiltinModule('fs').writeFileSync(info.output
     expect(run.log, run.printed).toEqual(['left']);
   });
 });
+
+describe('a script whose framework runs whole and prints no cases', needs('go'), () => {
+  const runWith = (body: string) => {
+    const files = {
+      'go.mod': 'module a\ngo 1.22\n',
+      'a_test.go': `package a\nimport "testing"\nfunc TestA(t *testing.T) { ${body} }\n`,
+      run: 'set -eo pipefail\necho begin >>"$SHARED/log"\ngo test | cat\nfalse',
+    };
+    return runUnasked(files, 'bash run', ['--retries', '1']);
+  };
+
+  test('is retried only if a test has failed', async () => {
+    expect(await runWith('')).toMatchObject({ code: 1, log: ['begin'] });
+    expect(await runWith('t.Fail()')).toMatchObject({ code: 1, log: ['begin', 'begin'] });
+  });
+});

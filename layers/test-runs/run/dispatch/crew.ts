@@ -42,6 +42,11 @@ export class Crew {
     return this.#phases.size;
   }
 
+  /** The number of workers that have a machine, and have not joined the scheduler yet. */
+  get starting(): number {
+    return this.#slotsIn('starting', 'listing').length;
+  }
+
   get idleWorkers(): readonly Worker[] {
     return [...this.#idle];
   }

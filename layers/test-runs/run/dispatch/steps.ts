@@ -127,7 +127,10 @@ export class Steps {
     return [...new Map(listed.map((test) => [test.id, test])).values()];
   }
 
-  /** Prepares a worker for batches after it has listed the tests. Returns why its listing fails the run, or null. */
+  /**
+   * Prepares a worker for batches after it has listed the tests. Returns why its listing fails the run, or null.
+   * @throws WorkerLost if it cannot list what another worker could
+   */
   async checkListing(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
     const ran = await untilListed(listing, signal);
     const extra = new Set((await listedUnits(ran)).flat()).difference(this.#listed?.units ?? new Set());
@@ -138,8 +141,10 @@ export class Steps {
       await listing.workspace.reset(signal);
     }
     if (isWhole) return null;
-    if (ran.exitCode !== 0 && ran.exitCode !== this.#listed?.exitCode)
-      return `listing the tests ${ran.timeout ?? `failed with exit code ${ran.exitCode}`}\n${ran.output}`;
+    if (ran.exitCode !== 0 && ran.exitCode !== this.#listed?.exitCode) {
+      const end = ran.timeout ?? `failed with exit code ${ran.exitCode}`;
+      throw new WorkerLost(`listing the tests ${end}: ${lastLine(ran.output)}`, 'giveUp');
+    }
     if (extra.size === 0) return null;
     return listing.workspace.mask(`only some workers find these tests, so they did not run: ${nameSome([...extra])}`);
   }

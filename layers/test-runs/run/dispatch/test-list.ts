@@ -1,12 +1,13 @@
 import { assert } from '../../../../src/base/errors.ts';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import type { Test } from '../../../../src/testing/test.ts';
-import { WorkerLost } from '../workers/workspace.ts';
+import { type Site, StepFailed, WorkerLost } from '../workers/workspace.ts';
 import type { Crew } from './crew.ts';
 import type { RunningStep } from './running-step.ts';
 import type { Steps } from './steps.ts';
 
 interface Dependencies {
+  readonly site: Pick<Site, 'mainSlot'>;
   readonly crew: Crew;
   readonly steps: Steps;
   readonly schedule: (tests: readonly Test[]) => Scheduler;
@@ -16,11 +17,12 @@ type State = { readonly kind: 'unknown' | 'reading' } | { readonly kind: 'known'
 
 /**
  * The tests of a run, from the first listing that a worker delivers. If that worker is lost while it lists, the next
- * one takes its place.
+ * one takes its place. So does a worker that lists anyway if the first listing fails, because that worker may be broken.
  */
 export class TestList {
   readonly #dependencies: Dependencies;
   #state: State = { kind: 'unknown' };
+  #hasFailed = false;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -52,10 +54,23 @@ export class TestList {
       return scheduler;
     } catch (error) {
       this.#state = { kind: 'unknown' };
+      const scheduler = error instanceof StepFailed ? await this.#awaitOtherListing() : null;
+      if (scheduler !== null) return scheduler;
       if (!(error instanceof WorkerLost)) crew.end();
       throw error;
     } finally {
       crew.notify();
     }
+  }
+
+  /** Returns the tests if another worker can list them. Only the first failure waits, so a wrong suite fails soon. */
+  async #awaitOtherListing(): Promise<Scheduler | null> {
+    const { site, crew, steps } = this.#dependencies;
+    // The other workers of a script begin only once its tests are listed.
+    if (this.#hasFailed || !steps.listsEverywhere() || site.mainSlot !== undefined) return null;
+    this.#hasFailed = true;
+    crew.notify();
+    while (this.scheduler === null && crew.starting > 1 && !crew.signal.aborted) await crew.nextChange();
+    return this.scheduler;
   }
 }

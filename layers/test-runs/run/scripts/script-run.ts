@@ -8,6 +8,7 @@ import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-co
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import { isFailed } from '../frameworks/common/plugin-events.ts';
+import { readStepLines } from '../frameworks/common/step-files.ts';
 import { hasConsent } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
@@ -45,6 +46,8 @@ interface Decision {
 type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
+/** What Maven and Gradle print after failed tests. Their cases are not read in a script. */
+const JAVA_TESTS_FAILED = /for the individual test results|There were failing tests/;
 /** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
 const TEARDOWN_MS = 4000;
 const NEEDS_ONE_WORKER =
@@ -193,8 +196,14 @@ export class ScriptRun implements AsyncDisposable {
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
     if (!this.#hasRefusals || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
-    const cases = await this.#undividedCases(ran);
-    return cases.length === 0 || cases.some(isFailed) ? ran : { ...ran, omitsSummary: true };
+    return (await this.#hasFailedTests(ran)) ? ran : { ...ran, omitsSummary: true };
+  }
+
+  /** Returns whether a test that the script has run itself is known to have failed. */
+  async #hasFailedTests(ran: FinishedStep): Promise<boolean> {
+    if ((await this.#undividedCases(ran)).some(isFailed)) return true;
+    for await (const line of readStepLines(ran, 'command.log')) if (JAVA_TESTS_FAILED.test(line)) return true;
+    return false;
   }
 
   /** Returns the cases that the script has run itself. Only further attempts retry or repeat those. */

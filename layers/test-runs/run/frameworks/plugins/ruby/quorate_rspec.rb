@@ -64,6 +64,7 @@ module QuorateRSpec
     attr_reader :printed
 
     def initialize
+      @file = nil
       @cases = []
       @printed = nil
     end
@@ -105,9 +106,10 @@ module QuorateRSpec
     end
 
     # Reports an error in a hook of a group or of the suite, which has no example. Otherwise it would show only in the
-    # exit code, where a quarantined failure would hide it.
+    # exit code, where a quarantined failure would hide it. An error before the first file leaves all files without a
+    # result, so that another worker tries them.
     def message(notification)
-      QuorateStep.emit('error', text: notification.message.to_s) if RSpec.world.non_example_failure
+      QuorateStep.emit('error', text: notification.message.to_s) if @file && RSpec.world.non_example_failure
     end
 
     private
@@ -181,6 +183,8 @@ module QuorateRSpec
     end
 
     def run(reporter)
+      return false if RSpec.world.wants_to_quit
+
       LISTENER.record(file) { groups.map { |group| group.run(reporter) }.all? }
     end
   end
