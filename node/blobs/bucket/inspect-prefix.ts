@@ -32,9 +32,8 @@ export async function lacksContentOf(copy: StorageTarget, original: StorageTarge
   const lacking = new Map<string, number>();
   for await (const { key, size } of original.list(folder)) lacking.set(key, size);
   for await (const { key, size } of copy.list(folder)) if (size >= (lacking.get(key) ?? 0)) lacking.delete(key);
-  if (lacking.size === 0) return false;
   // An object may have been deleted between the two lists.
-  for await (const { key } of original.list(folder)) if (lacking.has(key)) return true;
+  for (const key of lacking.keys()) if (await exists(original, key)) return true;
   return false;
 }
 

@@ -90,7 +90,7 @@ export class Verification {
     const damaged = before.damaged + repair.damagedSoFar - before.marked;
     const unchecked = damaged - (recoveredBlobs - before.recovered) - lostBlobs;
     const damage = { blobsOnDisks: Math.max(blobsOnDisks, unchecked), lostBlobs };
-    const unlistedObjects = isMoving ? 0 : await this.#countUnlisted(inventory);
+    const unlistedObjects = isMoving ? 0 : await this.#countOnlyReadable(inventory);
     signal.throwIfAborted();
     if (acceptsLoss) await log.acceptGaps();
     // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
@@ -112,10 +112,10 @@ export class Verification {
   }
 
   /**
-   * Counts the objects that the repair could read although the bucket does not list them. A replica, as of MinIO,
+   * Counts the objects that the repair could read although the bucket does not list them. A replica, such as MinIO's,
    * forwards the reads of what it lacks, so these objects may exist only in its original.
    */
-  async #countUnlisted(before: BucketInventory): Promise<number> {
+  async #countOnlyReadable(before: BucketInventory): Promise<number> {
     const lacking = new Set(idsOf(before, isLacking));
     if (lacking.size === 0) return 0;
     return idsOf(await takeInventory(this.#dependencies), isLacking).filter((id) => lacking.has(id)).length;

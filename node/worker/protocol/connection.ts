@@ -24,7 +24,7 @@ const CALLS_MAX = 256;
 const STREAMS_MAX = 256;
 /** With more than this unsent, the other side is considered to have stopped reading. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
-/** How much of a worker's rate limit a message uses. The worker may use one second in each second. */
+/** Gives each message of a worker a cost in milliseconds. The member waits that long before it reads more. */
 interface ReadCost {
   readonly bytesPerSecond: number;
   readonly leastMs: number;
@@ -32,9 +32,9 @@ interface ReadCost {
   readonly handlingFactor: number;
 }
 
-const UNASKED_COST: ReadCost = { bytesPerSecond: 8 * 1024 * 1024, leastMs: 1, handlingFactor: 10 };
+const MESSAGE_COST: ReadCost = { bytesPerSecond: 8 * 1024 * 1024, leastMs: 1, handlingFactor: 10 };
 /** The cost on a stream that the member has opened for a client, such as a forwarded port. */
-const ASKED_COST: ReadCost = { bytesPerSecond: 256 * 1024 * 1024, leastMs: 0.2, handlingFactor: 2 };
+const CLIENT_STREAM_COST: ReadCost = { bytesPerSecond: 256 * 1024 * 1024, leastMs: 0.2, handlingFactor: 2 };
 /** The cost of handling a message is capped, because the process may have been paused. */
 const HANDLING_COST_MS_MAX = 500;
 /** The limit on the keys, values and list items in one message of a worker. */
@@ -222,7 +222,7 @@ export class Connection<Peer = unknown> {
    * Notes that something has arrived, and charges its cost. A worker that sends too much is read more slowly, so that
    * nothing is lost and only that worker waits.
    */
-  #noteReceived(bytes: number, handlingMs = 0, cost = UNASKED_COST): void {
+  #noteReceived(bytes: number, handlingMs = 0, cost = MESSAGE_COST): void {
     this.#heardAt = performance.now();
     if (this.#side === 'worker' || this.signal.aborted) return;
     const { socket, throttled } = this.#dependencies;
@@ -249,10 +249,10 @@ export class Connection<Peer = unknown> {
   #receive(message: Buffer): void {
     if (this.signal.aborted) return;
     const began = performance.now();
-    let cost = UNASKED_COST;
+    let cost = MESSAGE_COST;
     try {
       const frame = decodeFrame(message, this.#side === 'member' ? MESSAGE_VALUES_MAX : Infinity);
-      if (frame !== null && this.#isOnOwnStream(frame)) cost = ASKED_COST;
+      if (frame !== null && this.#isOnOwnStream(frame)) cost = CLIENT_STREAM_COST;
       if (frame !== null) this.#dispatch(frame);
     } catch (error) {
       this.#dependencies.failed?.('frame', error);

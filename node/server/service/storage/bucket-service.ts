@@ -54,6 +54,7 @@ interface Plan {
 const SET: Plan = { change: { kind: 'setBucket' }, warnings: [] };
 const MOVES_TO_ENDPOINT =
   'this is another endpoint than before, so the cluster moves its content there; if you did not mean that, set the previous endpoint with --move';
+const AWAITS_VERIFICATION = 'nothing is deleted there until you run quorate storage verify after the move';
 const END_REPLICATION = 'end the replication, and repeat this command';
 const NOT_COMPARED =
   'this is another endpoint than before, and its objects could not be compared with those of the previous one; run quorate storage verify';
@@ -200,9 +201,10 @@ export class BucketService {
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
       // After an earlier move, the target may be a prefix in which a copy of this cluster's disks has gone on writing.
-      if (isHeld === null || bucket.movedIn !== undefined) await holdUntilVerified(limited(target), bucket.origin);
+      const needsHold = isHeld === null || bucket.movedIn !== undefined;
+      if (needsHold) await holdUntilVerified(limited(target), bucket.origin);
       const change: Change = { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
-      return { change, warnings: [MOVES_TO_ENDPOINT] };
+      return { change, warnings: [MOVES_TO_ENDPOINT, ...(needsHold ? [AWAITS_VERIFICATION] : [])] };
     }
     if ((await this.#hasEndOfJournal(bucket, target)) === false)
       throw lacking('the cluster has written more since it was copied; copy it again, or use --move at level 6');
