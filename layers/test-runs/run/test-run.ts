@@ -89,7 +89,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
     split,
     patterns: settings.patterns,
     needsList: settings.filter !== undefined || quarantineFile !== undefined,
-    hasConsent: hasConsent(settings.workers),
+    hasConsent: hasConsent(settings.workers) && settings.workers.count !== 1,
     hasPools: (settings.poolBy ?? []).length > 0,
     env: { ...env, ...settings.workers.env },
   };

@@ -3,7 +3,7 @@ import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
-import { runScript } from './run-script.ts';
+import { runScript, runUnasked } from './run-script.ts';
 
 const filesOf = (path: string, source: string) =>
   Object.fromEntries(Array.from('abcd', (letter) => [path.replace('*', letter), source]));
@@ -36,7 +36,7 @@ test.for([
     ...filesOf('spec/*_spec.rb', 'require "./helper"\nRSpec.describe("group") { it("passes") { sleep 0.5 } }'),
     'helper.rb': `RSpec.configure { |c| c.before(:suite) { raise "no database" if "${broken}".include?(ENV["QUORATE_TEST_WORKER"]) } }`,
   };
-  const run = await runScript(files, 'rspec');
+  const run = await runUnasked(files, 'rspec', ['--workers', '2', '--batch-size', '2']);
   expect(run.code, run.printed).toBe(code);
   expect(new Set(run.report.cases.map(({ test: id }) => id)).size).toBe(4);
   if (code !== 0) expect(run.printed).toContain('no database');

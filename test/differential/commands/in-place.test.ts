@@ -129,7 +129,9 @@ describe('a script whose framework runs whole and prints no cases', needs('go'),
   };
 
   test('is retried only if a test has failed', async () => {
-    expect(await runWith('')).toMatchObject({ code: 1, log: ['begin'] });
+    const afterTests = await runWith('');
+    expect(afterTests).toMatchObject({ code: 1, log: ['begin'] });
+    expect(afterTests.report.cases.map(({ verdict }) => verdict)).toEqual(['failed']);
     expect(await runWith('t.Fail()')).toMatchObject({ code: 1, log: ['begin', 'begin'] });
   });
 });

@@ -68,7 +68,9 @@ export class Steps {
   readonly #ports = new ReservedPorts();
   #hasConcluded = false;
   /** The first listing, which defines the tests of the run. The listings of other workers are compared with it. */
-  #listed: { readonly exitCode: number | null; readonly units: ReadonlySet<string> } | null = null;
+  #listed:
+    | (Pick<Workspace, 'pool'> & { readonly exitCode: number | null; readonly units: ReadonlySet<string> })
+    | null = null;
   #maxFailures = Infinity;
 
   constructor(framework: Framework, options: StepsOptions) {
@@ -122,14 +124,15 @@ export class Steps {
     });
     if (listed.length > LIMITS.tests)
       throw new Rejection('tooLarge', `the suite has more than ${LIMITS.tests} tests (tests)`);
-    this.#listed = { exitCode: ran.exitCode, units: new Set((await listedUnits(ran)).flat()) };
+    const units = new Set((await listedUnits(ran)).flat());
+    this.#listed = { pool: listing.workspace.pool, exitCode: ran.exitCode, units };
     this.#maxFailures = await listedMaxFailures(ran);
     return [...new Map(listed.map((test) => [test.id, test])).values()];
   }
 
   /**
    * Prepares a worker for batches after it has listed the tests. Returns why its listing fails the run, or null.
-   * @throws WorkerLost if it cannot list what another worker could
+   * @throws WorkerLost if it cannot list what another worker of its pool could
    */
   async checkListing(listing: RunningStep, signal: AbortSignal): Promise<string | null> {
     const ran = await untilListed(listing, signal);
@@ -142,8 +145,9 @@ export class Steps {
     }
     if (isWhole) return null;
     if (ran.exitCode !== 0 && ran.exitCode !== this.#listed?.exitCode) {
-      const end = ran.timeout ?? `failed with exit code ${ran.exitCode}`;
-      throw new WorkerLost(`listing the tests ${end}: ${lastLine(ran.output)}`, 'giveUp');
+      const failure = `listing the tests ${ran.timeout ?? `failed with exit code ${ran.exitCode}`}`;
+      if (listing.workspace.pool !== this.#listed?.pool) return `${failure}\n${ran.output}`;
+      throw new WorkerLost(`${failure}: ${lastLine(ran.output)}`, 'giveUp');
     }
     if (extra.size === 0) return null;
     return listing.workspace.mask(`only some workers find these tests, so they did not run: ${nameSome([...extra])}`);

@@ -17,12 +17,13 @@ type State = { readonly kind: 'unknown' | 'reading' } | { readonly kind: 'known'
 
 /**
  * The tests of a run, from the first listing that a worker delivers. If that worker is lost while it lists, the next
- * one takes its place. So does a worker that lists anyway if the first listing fails, because that worker may be broken.
+ * one takes its place. A worker whose listing fails may be broken, so the run fails only if no other worker can list.
  */
 export class TestList {
   readonly #dependencies: Dependencies;
   #state: State = { kind: 'unknown' };
-  #hasFailed = false;
+  /** The number of workers whose listings have failed, and that wait for another one. */
+  #failed = 0;
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -63,14 +64,14 @@ export class TestList {
     }
   }
 
-  /** Returns the tests if another worker can list them. Only the first failure waits, so a wrong suite fails soon. */
+  /** Returns the tests if another worker that already has a machine can list them. */
   async #awaitOtherListing(): Promise<Scheduler | null> {
     const { site, crew, steps } = this.#dependencies;
     // The other workers of a script begin only once its tests are listed.
-    if (this.#hasFailed || !steps.listsEverywhere() || site.mainSlot !== undefined) return null;
-    this.#hasFailed = true;
+    if (!steps.listsEverywhere() || site.mainSlot !== undefined) return null;
+    this.#failed += 1;
     crew.notify();
-    while (this.scheduler === null && crew.starting > 1 && !crew.signal.aborted) await crew.nextChange();
+    while (this.scheduler === null && crew.starting > this.#failed && !crew.signal.aborted) await crew.nextChange();
     return this.scheduler;
   }
 }

@@ -195,7 +195,7 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
-    if (!this.#hasRefusals || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
+    if (!this.#hasRefusals || this.#hasNoTests || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
     return (await this.#hasFailedTests(ran)) ? ran : { ...ran, omitsSummary: true };
   }
 
@@ -313,7 +313,7 @@ export class ScriptRun implements AsyncDisposable {
     if (this.#hasFailedItself) return true;
     const partial = divided.findPartialFile(script);
     if (partial === undefined) return false;
-    const reason = `a later step may read ${partial}, of which no worker has the whole`;
+    const reason = `a later step may read ${partial}, which no worker has as the framework would leave it`;
     const next = 'to avoid that, let the tests write nothing into the project, or pass only their command';
     this.#notify(`${this.#nameOf(divided.start)} runs again undivided, because ${reason}; ${next}`);
     return true;

@@ -13,7 +13,8 @@ const FLAGS = {
   ),
   dropped: flagsOf('(-p|--parallel)([ =]?(auto|all|\\d+))?', '--parallel-(no-spinner|live)', '-(o|q+)'),
 };
-const PARALLEL = /^(-p|--parallel)/;
+const PARALLEL = /^(p|run-parallel)(\s|$)| (-p|--parallel(?!-live))/;
+const ONE_AT_A_TIME = / (-p|--parallel)[ =]?[01]\b/;
 const SKIPPED = String.raw`: SKIP \(`;
 /**
  * A script that records whether tox skipped the environment, and passes if so. tox fails if it skips all of its
@@ -36,13 +37,14 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   if (found === null) return null;
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
-  const tox = (mode: string, selecting: readonly string[]): readonly string[] =>
-    found.program.concat(mode, '--colored', 'no', args.kept, selecting, args.positional);
+  const tox = (subcommand: string, selecting: readonly string[]): readonly string[] =>
+    found.program.concat(subcommand, '--colored', 'no', args.kept, selecting, args.positional);
+  const mode = [hasSubcommand ? found.args[0] : 'run', ...args.dropped].join(' ');
   const keys = ['-k', 'depends', 'commands_pre', 'commands', 'commands_post', 'fail_fast'];
   return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
-    isParallel: /^(p|run-parallel)$/.test(found.args[0] ?? '') || args.dropped.some((word) => PARALLEL.test(word)),
+    isParallel: PARALLEL.test(mode) && !ONE_AT_A_TIME.test(mode),
     list: tox('config', [...args.selecting, ...keys]),
     readList(lines) {
       if (lines.includes('fail_fast = True')) throw new NotDivided('it stops after a failed environment');

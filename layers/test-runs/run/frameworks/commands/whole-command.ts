@@ -174,7 +174,8 @@ export async function readWhole(test: Test, result: TestStepResult, observer?: O
     isFailed(one) ? { ...one, output: one.output || result.output } : one;
   const summary: CaseResult[] = result.omitsSummary ? [] : [{ ...own, status: 'failed', ...failure }];
   const cases = exitCode === 0 ? reported.map(skipIfFailed) : [...reported.map(withOutput), ...summary];
-  return { results: new Map([[test.id, { ms, cases: cases.length > 0 ? cases : [{ ...own, status: 'passed' }] }]]) };
+  const isOnlyCase = cases.length === 0 && exitCode === 0;
+  return { results: new Map([[test.id, { ms, cases: isOnlyCase ? [{ ...own, status: 'passed' }] : cases }]]) };
 }
 
 /** Returns the cases that a plugin has reported, or else those that can be recognized in the command's output. */

@@ -65,6 +65,7 @@ module QuorateRSpec
 
     def initialize
       @file = nil
+      @setup_error = nil
       @cases = []
       @printed = nil
     end
@@ -72,7 +73,7 @@ module QuorateRSpec
     # Runs the block for one file, and returns its result.
     def record(file)
       @file = file
-      @cases = []
+      @cases = @setup_error ? [failed_setup] : []
       began = QuorateStep.now_ms
       QuorateStep.emit('start', test: file)
       yield.tap { QuorateStep.emit('end', test: file, ms: QuorateStep.now_ms - began, cases: @cases) }
@@ -106,13 +107,22 @@ module QuorateRSpec
     end
 
     # Reports an error in a hook of a group or of the suite, which has no example. Otherwise it would show only in the
-    # exit code, where a quarantined failure would hide it. An error before the first file leaves all files without a
-    # result, so that another worker tries them.
+    # exit code, where a quarantined failure would hide it. An error before the first file counts as a failure of each
+    # file instead, so that another worker retries them.
     def message(notification)
-      QuorateStep.emit('error', text: notification.message.to_s) if @file && RSpec.world.non_example_failure
+      return unless RSpec.world.non_example_failure
+
+      text = QuorateStep.utf8_of(notification.message.to_s)
+      @file ? QuorateStep.emit('error', text: text) : @setup_error ||= text
     end
 
     private
+
+    def failed_setup
+      message = 'a before(:suite) hook failed'
+      { suite: @file, name: @file, file: @file, ms: 0, status: 'failed', message: message, output: @setup_error,
+        outside: true }
+    end
 
     def add(example, outcome)
       name = example.full_description
@@ -183,8 +193,6 @@ module QuorateRSpec
     end
 
     def run(reporter)
-      return false if RSpec.world.wants_to_quit
-
       LISTENER.record(file) { groups.map { |group| group.run(reporter) }.all? }
     end
   end

@@ -74,6 +74,19 @@ describe('tox and nox', () => {
     },
   );
 
+  test.each([
+    ['', 1],
+    ['-p 1', 1],
+    ['p --parallel=0', 1],
+    ['--parallel-live', 1],
+    ['-p 10', 2],
+    ['run-parallel', 2],
+  ])('`tox %s` has %d units', async (flags, count) => {
+    const config = section('a', '', 'x') + section('b', '', 'x');
+    const tests = await (await withTox(`echo '${config}'`, ...flags.split(' ').filter(Boolean))).list();
+    expect(new Set(tests.map(({ unit }) => unit)).size).toBe(count);
+  });
+
   test('runs a version that cannot list its environments whole', async () => {
     const { run } = await withTox('[ $# = 0 ]');
     expect((await run()).summary).toEqual(['passed ./tox#./tox']);
