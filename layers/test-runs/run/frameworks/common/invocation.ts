@@ -9,6 +9,15 @@ const LAUNCHER =
 const OF_LAUNCHER = /^(run|exec|x|dlx|tool|workspaces?|bundle|c8|nyc|tsx|[\d.]+[smhd]?)$/;
 /** The words that take a value, although that may look like a script or is not marked as an option's. */
 const TAKES_NAME = /^(-r|--require|--import|--(experimental-)?loader|workspace)$/;
+/** The options of launchers that have a value. After any other one, a word may be a wrapper. */
+const TAKES_VALUE = new RegExp(
+  [
+    '^-[CFPcefknopsuwx]$',
+    '^--(python|with(-.+)?|from|extra|(only-|no-)?group|package|project|directory|index(-url)?|env(-file|ironment)?)$',
+    '^--(name|prefix|filter|dir|cwd|workspace|chdir|unset|signal|kill-after|conditions|server-(args|num))$',
+    '^--(source|rcfile|data-file|context|concurrency|include|exclude|omit|reporter|config)$',
+  ].join('|'),
+);
 const PYTHON = /^(python|pypy)[\d.]*$/;
 const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
 
@@ -62,8 +71,7 @@ function hasWrapper(words: readonly string[]): boolean {
 function mayBeValue(before: readonly string[]): boolean {
   const previous = before.at(-1) ?? '';
   const launcher = basename(before.findLast((word) => LAUNCHER.test(basename(word))) ?? '');
-  if (PYTHON.test(launcher) && /^-\w+$/.test(previous)) return /[WX]$/.test(previous);
-  return /^-[^=]*[^-=]$/.test(previous) && !(launcher === 'coverage' && previous === '-m');
+  return PYTHON.test(launcher) && /^-\w+$/.test(previous) ? /[WX]$/.test(previous) : TAKES_VALUE.test(previous);
 }
 
 /** Returns the arguments without these flags and their values. */

@@ -103,20 +103,27 @@ class PackageRun {
   }
 }
 
-/** Reads what `go test` prints for people, which names the passed tests only with `-v`. */
+/**
+ * Reads what `go test` prints for people. Without `-v` it names only the failed tests, so such a case is marked as one
+ * that a passing retry lacks.
+ */
 export async function readGoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases: CaseResult[] = [];
   const open = new Map<string, { status?: CaseResult['status']; ms: number; output: string }>();
   let current = { output: '' };
+  let isVerbose = false;
   for await (const line of lines) {
     const [, action = '', name, seconds] = FRAME.exec(line) ?? [];
+    isVerbose ||= action === 'RUN';
     const end = seconds && { status: ENDS[action.toLowerCase()], ms: Math.round(Number(seconds) * 1000) || 0 };
     const suite = /^(?:ok {2}|FAIL)\t(\S+)/.exec(line)?.[1];
     if (name !== undefined) current = Object.assign(open.getOrInsert(name, { ms: 0, output: '' }), end);
     else if (suite === undefined) appendLine(current, line);
     else {
-      for (const [own, { status, ...rest }] of open) if (status) cases.push({ suite, name: own, status, ...rest });
+      for (const [own, { status, ...rest }] of open)
+        if (status) cases.push({ suite, name: own, status, ...rest, ...(!isVerbose && { outside: true }) });
       open.clear();
+      isVerbose = false;
     }
   }
   return cases.map((one) => ({ ...one, ...explainCase(one) }));
