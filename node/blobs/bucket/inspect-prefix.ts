@@ -3,7 +3,7 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BUCKET_HOLDS } from '../api/bucket.ts';
 import { objectKey, randomDigits, roundOf } from './bucket-objects.ts';
-import { fenceName, holdName } from './journal-marks.ts';
+import { fenceName, holdName, type Mark, parseMarks } from './journal-marks.ts';
 import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 export async function hasJournalObject(target: StorageTarget, origin: string, id: string): Promise<boolean> {
@@ -15,6 +15,17 @@ export async function hasJournalSince(target: StorageTarget, origin: string, rou
   const folder = objectKey(origin, 'catalog', '');
   for await (const { key } of target.list(folder)) if (roundOf(key.slice(folder.length)) >= round) return true;
   return false;
+}
+
+/** Returns the last step of the journal that is marked in a prefix, or null if there is none. */
+export async function readLastMark(target: StorageTarget, origin: string): Promise<Mark | null> {
+  const folder = objectKey(origin, 'marks', '');
+  const names = await Array.fromAsync(target.list(folder), ({ key }) => key.slice(folder.length));
+  return (
+    parseMarks(names)
+      .toSorted((one, other) => one.position - other.position)
+      .at(-1) ?? null
+  );
 }
 
 export async function hasContent(target: StorageTarget, origin: string): Promise<boolean> {

@@ -21,8 +21,9 @@ import {
   isFenced,
   lacksContentOf,
   liesWithin,
+  readLastMark,
 } from '../../../blobs/bucket/inspect-prefix.ts';
-import { claimPrefix, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
+import { claimPrefix, OWNER_KEY, readOwner } from '../../../blobs/bucket/prefix-owner.ts';
 import type { BucketAccess, BucketControl, VerifyOptions } from '../../../blobs/index.ts';
 import type { StorageTarget } from '../../../platform/object-storage/target.ts';
 import { type BucketCredentials, endpointIfAny, endpointOf } from '../../blobs/bucket-credentials.ts';
@@ -192,7 +193,9 @@ export class BucketService {
       return await this.#planWithoutMove(bucket, target, lacking(`it is an incomplete replica; ${END_REPLICATION}`));
     // A cluster that has adopted a copy must not take the original, whose owner may still run.
     if (![state.cluster?.clusterId, bucket.clusterId].includes(owner.clusterId))
-      throw lacking(`it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL`);
+      throw lacking(
+        `it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL, or copy ${OWNER_KEY} again after a recovery`,
+      );
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))
       throw lacking(
@@ -201,7 +204,8 @@ export class BucketService {
     const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
     if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
       // After an earlier move, the target may be a prefix in which a copy of this cluster's disks has gone on writing.
-      const needsHold = isHeld === null || bucket.movedIn !== undefined;
+      const needsHold =
+        isHeld === null || (bucket.movedIn !== undefined && !(await this.#endsWithOwnSegment(bucket, target)));
       if (needsHold) await holdUntilVerified(limited(target), bucket.origin);
       const change: Change = { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
       return { change, warnings: [MOVES_TO_ENDPOINT, ...(needsHold ? [AWAITS_VERIFICATION] : [])] };
@@ -223,6 +227,14 @@ export class BucketService {
     );
     if (isIncomplete === true) throw incomplete;
     return isIncomplete === null ? { ...SET, warnings: [NOT_COMPARED] } : SET;
+  }
+
+  /** Returns whether the journal of a target ends with a segment that this cluster still knows as its own. */
+  async #endsWithOwnSegment(bucket: BucketRecord, target: StorageTarget): Promise<boolean> {
+    const mark = await readLastMark(limited(target), bucket.origin);
+    if (mark === null) return false;
+    const { segments, checkpoint } = journalOf(this.#member.replica.state, bucket, mark.position);
+    return checkpoint?.segment === mark.segment || segments.some(({ id }) => id === mark.segment);
   }
 
   /** Returns whether a target has the last object of the journal, or null while the journal is empty. */

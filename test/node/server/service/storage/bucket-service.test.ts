@@ -217,15 +217,21 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
   });
 
-  it('holds a copy at another endpoint after an earlier move', async () => {
+  it.each([
+    ['its own', 'a', 0],
+    ['another', 'b', 1],
+  ])('after an earlier move, holds a copy only if needed: it ends with %s segment', async (_, digit, holds) => {
     const { log, buckets, set } = setUp();
     await set();
     await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
     const { origin, movedIn = 0 } = bucketOf(log.state) ?? {};
     log.system({ kind: 'endBucketMove', movedIn });
     buckets.first.objects.set(`${origin}/catalog/${movedIn.toString(16).padStart(12, '0')}`, Uint8Array.of(0));
+    const id = (last: string): string => movedIn.toString(16).padStart(12, '0') + last.repeat(20);
+    log.system({ kind: 'appendBucketSegment', segment: { id: id('a'), sha256: 'h', bytes: 1 }, round: movedIn });
+    buckets.first.objects.set(`${origin}/marks/1-${id(digit)}`, new Uint8Array());
     await set();
-    expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(1);
+    expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(holds);
   });
 
   it('refuses another endpoint whose prefix belongs to another cluster of the same origin', async () => {
