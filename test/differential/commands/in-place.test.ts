@@ -123,7 +123,7 @@ describe('a script whose framework runs whole and prints no cases', needs('go'),
     const files = {
       'go.mod': 'module a\ngo 1.22\n',
       'a_test.go': `package a\nimport "testing"\nfunc TestA(t *testing.T) { ${body} }\n`,
-      run: 'set -eo pipefail\necho begin >>"$SHARED/log"\ngo test | cat\nfalse',
+      run: 'set -eo pipefail\necho begin >>"$SHARED/log"\ngo test >log\nfalse',
     };
     return runUnasked(files, 'bash run', ['--retries', '1']);
   };

@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -8,7 +9,6 @@ import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-co
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import { isFailed } from '../frameworks/common/plugin-events.ts';
-import { readStepLines } from '../frameworks/common/step-files.ts';
 import { hasConsent } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
@@ -46,8 +46,6 @@ interface Decision {
 type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
-/** What Maven and Gradle print after failed tests. Their cases are not read in a script. */
-const JAVA_TESTS_FAILED = /for the individual test results|There were failing tests/;
 /** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
 const TEARDOWN_MS = 4000;
 const NEEDS_ONE_WORKER =
@@ -196,14 +194,10 @@ export class ScriptRun implements AsyncDisposable {
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
     if (!this.#hasRefusals || this.#hasNoTests || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
-    return (await this.#hasFailedTests(ran)) ? ran : { ...ran, omitsSummary: true };
-  }
-
-  /** Returns whether a test that the script has run itself is known to have failed. */
-  async #hasFailedTests(ran: FinishedStep): Promise<boolean> {
-    if ((await this.#undividedCases(ran)).some(isFailed)) return true;
-    for await (const line of readStepLines(ran, 'command.log')) if (JAVA_TESTS_FAILED.test(line)) return true;
-    return false;
+    // shim.sh leaves this file after a framework has failed.
+    const hasFailed =
+      existsSync(join(ran.folder, 'framework.failed')) || (await this.#undividedCases(ran)).some(isFailed);
+    return hasFailed ? ran : { ...ran, omitsSummary: true };
   }
 
   /** Returns the cases that the script has run itself. Only further attempts retry or repeat those. */

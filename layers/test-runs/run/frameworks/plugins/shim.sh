@@ -20,6 +20,14 @@ restore_hooks() {
   esac
 }
 
+# Runs a framework whose output may not show its cases, and records whether it has failed.
+run_and_record() {
+  "$_program" "$@"
+  _code=$?
+  [ $_code = 0 ] || touch "$QUORATE_TEST_OUT/framework.failed" 2>/dev/null
+  exit $_code
+}
+
 if [ -n "$QUORATE_TEST_STARTS" ]; then
   case "$_name $* " in
     docker* | podman* | systemctl*) echo "$_name" >"$QUORATE_TEST_STARTS/engine" ;;
@@ -28,9 +36,15 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       _code=$?
       [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
-      # Another user could not write the results.
       # shellcheck disable=SC1091,SC3067 # The file is one of the step. dash, bash and BusyBox have `-O`.
-      case $_name in rspec | bundle) [ ! -O "$QUORATE_TEST_OUT" ] || . "$QUORATE_TEST_IN/observe-rspec.sh" ;; esac
+      case "$_name $* " in
+        # Another user could not write the results.
+        rspec* | bundle*) [ ! -O "$QUORATE_TEST_OUT" ] || . "$QUORATE_TEST_IN/observe-rspec.sh" ;;
+        go* | 'cargo test '* | 'cargo nextest '*) run_and_record "$@" ;;
+        # A server must replace this process, so that the script can stop it by its process id.
+        *[Rr]'un '* | *':dev '* | *' watch '*) ;;
+        *[Tt]'est '* | *'check '* | *'build '* | *' verify '* | *' package '* | *' install '*) run_and_record "$@" ;;
+      esac
       ;;
     *) restore_hooks ;;
   esac
