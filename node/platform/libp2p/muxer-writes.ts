@@ -59,12 +59,14 @@ export function combineWindowUpdates(send: Send): Send {
 }
 
 /**
- * Sends the small frames of one turn of the event loop in one write, at the end of that turn. Any frame that may close
- * a stream or the connection is sent at once, after those that wait, so closing loses nothing.
+ * Sends the first frame of a turn of the event loop at once, so that the peer works while this thread does, and the
+ * other small frames in one write at the end of the turn. Any frame that may close a stream or the connection is sent at
+ * once too, after those that wait, so closing loses nothing.
  */
 export function joinFramesOfTurn(connection: Connection): Send {
   let waiting: Uint8Array[] = [];
   let waitingBytes = 0;
+  let hasSentInTurn = false;
 
   const flush = (): void => {
     const frames = waiting;
@@ -72,7 +74,8 @@ export function joinFramesOfTurn(connection: Connection): Send {
     waitingBytes = 0;
     if (frames.length > 0) connection.send(Buffer.concat(frames));
   };
-  const flushAtEndOfTurn = (): void => {
+  const endTurn = (): void => {
+    hasSentInTurn = false;
     try {
       flush();
     } catch {
@@ -81,11 +84,15 @@ export function joinFramesOfTurn(connection: Connection): Send {
   };
 
   return (frame) => {
+    if (!hasSentInTurn) {
+      hasSentInTurn = true;
+      setImmediate(endTurn);
+      return connection.send(frame);
+    }
     const bytes = frame.byteLength <= JOINED_BYTES_MAX ? frame.subarray() : null;
     const mayWait = bytes !== null && isPlain(bytes) && connection.status === 'open';
     if (!mayWait || waitingBytes + frame.byteLength > JOINED_BYTES_MAX) flush();
     if (!mayWait) return connection.send(frame);
-    if (waiting.length === 0) setImmediate(flushAtEndOfTurn);
     waiting.push(bytes);
     waitingBytes += bytes.length;
     return !connection.writableNeedsDrain;

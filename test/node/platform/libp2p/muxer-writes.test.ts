@@ -58,13 +58,12 @@ describe('joinFramesOfTurn', () => {
     return { sent, connection, send: (frame: string) => joining(Buffer.from(frame, 'hex')) };
   }
 
-  it('writes once in each turn', async () => {
+  it('writes the first frame of a turn at once, and the others together', async () => {
     const { sent, send } = setUp();
     for (const frame of [data(1), header(3, 5), data(3)]) send(frame);
     await nextTurn();
     send(data(5));
-    await nextTurn();
-    expect(sent).toEqual([data(1) + header(3, 5) + data(3), data(5)]);
+    expect(sent).toEqual([data(1), header(3, 5) + data(3), data(5)]);
   });
 
   it.each([
@@ -73,15 +72,15 @@ describe('joinFramesOfTurn', () => {
     ['is large', data(1, JOINED_BYTES_MAX)],
   ])('sends a frame that %s at once, after the earlier ones', (_, frame) => {
     const { sent, send } = setUp();
-    send(data(1));
-    send(frame);
-    expect(sent).toEqual([data(1), frame]);
+    for (const one of [data(1), data(3), frame]) send(one);
+    expect(sent).toEqual([data(1), data(3), frame]);
   });
 
   it('limits what waits', () => {
     const { sent, send } = setUp();
-    for (const stream of [1, 3]) send(data(stream, JOINED_BYTES_MAX / 2));
-    expect(sent).toEqual([data(1, JOINED_BYTES_MAX / 2)]);
+    const frames = [1, 3, 5].map((stream) => data(stream, JOINED_BYTES_MAX / 2));
+    for (const frame of frames) send(frame);
+    expect(sent).toEqual(frames.slice(0, 2));
   });
 
   it('reports a full or closed connection', async () => {
@@ -91,7 +90,7 @@ describe('joinFramesOfTurn', () => {
     expect(send(data(1))).toBe(false);
     connection.status = 'closed';
     await nextTurn();
-    expect(sent).toEqual([]);
+    expect(sent).toEqual([data(1)]);
     expect(() => send(data(1))).toThrow('closed');
   });
 });
