@@ -34,6 +34,8 @@ export async function adoptBucket(
   }
   const owner = { origin, clusterId };
   const objects = objectsWithoutMember(target, owner, BLOB_LIMITS);
+  // A key that cannot list must fail before the earlier owner is fenced.
+  await objects.listMarks();
   // The earlier owner checks both before each deletion. The hold also binds the new cluster, until it is verified.
   await objects.putMark(holdName('rebuilt'));
   await objects.putMark(fenceName(found.clusterId));

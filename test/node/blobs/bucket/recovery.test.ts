@@ -823,6 +823,19 @@ describe('an adoption', () => {
     expect(await readOwner(cluster.bucket.target())).toEqual({ origin: 'one', clusterId: 'two' });
   });
 
+  it('fences nobody with a key that cannot list', async () => {
+    const cluster = await BucketCluster.start();
+    await cluster.store(SMALL);
+    await cluster.stop('a');
+    const before = cluster.bucket.keys();
+    cluster.bucket.beforeRequest = ({ method }) => {
+      if (method === 'list') throw new Rejection('forbidden', 'AccessDenied');
+    };
+    const backup = { origin: 'one', clusterId: 'one', round: cluster.log.view.round, position: 0, checkpoint: null };
+    await expect(adoptBucket(cluster.bucket.target(), backup, 'two')).rejects.toThrow('AccessDenied');
+    expect(cluster.bucket.keys()).toEqual(before);
+  });
+
   it('finds what was stored after the backup, and fences the earlier owner', async () => {
     const cluster = await BucketCluster.start({ limits: { bucketOwnerCheckMs: 0 } });
     await cluster.store(SMALL);
