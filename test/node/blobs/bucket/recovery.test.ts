@@ -832,7 +832,7 @@ describe('an adoption', () => {
       if (method === 'list') throw new Rejection('forbidden', 'AccessDenied');
     };
     const backup = { origin: 'one', clusterId: 'one', round: cluster.log.view.round, position: 0, checkpoint: null };
-    await expect(adoptBucket(cluster.bucket.target(), backup, 'two')).rejects.toThrow('AccessDenied');
+    await expect(adoptBucket(cluster.bucket.target(), backup, 'two')).rejects.toThrow('the bucket has failed');
     expect(cluster.bucket.keys()).toEqual(before);
   });
 
