@@ -5,20 +5,24 @@ import { useCommandLine } from '../../use-command-line.ts';
 const cli = useCommandLine();
 
 it.each([
-  [0, 0],
-  [2, 1],
-])('quorate storage verify, with %i blobs that only disks have, exits with %i', async (blobsOnDisks, code) => {
+  [{}, 0],
+  [{ blobsOnDisks: 2 }, 1],
+  [{ unlistedObjects: 1 }, 1],
+])('quorate storage verify, with %o, exits with %i', async (found, code) => {
   const result = {
     objects: 1,
     blobs: 2,
     recoveredBlobs: 0,
-    blobsOnDisks,
+    blobsOnDisks: 0,
     lostBlobs: 0,
+    unlistedObjects: 0,
     affected: [],
     affectedCount: 0,
+    ...found,
   };
   cli.api.handler = (_request, response) => answerJson(response, { result });
   const verified = await cli.quorate(['storage', 'verify']);
   expect(verified.code).toBe(code);
-  expect(verified.stdout.includes('Repeat this command')).toBe(code === 1);
+  expect(verified.stdout.includes('Repeat this command')).toBe('blobsOnDisks' in found);
+  expect(verified.stdout.includes('If it is a replica')).toBe('unlistedObjects' in found);
 });
