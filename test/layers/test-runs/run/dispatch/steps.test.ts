@@ -95,6 +95,7 @@ async function runScenario(scenario: string, workers: number, options: Partial<S
     starts: readFileSync(join(folder, 'starts')).length,
     error: scheduler.report().cases.find(({ test }) => test === null)?.attempts[0]?.message,
     outputs: scheduler.report().cases.flatMap(({ attempts }) => attempts[0]?.output ?? []),
+    losses: events.flatMap((event) => (event.kind === 'workerLost' ? event.reason : [])),
     shown: events.map((event) => (event.kind === 'output' ? event.text : '')).join(''),
   };
 }
@@ -125,11 +126,18 @@ describe('steps in real shells', () => {
     expect(shown).toMatch(/^is [^a-z]+, very$/);
   });
 
+  it('give up a worker whose later listing fails, and run all tests on the other', async () => {
+    const scenario = 'each() { await workerLost; }; before() { [ $WORKER = 0 ] || { await joined-1; exit 4; }; }';
+    expect(await runScenario(scenario, 2)).toMatchObject({
+      conclusion: 'passed',
+      losses: [expect.stringContaining('exit code 4')],
+    });
+  });
+
   it.each([
     ['a process fails after its tests', FAILS_AFTER_B, 1, 'no failed test explains'],
     ['a flaky test hides that', FLAKY + FAILS_AFTER_B, 1, 'no failed test explains'],
     ['a process without tests fails', `${BOTH}after() { [ -n "$1" ]; }`, 2, 'no failed test explains'],
-    ['a later listing fails', second('exit 4'), 2, 'exit code 4'],
     ['a later listing has more units', second('list c'), 2, 'did not run: c'],
     ['that listing ends after the last test', LATE, 2, 'did not run: c'],
     ['the command lists again', 'after() { list c; }', 1, 'started the framework again'],
