@@ -60,7 +60,15 @@ const PROJECT = {
   share: 0,
   index: 7,
 };
-const VERIFIED = { objects: 1, blobs: 2, blobsOnDisks: 0, lostBlobs: 0, affected: [], affectedCount: 0 };
+const VERIFIED = {
+  objects: 1,
+  blobs: 2,
+  blobsOnDisks: 0,
+  lostBlobs: 0,
+  unlistedObjects: 0,
+  affected: [],
+  affectedCount: 0,
+};
 const NAMED = { name: 'x', id: 'x' };
 const POOL = { name: 'x', state: 'active' };
 
