@@ -114,7 +114,11 @@ export class BucketService {
   async #addressFor({ address, credentials }: BucketRequest): Promise<string> {
     const { state } = this.#member.replica;
     const current = toBucketView(state);
-    const requested = { address: keepEncryption(address, current?.address ?? null), credentials };
+    // The way back of a move keeps the encryption of the previous bucket.
+    const known = [current, previousBucketOf(state)].find(
+      (one) => one && locationOf(one.address) === locationOf(address),
+    );
+    const requested = { address: keepEncryption(address, (known ?? current)?.address ?? null), credentials };
     return await addressToStore(requested, { state, current, own: this.#dependencies.credentials.own });
   }
 
@@ -194,7 +198,7 @@ export class BucketService {
     // A cluster that has adopted a copy must not take the original, whose owner may still run.
     if (![state.cluster?.clusterId, bucket.clusterId].includes(owner.clusterId))
       throw lacking(
-        `it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL, or copy ${OWNER_KEY} again after a recovery`,
+        `it belongs to the cluster ${owner.clusterId}; check AWS_ENDPOINT_URL. Only if that was this cluster's id before a recovery, copy ${OWNER_KEY} again`,
       );
     // The prefix that the cluster has left looks like a copy, and the operator may be about to delete it.
     if (bucket.movedIn !== undefined && !(await hasJournalSince(limited(target), bucket.origin, bucket.movedIn)))

@@ -82,6 +82,13 @@ describe('setting the bucket', () => {
     expect(await set()).toMatchObject({ address: `${ADDRESS}?sse=AES256` });
   });
 
+  it('keeps the encryption of the previous bucket on the way back of a move', async () => {
+    const { set } = setUp();
+    await set({ address: `${ADDRESS}?sse=AES256` });
+    await set({ address: 's3://other?sse=none', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+    expect(await set({ move: true })).toMatchObject({ address: `${ADDRESS}?sse=AES256` });
+  });
+
   it('stores the largest bundle of certificates', async () => {
     const { log, credentials, set } = setUp();
     const caBundle = '\n'.repeat(LIMITS.s3CaBundleLength);
