@@ -18,6 +18,8 @@ const TAKES_VALUE = new RegExp(
     '^--(source|rcfile|data-file|context|concurrency|include|exclude|omit|reporter|config)$',
   ].join('|'),
 );
+/** The launchers for which one of those options is a switch instead. */
+const SWITCH = /^((time|coverage) -p|(yarn|p?npm) -s|pnpm -w)$/;
 const PYTHON = /^(python|pypy)[\d.]*$/;
 const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
 
@@ -41,9 +43,11 @@ export type FlagArities = Readonly<Record<string, number>>;
 
 /** Divides a command after the program with a matching name, or returns null if the command starts no such program. */
 export function findProgram(command: readonly string[], name: RegExp): ProgramInvocation | null {
-  const index = command.findIndex((word) => !word.includes('=') && name.test(basename(word)));
+  // In `uv run --with pytest ./ci.sh`, the name of the framework is that of a package.
+  const isProgram = (word: string, at: number): boolean => !word.includes('=') && !mayBeValue(command.slice(0, at));
+  const index = command.findIndex((word, at) => name.test(basename(word)) && isProgram(word, at));
   if (index < 0 || (index > 0 && !LAUNCHER.test(basename(command[0] ?? '')))) return null;
-  if (command.slice(0, index).some((word) => FRAMEWORK.test(word))) return null;
+  if (command.slice(0, index).some((word, at) => FRAMEWORK.test(word) && isProgram(word, at))) return null;
   return { program: command.slice(0, index + 1), args: command.slice(index + 1) };
 }
 
@@ -71,6 +75,7 @@ function hasWrapper(words: readonly string[]): boolean {
 function mayBeValue(before: readonly string[]): boolean {
   const previous = before.at(-1) ?? '';
   const launcher = basename(before.findLast((word) => LAUNCHER.test(basename(word))) ?? '');
+  if (SWITCH.test(`${launcher} ${previous}`)) return false;
   return PYTHON.test(launcher) && /^-\w+$/.test(previous) ? /[WX]$/.test(previous) : TAKES_VALUE.test(previous);
 }
 
