@@ -326,8 +326,7 @@ export class WorkerFiles {
     rights: readonly BlobReadRight[],
   ): Promise<readonly [BlobReadRight, ...BlobReadRight[]]> {
     return this.#find(worker, (jobs) => {
-      const reasons = new Set(jobs.flatMap(reasonsOf));
-      const [first, ...others] = rights.filter(({ reason }) => reasons.has(reason));
+      const [first, ...others] = rights.filter(({ reason }) => jobs.some((job) => reasonsOf(job).includes(reason)));
       return first === undefined ? undefined : [first, ...others];
     });
   }

@@ -5,7 +5,8 @@ import type { StreamFrame } from './frames.ts';
 
 /** How much may be sent on a stream before its reader has accepted it. It is part of the protocol. */
 export const WINDOW_BYTES = 256 * 1024;
-const PIECE_BYTES = 32 * 1024;
+/** A full read of a socket fits into one piece, together with the header of its frame. */
+const PIECE_BYTES = 128 * 1024;
 
 export interface StreamLink {
   /** Sends a frame, and calls `written` once it has left this process. */

@@ -35,6 +35,8 @@ export class Table<Name extends TableName, Key extends string, Value> extends Ma
   readonly level: number;
   readonly options: TableOptions<Key, Value>;
   readonly #indexes: Pick<RecordIndex<unknown>, 'change' | 'clear'>[] = [];
+  /** The record that was compacted last. The next one has many equal strings, which need not be interned again. */
+  #lastCompacted: Value | undefined;
 
   constructor(name: Name, options: TableOptions<Key, Value> = {}) {
     super();
@@ -62,7 +64,8 @@ export class Table<Name extends TableName, Key extends string, Value> extends Ma
   compact(key: Key, value: Value): { readonly key: Key; readonly value: Value } {
     if (this.#indexes.length === 0) return { key, value };
     const earlier = this.get(key);
-    return { key: earlier === undefined ? compactValue(key) : key, value: compactValue(value, earlier) };
+    this.#lastCompacted = compactValue(value, earlier ?? this.#lastCompacted);
+    return { key: earlier === undefined ? compactValue(key) : key, value: this.#lastCompacted };
   }
 
   override set(key: Key, value: Value): this {
