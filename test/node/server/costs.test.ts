@@ -111,15 +111,16 @@ async function openCluster() {
     return { ...written, stateBytes: (await stateBytes()) - before };
   }
 
-  async function submit(count = 1): Promise<JobId> {
-    const items = Array.from({ length: count }, () => ({ spec: { command: ['true'] }, idempotency: null }));
+  async function submit(count = 1, shareKey?: string): Promise<JobId> {
+    const item = { spec: { command: ['true'] }, idempotency: null, ...(shareKey !== undefined && { shareKey }) };
+    const items = Array.from({ length: count }, () => item);
     const results = await submitter.submit(CLIENT, items);
     expect(results.every(({ ok }) => ok)).toBe(true);
     return (results[0] as { readonly id: JobId }).id;
   }
 
-  async function complete(): Promise<void> {
-    const attempt = { job: await submit(), attempt: 1, incarnation: I1 };
+  async function complete(shareKey?: string): Promise<void> {
+    const attempt = { job: await submit(1, shareKey), attempt: 1, incarnation: I1 };
     const times = { startedAt: Date.now(), endedAt: Date.now() };
     await replica.propose(SYSTEM, [{ kind: 'ended', ...attempt, ...times, end: ending() }]);
     expect(await jobs.get(attempt.job)).toMatchObject({ state: 'succeeded' });
@@ -146,6 +147,11 @@ describe('costs', () => {
     expect(costs).toMatchObject({ entries: 2, syncs: 2 });
     expect(costs.logBytes).toBeLessThanOrEqual(750);
     expect(costs.stateBytes).toBeLessThanOrEqual(1000);
+  });
+
+  it("of an action's shared job: two entries and two syncs too", async () => {
+    const { costsOf, complete } = await openCluster();
+    expect(await costsOf(() => complete('a'.repeat(64)))).toMatchObject({ entries: 2, syncs: 2 });
   });
 
   it('of 128 concurrent submissions: one entry for the first few, and one for all others', async () => {
