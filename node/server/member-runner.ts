@@ -1,3 +1,4 @@
+import { withTimeout } from '../../src/async/with-timeout.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
 import {
   type Control,
@@ -14,11 +15,14 @@ import type { LogArchiver } from './logs/log-archiver.ts';
 import type { Duty } from './member/duty.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import { NameUses } from './replica/name-uses.ts';
+import { extraLeaseMs } from './restart-lease.ts';
 import { revealSecret } from './secrets/sealer.ts';
 import type { Services } from './services.ts';
 
 /** How long a machine that goes away waits until the logs of its jobs are archived. */
 const ARCHIVE_MS = 3_000;
+/** How long a node that stops waits for the cluster to extend its lease. */
+const EXTENSION_MS = 3_000;
 
 /** The worker of this member, with its runner process. It does nothing if the configuration has no runner. */
 export class MemberRunner {
@@ -49,6 +53,19 @@ export class MemberRunner {
   /** Returns why the jobs cannot outlive this node, which is stopping, or null if they can. */
   async whyJobsEnd(): Promise<string | null> {
     return this.#started === null ? null : await whyJobsCannotStay(this.#started.host);
+  }
+
+  /** Lets the jobs outlast the next start of this node, even if it loads a large state. It never fails. */
+  async prepareRestart(): Promise<void> {
+    const { replica, logger } = this.#member;
+    const extraMs = extraLeaseMs(replica.state);
+    if (this.host === null || extraMs === 0) return;
+    try {
+      const isExtended = (await withTimeout(this.host.extendLease(extraMs), EXTENSION_MS)) === true;
+      if (isExtended) logger.info({ extraMs }, 'the lease of the jobs was extended for the next start');
+    } catch (err) {
+      logger.warn({ err }, 'the lease of the jobs could not be extended for the next start');
+    }
   }
 
   /** Ends the jobs as planned, reports them, and archives their logs. It waits for a limited time. */

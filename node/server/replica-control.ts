@@ -57,15 +57,28 @@ export function reportsTo(
   const propose = proposeDirectly(replica);
   const attempts = new AttemptReports({ replica, propose, ends: logs });
   return {
-    async register({ ended, ...offer }) {
+    async register({ ended, ...offer }, processLease) {
       // A member that still fetches a snapshot would be assigned jobs that it cannot see, and would lose them.
       await replica.barrier();
-      const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs };
+      const known = replica.state.runners.get(runner);
+      const mayHoldEarlier = processLease === 'unknown' && known?.incarnation === offer.incarnation;
+      const honouredMs = Math.max(lostAfterMs, (mayHoldEarlier ? known.lostAfterMs : undefined) ?? 0);
+      const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs: honouredMs };
       const [result] = await propose([
         { kind: 'registerRunner', runner, ...offer, ...lease, ...(ended.length > 0 && { ended }) },
       ]);
       assert(result !== undefined, 'each command has a result');
-      return result;
+      return result.ok && honouredMs > lostAfterMs ? { ok: true, isProvisional: true } : result;
+    },
+    async extendLease(incarnation, extraMs) {
+      const known = replica.state.runners.get(runner);
+      if (!clusterHas(replica.state, 'restartLease') || known?.incarnation !== incarnation) return false;
+      const { total, labels } = known;
+      const results = await propose([
+        { kind: 'registerRunner', runner, incarnation, total, labels, lostAfterMs: lostAfterMs + extraMs },
+        { kind: 'stopRunner', runner, incarnation },
+      ]);
+      return results.every(({ ok }) => ok);
     },
     async stop(incarnation, what) {
       const known = replica.state.runners.get(runner);

@@ -4,7 +4,7 @@ import type { NodeProcess } from '../support/nodes/node-process.ts';
 import { residentMiB } from './support/resident.ts';
 import { Figures, formatNumber } from './support/figures.ts';
 import { withCluster } from './support/measured-cluster.ts';
-import { plantEntries, plantJobs } from './support/planted-data.ts';
+import { plantEntries, plantJobs, plantPipelines } from './support/planted-data.ts';
 import type { BenchRun, Table } from './support/table.ts';
 
 interface Case {
@@ -37,6 +37,13 @@ const CASES: readonly Case[] = [
     aim: '',
     what: (count) => `${count} waiting jobs`,
     plant: (dataDir, count) => plantJobs(dataDir, count, 'waiting'),
+  },
+  {
+    name: 'pipelines',
+    count: 150_000,
+    aim: '',
+    what: (count) => `${count} finished pipelines, each with two test runs and an image`,
+    plant: plantPipelines,
   },
 ];
 

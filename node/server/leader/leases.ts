@@ -93,7 +93,8 @@ export class Leases {
     if (record === undefined || record.incarnation !== incarnation || record.state === 'lost') return 'unknown';
     // The answer is not `unknown` yet, because the runner would register again, possibly before its loss is committed.
     if (this.#losses.get(runner)?.incarnation === incarnation) return 'notLeader';
-    this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
+    // A renewal may arrive after the registration with which the member has extended its lease for a restart.
+    this.#grant(record, Math.max(lostAfterMs ?? this.#lostAfterOf(record), record.lostAfterMs ?? 0));
     this.#attempts.renew(jobs, now);
     return 'renewed';
   }

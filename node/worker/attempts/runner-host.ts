@@ -51,6 +51,8 @@ interface Session {
   registered: 'no' | 'pending' | 'yes';
   /** The level of the cluster when the last registration was sent. */
   level: number;
+  /** Whether this run of the node has given the process a lease, which replaces any that it had before. */
+  lease: 'unknown' | 'granted';
 }
 
 const RETRY_PAUSE_MS = 500;
@@ -96,6 +98,8 @@ export class RunnerHost {
   #stopped = false;
   /** When the lease of the runner process ends, as far as this run of the node knows. */
   #leaseEnd = Infinity;
+  /** The number of registrations that have no result yet. */
+  #registrations = 0;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
     const { supervisor } = dependencies;
@@ -230,6 +234,25 @@ export class RunnerHost {
     await this.#attempts.endAll();
   }
 
+  /**
+   * Lets the jobs of this machine outlast a restart that takes longer than the lease. `stop` must follow.
+   * @returns whether the lease was extended
+   * @throws Fault if the cluster does not answer. The lease then stays as it is
+   */
+  async extendLease(extraMs: number): Promise<boolean> {
+    const { assignments, reports, lease } = this.#dependencies;
+    const session = this.#session;
+    // A registration that took effect afterwards would shorten the lease in the cluster, but not in the process.
+    if (session?.registered !== 'yes' || this.#registrations > 0) return false;
+    if (assignments.count() === 0 || !lease.canExpire()) return false;
+    this.#stopped = true;
+    const sentAt = performance.now();
+    if ((await reports.extendLease?.(session.incarnation, extraMs)) !== true || session !== this.#session) return false;
+    this.#renewal.stop();
+    this.#grantLease(this.#options.leaseMs + extraMs - (performance.now() - sentAt));
+    return true;
+  }
+
   async stop(mode: 'keep' | 'killJobs'): Promise<void> {
     this.#stopped = true;
     this.#attempts.stop();
@@ -242,7 +265,8 @@ export class RunnerHost {
     const { supervisor, lease } = this.#dependencies;
     const connected = await supervisor.connect();
     const { incarnation, pid } = connected;
-    this.#session = { incarnation, pid, abilities: this.#reviewOffer(connected), registered: 'no', level: 0 };
+    const abilities = this.#reviewOffer(connected);
+    this.#session = { incarnation, pid, abilities, registered: 'no', level: 0, lease: 'unknown' };
     this.#attempts.connected(connected.held);
     if (!lease.canExpire()) this.#grantLease(null);
     if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
@@ -402,18 +426,23 @@ export class RunnerHost {
       ...this.#problemLabel(),
     };
     const sentAt = performance.now();
+    this.#registrations += 1;
     try {
-      const result = await reports.register({ incarnation, total, labels, ended: this.#attempts.uncommittedEnds });
+      const ended = this.#attempts.uncommittedEnds;
+      const result = await reports.register({ incarnation, total, labels, ended }, session.lease);
       if (!result.ok) {
         logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
         return false;
       }
       this.#grantFirstLease(sentAt);
-      return true;
+      session.lease = 'granted';
+      return result.isProvisional === true ? await this.#tryToRegister(incarnation) : true;
     } catch (error) {
       logger.info({ err: error }, 'the runner is not registered yet');
       session.level = 0;
       return false;
+    } finally {
+      this.#registrations -= 1;
     }
   }
 

@@ -79,12 +79,24 @@ export interface Registration {
  */
 export type ReportResult = { readonly ok: true; readonly keepMs?: number } | Refusal;
 
+export type RegistrationResult = { readonly ok: true; readonly isProvisional?: true } | Refusal;
+
 /**
  * Each method resolves once a quorum has stored the reports, with a result for each of them. It throws a `Fault` if
  * the outcome is unknown; all reports are safe to repeat.
  */
 export interface ReportSink {
-  register(registration: Registration): Promise<ReportResult>;
+  /**
+   * Registers the runner process.
+   * @param lease `unknown` if the process may still have a longer lease from before this start. The cluster must honour
+   *   that lease until the process has a new one, so the registration may be provisional, and must then be repeated.
+   */
+  register(registration: Registration, lease?: 'unknown' | 'granted'): Promise<RegistrationResult>;
+  /**
+   * Asks the cluster to assign no further jobs, and to wait longer for this runner until it registers again. Returns
+   * whether the cluster will. Only members have this method.
+   */
+  extendLease?(incarnation: Incarnation, extraMs: number): Promise<boolean>;
   /**
    * Asks the cluster to assign no further jobs to this runner process.
    * @param what `process` if only the process stops, so that another one may be registered at the same time

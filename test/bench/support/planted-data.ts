@@ -9,11 +9,13 @@ import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { encodeEntry } from '../../../src/state/codec.ts';
+import { pipelineHistory } from './company-history.ts';
 import { historyJob } from './job-history.ts';
 import { smallCommand } from './proposing.ts';
 
 const ENTRIES_TOGETHER = 5_000;
 const JOBS_TOGETHER = 2_000;
+const PIPELINES_TOGETHER = 200;
 const ORIGIN = 'bench';
 
 /** What years of use would have left in the folder of a node that does not run, written by the node's own storage. */
@@ -59,6 +61,20 @@ export async function plantJobs(
         jobs.map((job) => ({ table: 'job', key: job.id, value: job }) as const),
         store.applied,
       );
+    }
+    await store.flush();
+  } finally {
+    await store.close();
+  }
+}
+
+/** Finished pipelines, with their test runs and images. */
+export async function plantPipelines(dataDir: string, count: number): Promise<void> {
+  const store = await openStateStore(join(dataDir, 'state'));
+  try {
+    for (let done = 0; done < count; done += PIPELINES_TOGETHER) {
+      const length = Math.min(PIPELINES_TOGETHER, count - done);
+      await store.write(Array.from({ length }, (_, at) => pipelineHistory(done + at)).flat(), store.applied);
     }
     await store.flush();
   } finally {

@@ -9,6 +9,7 @@ import type { RunnerEvent, RunnerSupervisor } from '../../../../node/runner/prot
 import { EngineCheck } from '../../../../node/worker/images/engine-check.ts';
 import { MachineOffer } from '../../../../node/worker/machine/machine-offer.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import { FEATURES } from '../../../../src/base/features.ts';
 import type { Incarnation, JobId, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
@@ -666,5 +667,70 @@ describe('RunnerHost of a machine that goes away', () => {
     expect(cluster.state.runners.get(SELF)?.lostAfterMs).toBeUndefined();
     apply([{ kind: 'raiseLevel', level: 3 }]);
     await expect.poll(() => cluster.state.runners.get(SELF)?.lostAfterMs).toBe(DEFAULT_TIMING.lostAfterMs);
+  });
+});
+
+describe('the lease for a restart', () => {
+  const INCARNATION = 'i1' as Incarnation;
+  const EXTRA_MS = 60_000;
+  const { lostAfterMs } = DEFAULT_TIMING;
+
+  /** A registered host of three members, with one job unless `hasJob` is false. */
+  async function startHost({ level = FEATURES.restartLease as number, hasJob = true } = {}) {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const cluster = new TestReplica();
+    cluster.system({ kind: 'createCluster', clusterId: 'cluster', auth: 'loopbackOpen' });
+    cluster.system({ kind: 'raiseLevel', level });
+    const commit = async (commands: readonly Command[]) => cluster.system(...commands);
+    const start = async () => {
+      const started = setUp([SELF, OTHER], [], { state: cluster.state, commit, registrationMs: 100 });
+      await started.host.start();
+      return started;
+    };
+    const first = await start();
+    await vi.advanceTimersByTimeAsync(100);
+    if (hasJob) cluster.local(submit(1));
+    if (hasJob) expect(cluster.system(assign(1, 1, SELF, INCARNATION))).toMatchObject([{ ok: true }]);
+    const extend = async () => {
+      const extending = first.host.extendLease(EXTRA_MS);
+      await vi.advanceTimersByTimeAsync(100);
+      return await extending;
+    };
+    return { ...first, extend, start, record: () => cluster.state.runners.get(SELF) };
+  }
+
+  it('is extended in the cluster first, and then in the runner process, counted from the request', async () => {
+    const { extend, granted, record } = await startHost();
+    expect(await extend()).toBe(true);
+    expect(record()).toMatchObject({ lostAfterMs: lostAfterMs + EXTRA_MS, stopped: {} });
+    await vi.advanceTimersByTimeAsync(LEASE_MS);
+    expect(granted.at(-1)).toBe(LEASE_MS + EXTRA_MS - 100);
+  });
+
+  it.each([{ hasJob: false }, { level: FEATURES.restartLease - 1 }])('is not extended with %j', async (options) => {
+    const { extend, granted, record } = await startHost(options);
+    expect(await extend()).toBe(false);
+    expect(record()?.lostAfterMs).toBe(lostAfterMs);
+    expect(Math.max(...granted.map(Number))).toBeLessThanOrEqual(LEASE_MS);
+  });
+
+  it('is not extended while a registration has no result', async () => {
+    const { extend, emit } = await startHost();
+    emit({ kind: 'offers', isolations: ['process', 'sandbox'], missing: {} });
+    expect(await extend()).toBe(false);
+  });
+
+  it('ends in the runner process first, and then in the cluster', async () => {
+    const { extend, host, start, record } = await startHost();
+    await extend();
+    await host.stop('keep');
+    const { granted } = await start();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(granted).toEqual([LEASE_MS - 100]);
+    expect(record()?.lostAfterMs).toBe(lostAfterMs + EXTRA_MS);
+    await vi.advanceTimersByTimeAsync(100);
+    expect(record()?.lostAfterMs).toBe(lostAfterMs);
+    expect(record()?.stopped).toBeUndefined();
   });
 });
