@@ -63,7 +63,8 @@ export function judge(
       attempts,
     };
   });
-  const isSummary = (report: CaseReport): boolean => all.get(qualifiedName(report))?.isSummary === true;
+  const isSummary = (report: CaseReport): boolean =>
+    byName.some(({ cases }) => cases.get(qualifiedName(report))?.isSummary === true);
   const verdicts = new Set(judged.filter((report) => !isSummary(report)).map(({ verdict }) => verdict));
   return judged.filter((report) => !isSummary(report) || !verdicts.has(report.verdict));
 }

@@ -128,15 +128,24 @@ describe('a script whose framework runs whole and prints no cases', needs('go'),
     return runUnasked(files, 'bash run', ['--retries', '1']);
   };
 
-  test('passes if its retry does', async () => {
+  const runFlaky = (lastStep: string) => {
     const flaky = 'if os.Mkdir(os.Getenv("SHARED")+"/failed", 0o700) == nil { t.Fail() }';
     const files = {
       'go.mod': 'module a\ngo 1.22\n',
       'a_test.go': `package a\nimport ("os"; "testing")\nfunc TestA(t *testing.T) { ${flaky} }\n`,
-      run: 'set -eo pipefail\ngo test | cat\necho publish >>"$SHARED/log"',
+      run: `set -eo pipefail\ngo test | cat\necho publish >>"$SHARED/log"\n${lastStep}`,
     };
-    const run = await runUnasked(files, 'bash run');
-    expect(run, run.printed).toMatchObject({ code: 0, log: ['publish'] });
+    return runUnasked(files, 'bash run');
+  };
+
+  test('passes if its retry does', async () => {
+    const run = await runFlaky('true');
+    expect(run, run.printed).toMatchObject({ code: 0, log: ['publish'], cases: ['a#TestA flaky'] });
+  });
+
+  test('is not retried again once its tests have passed', async () => {
+    const run = await runFlaky('exit 3');
+    expect(run, run.printed).toMatchObject({ code: 1, log: ['publish'] });
   });
 
   test('is retried only if a test has failed', async () => {

@@ -197,7 +197,10 @@ export class ScriptRun implements AsyncDisposable {
     // shim.sh leaves this file after a framework has failed.
     const hasFailed =
       existsSync(join(ran.folder, 'framework.failed')) || (await this.#undividedCases(ran)).some(isFailed);
-    return hasFailed ? ran : { ...ran, omitsSummary: true };
+    if (hasFailed) return ran;
+    // The failure of an earlier attempt may still look open, because some frameworks do not name their passed cases.
+    this.#state = 'settled';
+    return { ...ran, omitsSummary: true };
   }
 
   /** Returns the cases that the script has run itself. Only further attempts retry or repeat those. */
@@ -273,7 +276,8 @@ export class ScriptRun implements AsyncDisposable {
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */
   #expectHoldable({ output, hasInput, wrapper }: FrameworkStart): void {
-    if (output === 'redirected') throw new NotDivided('the script may read its output');
+    if (output === 'redirected')
+      throw new NotDivided('the script may read its output; to divide it, pass only its command');
     if (hasInput) throw new NotDivided('the script gives it input');
     if (wrapper === 'attributes') throw new NotDivided('it has other rights, namespaces or limits than its script');
     if (wrapper !== null) throw new NotDivided(`it runs under ${wrapper}`);

@@ -40,6 +40,30 @@ test.each([
   expect((await suiteOf(FILES, command.split(' '))).framework.name).toBe(name);
 });
 
+test.each([
+  ['scripts/pytest', 'command'],
+  ['uv run ./scripts/pytest -q', 'command'],
+  ['node scripts/mocha.js', 'command'],
+  ['scripts/go test', 'command'],
+  ['env/bin/pytest', 'pytest'],
+  ['node_modules/.bin/mocha', 'mocha'],
+  ['bin/rspec', 'rspec'],
+])('tells a script of the project from the framework whose name it has in `%s`', async (command, name) => {
+  const script = '#!/bin/sh\nreset-database\nexec "$@"\n';
+  const paths = ['scripts/pytest', 'scripts/go', 'env/bin/pytest', 'env/bin/python', 'node_modules/.bin/mocha'];
+  const files = {
+    ...Object.fromEntries(paths.map((path) => [path, script])),
+    'scripts/mocha.js': 'deploy()',
+    'bin/rspec': '#!/usr/bin/env ruby\n',
+  };
+  expect((await suiteOf(files, command.split(' '))).framework.name).toBe(name);
+});
+
+test('runs tox whole if a variable makes it stop after a failure', async () => {
+  const { notices } = (await suiteOf({}, ['env', 'TOX_FAIL_FAST=true', 'tox'])).framework;
+  expect(notices?.join()).toContain('it stops after a failed environment');
+});
+
 test('uploads the virtual environment that the command names', async () => {
   expect((await suiteOf({}, ['.venv/bin/pytest'])).framework.installed).toEqual(['.venv']);
 });

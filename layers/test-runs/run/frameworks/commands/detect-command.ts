@@ -7,6 +7,7 @@ import { detectCoverageTool } from './coverage-tool.ts';
 import { findLaunchers } from './find-launchers.ts';
 import { noticingNewEnvironment } from './new-environment.ts';
 import { detectNox } from './nox.ts';
+import { startsOwnProgram } from './own-program.ts';
 import { shapeOf } from './script-steps.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
@@ -30,7 +31,8 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner));
     return found && noticingNewEnvironment(found);
   };
-  const direct = request.name === null && runsScripts(request.command) ? null : await orWhole(detectAny)(request);
+  const isScript = runsScripts(request.command) || startsOwnProgram(request.command, request.folder);
+  const direct = request.name === null && isScript ? null : await orWhole(detectAny)(request);
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };

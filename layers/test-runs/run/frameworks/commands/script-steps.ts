@@ -5,8 +5,9 @@ import { basename, resolve } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
-import { commandText } from '../common/invocation.ts';
+import { commandText, mayBeValue } from '../common/invocation.ts';
 import { recipeOf } from './makefile.ts';
+import { startsOwnProgram } from './own-program.ts';
 
 const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
 
@@ -72,7 +73,7 @@ export function scriptsOfPackage(folder: string): Readonly<Record<string, unknow
 function stepsOf({ words, usesShell }: Step, folder: string, depth: number): readonly Step[] | null {
   const own = withoutLaunchers(words);
   const code = codeOf(own, folder);
-  if (code === null) return [{ words, usesShell }];
+  if (code === null) return startsOwnProgram(own, folder) ? null : [{ words, usesShell }];
   const commands = code
     .replace(/^\s*#.*$/gm, '')
     .replace(/\\\r?\n/g, ' ')
@@ -129,6 +130,9 @@ function textOf(words: readonly string[]): string {
 
 /** Also replaces the blanks within words, so that patterns can rely on those between them. */
 function withoutLaunchers(words: readonly string[]): readonly string[] {
-  const joined = `${words.map((word) => word.replace(/\s/g, '_')).join(' ')} `;
-  return joined.replace(LAUNCHERS, '').trim().split(' ');
+  const plain = words.map((word) => word.replace(/\s/g, '_'));
+  const rest = `${plain.join(' ')} `.replace(LAUNCHERS, '').trim().split(' ');
+  const launcher = plain.slice(0, -rest.length);
+  // The pattern cannot tell the value of a launcher's option from its program, as in `uv run --with pytest ./ci.sh`.
+  return mayBeValue(launcher) ? withoutLaunchers([...launcher.slice(0, -1), ...rest.slice(1)]) : rest;
 }

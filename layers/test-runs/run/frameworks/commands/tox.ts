@@ -15,6 +15,8 @@ const FLAGS = {
 };
 const PARALLEL = /^(p|run-parallel)(\s|$)| (-p|--parallel(?!-live))/;
 const ONE_AT_A_TIME = / (-p|--parallel)[ =]?[01]\b/;
+const FAILS_FAST = /^TOX_?FAIL_FAST=(true|1|yes|on)$/i;
+const STOPS_EARLY = 'it stops after a failed environment';
 const SKIPPED = String.raw`: SKIP \(`;
 /**
  * A script that records whether tox skipped the environment, and passes if so. tox fails if it skips all of its
@@ -35,6 +37,9 @@ interface Environment {
 export function detectTox(request: FrameworkRequest): Framework | null {
   const found = findFramework(request, /^tox$/);
   if (found === null) return null;
+  // tox reads each of its flags from a variable too, and `tox config` does not show this one.
+  const variables = [...Object.entries(request.env ?? {}).map((pair) => pair.join('=')), ...found.program];
+  if (variables.some((pair) => FAILS_FAST.test(pair))) throw new NotDivided(STOPS_EARLY);
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (subcommand: string, selecting: readonly string[]): readonly string[] =>
@@ -47,7 +52,7 @@ export function detectTox(request: FrameworkRequest): Framework | null {
     isParallel: PARALLEL.test(mode) && !ONE_AT_A_TIME.test(mode),
     list: tox('config', [...args.selecting, ...keys]),
     readList(lines) {
-      if (lines.includes('fail_fast = True')) throw new NotDivided('it stops after a failed environment');
+      if (lines.includes('fail_fast = True')) throw new NotDivided(STOPS_EARLY);
       return inUnits(environmentsIn(lines));
     },
     run: (...selecting) => tox('run', selecting),

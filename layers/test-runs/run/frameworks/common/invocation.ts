@@ -13,7 +13,8 @@ const TAKES_NAME = /^(-r|--require|--import|--(experimental-)?loader|workspace)$
 const TAKES_VALUE = new RegExp(
   [
     '^-[CFPcefknopsuwx]$',
-    '^--(python|with(-.+)?|from|extra|(only-|no-)?group|package|project|directory|index(-url)?|env(-file|ironment)?)$',
+    '^--(python|with(-.+)?|from|(no-)?extra|(only-|no-)?group|(.+-)?package|project|directory)$',
+    '^--(index(-url)?|env(-file|ironment)?)$',
     '^--(name|prefix|filter|dir|cwd|workspace|chdir|unset|signal|kill-after|conditions|server-(args|num))$',
     '^--(source|rcfile|data-file|context|concurrency|include|exclude|omit|reporter|config)$',
   ].join('|'),
@@ -72,7 +73,7 @@ function hasWrapper(words: readonly string[]): boolean {
 }
 
 /** Returns whether the word that follows these words may be the value of an option, and not a program or a module. */
-function mayBeValue(before: readonly string[]): boolean {
+export function mayBeValue(before: readonly string[]): boolean {
   const previous = before.at(-1) ?? '';
   const launcher = basename(before.findLast((word) => LAUNCHER.test(basename(word))) ?? '');
   if (SWITCH.test(`${launcher} ${previous}`)) return false;

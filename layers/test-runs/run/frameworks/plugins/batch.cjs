@@ -156,7 +156,8 @@ exports.runWhole = (reason) => {
  */
 exports.requireVersion = (name, version, first, below) => {
   const isBefore = (other) => version.localeCompare(other, 'en', { numeric: true }) < 0;
-  if (isBefore(first) || !isBefore(below)) exports.runWhole(`dividing is not tested with ${name} ${version}`);
+  if (isBefore(first) || !isBefore(below))
+    exports.runWhole(`dividing is not tested with ${name} ${version}, only from ${first} and below ${below}`);
 };
 
 /**

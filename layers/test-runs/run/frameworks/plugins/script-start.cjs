@@ -1,6 +1,7 @@
 // Holds a process of Node that a script starts as a framework. See ../../scripts/hooks.ts.
 
 const { ChildProcess, spawnSync } = require('node:child_process');
+const { existsSync, realpathSync } = require('node:fs');
 const { join } = require('node:path');
 
 const { env, execArgv, execPath } = process;
@@ -10,6 +11,14 @@ const FRAMEWORK = /\/(_?mocha|jest|vitest|playwright|c8|nyc)(\.[cm]?js)?$|playwr
 const RUN = 200;
 const SHIMS = `${join(env.QUORATE_TEST_STARTS, 'bin')}:`;
 const OPTION = `--require "${join(__dirname, 'preload.cjs')}"`;
+
+/** Returns whether the main module is a file of the project that is only named like a framework. */
+function isOwnProgram() {
+  const project = join(env.QUORATE_TEST_STARTS, '../../project');
+  if (!existsSync(main) || !existsSync(project)) return false;
+  const path = realpathSync(main);
+  return path.startsWith(`${realpathSync(project)}/`) && !`${main} ${path}`.includes('/node_modules/');
+}
 
 function ask() {
   // The runner of Node takes its files as they are given, and may have none.
@@ -44,5 +53,5 @@ function keepHooksInChildren() {
   };
 }
 
-if (FRAMEWORK.test(main) || execArgv.includes('--test')) ask();
+if ((FRAMEWORK.test(main) && !isOwnProgram()) || execArgv.includes('--test')) ask();
 else keepHooksInChildren();

@@ -23,6 +23,10 @@ it.each<[string, Record<string, string>, boolean]>([
   ['make test', { Makefile: 'RUN =\nRUN += ./with-database\ntest:\n\t$(RUN) pytest\n' }, false],
   ['sh ci.sh', { 'ci.sh': '# old \\\n./reset\npytest\n' }, false],
   ['npm test', { ...npm('./pytest'), pytest: '#!/bin/sh\n./migrate\npython -m pytest' }, false],
+  ['npm test', { ...npm('./pytest'), pytest: '#!/usr/bin/env python3\nmigrate()' }, false],
+  ['uv run --with pytest ./ci.sh', { 'ci.sh': '#!/bin/sh\n./migrate\npytest' }, false],
+  ['uv run --with pytest --frozen ./ci.sh', { 'ci.sh': '#!/bin/sh\npytest' }, true],
+  ['make test', { Makefile: 'test:\n\tuv run --group tests pytest\n' }, true],
   ['npm test --workspaces', npm('jest'), false],
   ['pnpm -r test', npm('jest'), false],
   [
