@@ -12,6 +12,7 @@ import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { buildContinuously } from './build-continuously.ts';
 import {
   accessTo,
   COMPARE_OFTEN,
@@ -32,9 +33,10 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
   const program = await unpackRelease(release.commit, folder.path);
   const cluster = useCluster({ size: 3, program, flags: LEASE });
 
-  it('is upgraded node by node under load, can be downgraded, and loses no job and runs none twice', async () => {
+  it('is upgraded node by node under load and during a build, can be downgraded, and loses no job and runs none twice', async () => {
     const effects = join(cluster().folder, 'effects');
     const load = submitContinuously(cluster(), effects);
+    const endBuild = buildContinuously(cluster());
     const [first, second, third] = cluster().nodes as Three<NodeProcess>;
     const go = join(cluster().folder, 'go');
     const held = await first.api.submit({
@@ -67,6 +69,7 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
     await expectEngineOf(third, first);
     await load.progress();
 
+    await endBuild();
     const jobs = await load.end();
     expectEachRanOnce(jobs, (await readFile(effects, 'utf8')).trimEnd().split('\n'));
     await expectEqualReplicas(cluster(), jobs.length);
