@@ -125,7 +125,7 @@ describe('a script whose framework runs whole and prints no cases', needs('go'),
       'a_test.go': `package a\nimport "testing"\nfunc TestA(t *testing.T) { ${body} }\n`,
       run: 'set -eo pipefail\necho begin >>"$SHARED/log"\ngo test >log\nfalse',
     };
-    return runUnasked(files, 'bash run', ['--retries', '1']);
+    return runUnasked(files, 'bash run');
   };
 
   const runFlaky = (lastStep: string) => {
@@ -152,6 +152,23 @@ describe('a script whose framework runs whole and prints no cases', needs('go'),
     const afterTests = await runWith('');
     expect(afterTests).toMatchObject({ code: 1, log: ['begin'] });
     expect(afterTests.report.cases.map(({ verdict }) => verdict)).toEqual(['failed']);
-    expect(await runWith('t.Fail()')).toMatchObject({ code: 1, log: ['begin', 'begin'] });
+    const inTests = await runWith('t.Fail()');
+    expect(inTests).toMatchObject({ code: 1, log: ['begin', 'begin', 'begin'] });
+    expect(inTests.report.cases.map(({ verdict }) => verdict)).toEqual(['failed']);
+  });
+
+  test('can stop a framework that it has started in the background', async () => {
+    const files = {
+      'bin/go': '#!/bin/sh\necho $$ >pid\nexec sleep 600\n',
+      run: [
+        'chmod +x bin/go',
+        'PATH=${PATH%%:*}:$PWD/bin:$PATH',
+        'go test >log &',
+        'until [ -s pid ]; do sleep 0.1; done',
+        '[ "$(cat pid)" = $! ] && kill $!',
+      ].join('\n'),
+    };
+    const run = await runUnasked(files, 'sh run');
+    expect(run.code, run.printed).toBe(0);
   });
 });

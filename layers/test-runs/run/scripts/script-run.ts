@@ -143,10 +143,10 @@ export class ScriptRun implements AsyncDisposable {
 
   async #attempt(copy: CopyWorkspace, step: TestStep, folder: string, given: StepControl): Promise<FinishedStep> {
     const control = { ...given, graceMs: TEARDOWN_MS };
-    if (this.#state === 'whole') return await this.#asWhole(await copy.run(step, folder, control));
+    if (this.#state === 'whole') return await this.#asWhole(await this.#runWhole(copy, step, folder, control));
     if (this.#state === 'settled') {
-      // The scheduler repeats the script for `--count`, but the divided tests have had their repetitions. So this
-      // attempt passes without running.
+      // The scheduler asks again for `--count` or for a retry, but the tests have had their repetitions or have passed.
+      // So this attempt passes without running, and the earlier ones decide.
       await writeFile(join(folder, 'command.exit'), '0\n');
       return { exitCode: 0, output: '', folder, root: copy.work };
     }
@@ -180,6 +180,13 @@ export class ScriptRun implements AsyncDisposable {
     const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
     if (ending === 'failedByTests') return { ...ran, ...files, exitCode: 0, omitsSummary: true };
     return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
+  }
+
+  /** Runs a further attempt without holding any start. It needs the hooks to learn whether a framework has failed. */
+  #runWhole(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
+    if (!this.#hasRefusals) return copy.run(step, folder, control);
+    const script: HeldScript = new HeldScript(copy, (start) => script.answer(start, 'run'));
+    return script.run(step, folder, control);
   }
 
   async #endingOf({ exitCode }: FinishedStep): Promise<AttemptEnd> {

@@ -26,6 +26,7 @@ test.each([
   ['uv run --frozen ./with-database.sh pytest', 'command'],
   ['python run.py pytest', 'command'],
   ['uv run --no-sync bin/with-database pytest', 'command'],
+  ['uv run -n bin/with-database pytest', 'command'],
   ['uv run -m tools.release pytest', 'command'],
   ['npx --no-install with-database jest', 'command'],
   ['conda run -n tests pytest', 'pytest'],

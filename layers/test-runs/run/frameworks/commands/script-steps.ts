@@ -74,6 +74,8 @@ function stepsOf({ words, usesShell }: Step, folder: string, depth: number): rea
   const own = withoutLaunchers(words);
   const code = codeOf(own, folder);
   if (code === null) return startsOwnProgram(own, folder) ? null : [{ words, usesShell }];
+  // The launcher would start the script of another folder.
+  if (words.slice(0, -own.length).some((word) => /^--directory\b/.test(word))) return null;
   const commands = code
     .replace(/^\s*#.*$/gm, '')
     .replace(/\\\r?\n/g, ' ')

@@ -20,7 +20,7 @@ const TAKES_VALUE = new RegExp(
   ].join('|'),
 );
 /** The launchers for which one of those options is a switch instead. */
-const SWITCH = /^((time|coverage) -p|(yarn|p?npm) -s|pnpm -w)$/;
+const SWITCH = /^((time|coverage) -p|(yarn|p?npm) -s|pnpm -w|uvx? -[ns])$/;
 const PYTHON = /^(python|pypy)[\d.]*$/;
 const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
 

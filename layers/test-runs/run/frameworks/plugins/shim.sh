@@ -20,8 +20,15 @@ restore_hooks() {
   esac
 }
 
+# Succeeds if the script has started this process with `&`, for which a shell ignores SIGINT.
+is_in_background() {
+  grep -q '^SigIgn:.*[2367abef]$' /proc/$$/status 2>/dev/null
+}
+
 # Runs a framework whose output may not show its cases, and records whether it has failed.
 run_and_record() {
+  # The program may be a server. It must replace this process, so that the script can stop it by its process id.
+  ! is_in_background || exec "$_program" "$@"
   "$_program" "$@"
   _code=$?
   [ $_code = 0 ] || touch "$QUORATE_TEST_OUT/framework.failed" 2>/dev/null
@@ -41,7 +48,7 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
         # Another user could not write the results.
         rspec* | bundle*) [ ! -O "$QUORATE_TEST_OUT" ] || . "$QUORATE_TEST_IN/observe-rspec.sh" ;;
         go* | 'cargo test '* | 'cargo nextest '*) run_and_record "$@" ;;
-        # A server must replace this process, so that the script can stop it by its process id.
+        # These are servers, and run no tests.
         *[Rr]'un '* | *':dev '* | *' watch '*) ;;
         *[Tt]'est '* | *'check '* | *'build '* | *' verify '* | *' package '* | *' install '*) run_and_record "$@" ;;
       esac

@@ -24,6 +24,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['sh ci.sh', { 'ci.sh': '# old \\\n./reset\npytest\n' }, false],
   ['npm test', { ...npm('./pytest'), pytest: '#!/bin/sh\n./migrate\npython -m pytest' }, false],
   ['npm test', { ...npm('./pytest'), pytest: '#!/usr/bin/env python3\nmigrate()' }, false],
+  ['uv run --directory backend make test', { Makefile: 'test:\n\tpytest\n' }, false],
   ['uv run --with pytest ./ci.sh', { 'ci.sh': '#!/bin/sh\n./migrate\npytest' }, false],
   ['uv run --with pytest --frozen ./ci.sh', { 'ci.sh': '#!/bin/sh\npytest' }, true],
   ['make test', { Makefile: 'test:\n\tuv run --group tests pytest\n' }, true],
