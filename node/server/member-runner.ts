@@ -1,5 +1,6 @@
 import { withTimeout } from '../../src/async/with-timeout.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
+import type { ChangeEvent } from '../../src/state/index.ts';
 import {
   type Control,
   hasRootJobs,
@@ -44,7 +45,7 @@ export class MemberRunner {
   duty(services: Services, api: JobApi): Duty {
     return {
       start: () => this.#start(services, api),
-      changed: (changes) => this.#follower?.changed(changes),
+      changed: (changes) => this.#changed(changes),
       restored: () => this.#follower?.restored(),
       stop: () => this.#parts.disposeAsync(),
     };
@@ -62,7 +63,7 @@ export class MemberRunner {
     if (this.host === null || extraMs === 0) return;
     try {
       const isExtended = (await withTimeout(this.host.extendLease(extraMs), EXTENSION_MS)) === true;
-      if (isExtended) logger.info({ extraMs }, 'the lease of the jobs was extended for the next start');
+      logger.info({ extraMs, isExtended }, 'asked to extend the lease of the jobs for the next start');
     } catch (err) {
       logger.warn({ err }, 'the lease of the jobs could not be extended for the next start');
     }
@@ -72,6 +73,13 @@ export class MemberRunner {
   async endJobs(): Promise<void> {
     await this.#started?.host.endJobs();
     if (this.#member.replica.leader !== null) await this.#started?.archiver.flush(ARCHIVE_MS);
+  }
+
+  #changed(changes: readonly ChangeEvent[]): void {
+    const { self, replica, config } = this.#member;
+    this.#follower?.changed(changes);
+    const { stopped, lostAfterMs = 0 } = replica.state.runners.get(self) ?? {};
+    if (stopped !== undefined && lostAfterMs > config.timing.lostAfterMs) this.#follower?.endExtension();
   }
 
   async #start(services: Services, api: JobApi): Promise<void> {

@@ -160,8 +160,9 @@ export class Leases {
       this.#forget(id);
     } else if (lease?.incarnation !== record.incarnation) {
       this.#grant(record, this.#lostAfterOf(record));
-    } else if (lease.registeredAt !== record.registeredAt) {
-      // A registration begins a lease too, and the runner process may still have the previous, longer one.
+    } else if (lease.registeredAt !== record.registeredAt || lease.lostAfterMs < (record.lostAfterMs ?? 0)) {
+      // A registration begins a lease too, and the runner process may still have the previous, longer one. Two
+      // registrations can have the same time, because the time of the log may stand still.
       this.#grant(record, Math.max(lease.lostAfterMs, this.#lostAfterOf(record)));
     }
   }

@@ -237,7 +237,7 @@ export class RunnerHost {
   /**
    * Lets the jobs of this machine outlast a restart that takes longer than the lease. `stop` must follow.
    * @returns whether the lease was extended
-   * @throws Fault if the cluster does not answer. The lease then stays as it is
+   * @throws Fault if the cluster does not answer. The runner process then keeps its short lease
    */
   async extendLease(extraMs: number): Promise<boolean> {
     const { assignments, reports, lease } = this.#dependencies;
@@ -251,6 +251,11 @@ export class RunnerHost {
     this.#renewal.stop();
     this.#grantLease(this.#options.leaseMs + extraMs - (performance.now() - sentAt));
     return true;
+  }
+
+  /** Undoes an extension of the lease that an earlier run of this node has asked for, and that has arrived late. */
+  endExtension(): void {
+    if (this.#session?.registered === 'yes' && !this.#session.isTerminated) void this.#register();
   }
 
   async stop(mode: 'keep' | 'killJobs'): Promise<void> {
@@ -434,6 +439,8 @@ export class RunnerHost {
         logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
         return false;
       }
+      // After a slow answer, little is left of the new lease. The process keeps its longer one until the next try.
+      if (result.isProvisional === true && performance.now() - sentAt > this.#options.leaseMs / 2) return false;
       this.#grantFirstLease(sentAt);
       session.lease = 'granted';
       return result.isProvisional === true ? await this.#tryToRegister(incarnation) : true;

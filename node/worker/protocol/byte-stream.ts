@@ -5,7 +5,7 @@ import type { StreamFrame } from './frames.ts';
 
 /** How much may be sent on a stream before its reader has accepted it. It is part of the protocol. */
 export const WINDOW_BYTES = 256 * 1024;
-/** A full read of a socket fits into one piece, together with the header of its frame. */
+/** The most bytes in one frame. It is more than a socket delivers in one read, so that no read is split. */
 const PIECE_BYTES = 128 * 1024;
 
 export interface StreamLink {

@@ -56,7 +56,7 @@ describe('a voter that was down while the membership changed', () => {
 describe('a member with a large state that restarts', () => {
   const cluster = useCluster({ size: 3, flags: [...STEADY_LEADER, ...LONG_LEASE] });
 
-  it('extends the lease of its job, and gets no other job until it is back', async () => {
+  it('is marked as stopped until it is back, and keeps its job', async () => {
     const { api } = cluster().node(0);
     const member = cluster().node(1);
     const runner = async () => (await api.runners()).find(({ labels }) => labels['host'] === member.name);

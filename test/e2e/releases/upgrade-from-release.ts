@@ -36,7 +36,8 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
   it('is upgraded node by node under load and during a build, can be downgraded, and loses no job and runs none twice', async () => {
     const effects = join(cluster().folder, 'effects');
     const load = submitContinuously(cluster(), effects);
-    const endBuild = buildContinuously(cluster());
+    const build = buildContinuously(cluster());
+    const progress = () => Promise.all([load.progress(), build.progress()]);
     const [first, second, third] = cluster().nodes as Three<NodeProcess>;
     const go = join(cluster().folder, 'go');
     const held = await first.api.submit({
@@ -48,13 +49,14 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
     await replaceProgram(cluster(), first, QUORATE, COMPARE_OFTEN);
     const ofLevel2 = () => first.api.http.send('PUT', '/v1/cluster/settings', { body: '{"upgradeAfter":"1h"}' });
     await expectHeldBack(cluster(), release.level, LATEST_LEVEL, release.level < 2 ? [ofLevel2] : []);
+    await progress();
     await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
     await replaceProgram(cluster(), third, QUORATE, [...COMPARE_OFTEN, '--engine', 'local']);
 
     await replaceProgram(cluster(), second, program, []);
-    await load.progress();
+    await progress();
     await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
-    await load.progress();
+    await progress();
 
     await waitUntil('the leader to know that all support the new level', async () => {
       const { upgrade } = await readCluster(first.api);
@@ -67,9 +69,9 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
     expect(await first.api.waitFinal(held.id)).toMatchObject({ state: 'failed', exitCode: 5, attempts: [{}] });
     await raiseLevel(cluster(), LATEST_LEVEL);
     await expectEngineOf(third, first);
-    await load.progress();
+    await progress();
 
-    await endBuild();
+    await build.end();
     const jobs = await load.end();
     expectEachRanOnce(jobs, (await readFile(effects, 'utf8')).trimEnd().split('\n'));
     await expectEqualReplicas(cluster(), jobs.length);

@@ -683,8 +683,8 @@ describe('the lease for a restart', () => {
     cluster.system({ kind: 'createCluster', clusterId: 'cluster', auth: 'loopbackOpen' });
     cluster.system({ kind: 'raiseLevel', level });
     const commit = async (commands: readonly Command[]) => cluster.system(...commands);
-    const start = async () => {
-      const started = setUp([SELF, OTHER], [], { state: cluster.state, commit, registrationMs: 100 });
+    const start = async (registrationMs = 100) => {
+      const started = setUp([SELF, OTHER], [], { state: cluster.state, commit, registrationMs });
       await started.host.start();
       return started;
     };
@@ -697,7 +697,7 @@ describe('the lease for a restart', () => {
       await vi.advanceTimersByTimeAsync(100);
       return await extending;
     };
-    return { ...first, extend, start, record: () => cluster.state.runners.get(SELF) };
+    return { ...first, cluster, extend, start, record: () => cluster.state.runners.get(SELF) };
   }
 
   it('is extended in the cluster first, and then in the runner process, counted from the request', async () => {
@@ -719,6 +719,36 @@ describe('the lease for a restart', () => {
     const { extend, emit } = await startHost();
     emit({ kind: 'offers', isolations: ['process', 'sandbox'], missing: {} });
     expect(await extend()).toBe(false);
+  });
+
+  it('is not shortened by an earlier registration that arrives late', async () => {
+    const { extend, cluster, record } = await startHost();
+    const { total, labels } = record()!;
+    await extend();
+    cluster.system({ kind: 'registerRunner', runner: SELF, incarnation: INCARNATION, total, labels, lostAfterMs });
+    expect(record()?.lostAfterMs).toBe(lostAfterMs + EXTRA_MS);
+  });
+
+  it('stays with the runner process while registrations take as long as a lease', async () => {
+    const { extend, host, start } = await startHost();
+    await extend();
+    await host.stop('keep');
+    const { granted } = await start(LEASE_MS);
+    await vi.advanceTimersByTimeAsync(2 * LEASE_MS);
+    expect(granted).toEqual([]);
+  });
+
+  it('ends if its request arrives only after the next start', async () => {
+    const { host, cluster, record } = await startHost();
+    const runner = { runner: SELF, incarnation: INCARNATION };
+    const { total, labels } = record()!;
+    cluster.system(
+      { kind: 'registerRunner', ...runner, total, labels, lostAfterMs: lostAfterMs + EXTRA_MS },
+      { kind: 'stopRunner', ...runner },
+    );
+    host.endExtension();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(record()?.stopped).toBeUndefined();
   });
 
   it('ends in the runner process first, and then in the cluster', async () => {
