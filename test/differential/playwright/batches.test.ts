@@ -33,6 +33,23 @@ describe('with Playwright', needs('playwright'), () => {
     expect(error).toBeUndefined();
   });
 
+  test('does not divide a suite whose helper declares tests', async () => {
+    const files = { 'a.spec.js': `require('./shared.js');`, 'shared.js': `${IMPORT} test('shared', () => {});` };
+    const suite = await suiteOf(files, ['playwright', 'test']);
+    expect(await suite.list()).toMatchObject([{ id: 'playwright test' }]);
+    expect((await suite.run()).summary).toContain('passed a.spec.js#shared');
+  });
+
+  test('runs a test of an unnamed project only in that project', async () => {
+    const files = {
+      'playwright.config.js': `module.exports = { projects: [{}, { name: 'named' }] }`,
+      'a.spec.js': `${IMPORT} test('a', () => {});`,
+    };
+    const suite = await suiteOf(files, ['playwright', 'test']);
+    const { output } = await suite.run((await suite.list()).filter(({ id }) => id === 'a.spec.js'));
+    expect(output).toContain('Running 1 test');
+  });
+
   test('fails the tests whose setup project fails', async () => {
     const { cases } = await (await suiteWithSetup('throw new Error("no login")')).run();
     expect(cases[0]).toMatchObject({ status: 'failed', output: expect.stringContaining('no login') });

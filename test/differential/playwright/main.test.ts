@@ -26,6 +26,22 @@ describe('with Playwright', needs('playwright'), () => {
     reference: REFERENCE,
   });
 
+  compareWithFramework('Playwright with tests that only its global setup brings about', {
+    files: {
+      'reporter.js': REPORTER,
+      'playwright.config.js': `module.exports = { globalSetup: './setup.js', fullyParallel: true }`,
+      'setup.js': `module.exports = () => { process.env.PAGES = 'home,cart'; }`,
+      'a.spec.js': `${IMPORT} test('a', () => {}); if (process.env.PAGES) test('late', () => {});`,
+      '[slug]/b.spec.js': `${IMPORT} test('b', () => {});`,
+      'pages.spec.js': `${IMPORT}
+        for (const page of process.env.PAGES?.split(',') ?? []) test(page, () => expect(page).toBe('home'));`,
+    },
+    command: ['playwright', 'test'],
+    flags: ['--retries', '0'],
+    ends: 'failed',
+    reference: REFERENCE,
+  });
+
   compareWithFramework('Playwright with a server and setup projects', {
     files: { ...application(String.raw`wait: { stdout: /port (?<port>\d+)/ }`), 'reporter.js': REPORTER },
     command: ['playwright', 'test'],

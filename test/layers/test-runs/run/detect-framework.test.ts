@@ -43,6 +43,8 @@ test.each([
 
 test.each([
   ['scripts/pytest', 'command'],
+  ['node --no-warnings run.js --test', 'command'],
+  ['node --import ./setup.js --test', 'node'],
   ['uv run ./scripts/pytest -q', 'command'],
   ['node scripts/mocha.js', 'command'],
   ['scripts/go test', 'command'],

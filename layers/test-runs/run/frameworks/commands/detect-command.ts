@@ -31,7 +31,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner));
     return found && noticingNewEnvironment(found);
   };
-  const isScript = runsScripts(request.command) || startsOwnProgram(request.command, request.folder);
+  const isScript = runsScripts(request.command) || startsOwnProgram(request);
   const direct = request.name === null && isScript ? null : await orWhole(detectAny)(request);
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));

@@ -73,7 +73,7 @@ export function scriptsOfPackage(folder: string): Readonly<Record<string, unknow
 function stepsOf({ words, usesShell }: Step, folder: string, depth: number): readonly Step[] | null {
   const own = withoutLaunchers(words);
   const code = codeOf(own, folder);
-  if (code === null) return startsOwnProgram(own, folder) ? null : [{ words, usesShell }];
+  if (code === null) return startsOwnProgram({ command: own, folder }) ? null : [{ words, usesShell }];
   // The launcher would start the script of another folder.
   if (words.slice(0, -own.length).some((word) => /^--directory\b/.test(word))) return null;
   const commands = code

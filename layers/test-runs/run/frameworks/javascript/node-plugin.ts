@@ -66,6 +66,8 @@ const PluginListing = z.object({
       mergesReports: z.boolean(),
       /** By the name of each setup or teardown project, the id of the test among whose cases it is reported. */
       owners: z.record(z.string(), z.string()),
+      /** The id that stands for the tests which no other id selects, if there may be any. */
+      unlisted: z.string().exactOptional(),
     })
     .exactOptional(),
   /**
@@ -82,7 +84,7 @@ export interface NodePlugin {
   readonly options?: Readonly<Record<string, unknown>>;
   readonly list: string;
   /** Returns the step for a batch. If this is absent, batches run the script that lists. */
-  readonly run?: (tests: readonly Test[], listing: PluginListing) => TestStep;
+  readonly run?: (tests: readonly Test[], listing: PluginListing, listed: readonly Test[]) => TestStep;
   /** Returns a script that merges the `final*` files of the batches, which it finds as `$QUORATE_TEST_IN/part-N`. */
   readonly merge?: (listing: PluginListing) => string;
   /** Returns whether batches start servers. If so, the script that lists also runs as `Framework.findPorts`. */
@@ -130,6 +132,7 @@ export function selectionOf(tests: readonly Test[]): string {
 export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'startupMs'> {
   const { list, run, merge, startsServers, ...request } = plugin;
   let listing: PluginListing = { notices: [] };
+  let listed: readonly Test[] = [];
   const mergeStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     if (merge === undefined || listing.undivided !== undefined || parts.length === 0) return null;
     const texts = parts.flatMap((part) => Object.values(part));
@@ -145,10 +148,11 @@ export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'start
       listing = await readListing(result);
       if (result.exitCode === 0 && listing.undivided !== undefined)
         throw new NotDivided(listing.undivided, JAVASCRIPT_OBSERVER);
-      return await readList(result);
+      listed = await readList(result);
+      return listed;
     },
     configured: () => listing,
-    run: (tests) => withPlugins(run?.(tests, listing) ?? { script: list }, { ...request, tests, listing }),
+    run: (tests) => withPlugins(run?.(tests, listing, listed) ?? { script: list }, { ...request, tests, listing }),
     readResults,
     ...(merge && {
       conclude: (parts) => mergeStep('conclude', parts),

@@ -5,6 +5,8 @@ import { NotDivided } from '../common/not-divided.ts';
 import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
+/** The flags whose value is a module. */
+const LOADS = /^(-r|--(require|import|(experimental-)?loader|test-[\w-]+))$/;
 const THRESHOLDS: FlagArities = { '--testCoverageLines': 1, '--testCoverageBranches': 1, '--testCoverageFunctions': 1 };
 const REPORTERS: FlagArities = { '--testReporter': 1, '--testReporterDestination': 1 };
 /** The flags that make node run the user's code in its own process, even if it starts no file. */
@@ -19,6 +21,10 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
   const found = findFramework(request, /^(node|tsx)$/);
   if (found === null || !found.args.includes('--test') || !found.args[0]?.startsWith('-')) return null;
   const { program, args } = found;
+  // In `node --no-warnings run.js --test`, the flag is an argument of the program.
+  const isFile = (word: string, at: number): boolean =>
+    /^[^-].*\.[cm]?[jt]s$/.test(word) && !LOADS.test(args[at - 1] ?? '');
+  if (args.slice(0, args.indexOf('--test')).some(isFile)) return null;
   if (args.includes('--watch')) throw new UsageError('--watch never ends', 'remove it');
   if (request.env?.['NODE_OPTIONS']?.includes('--test-')) throw new NotDivided('NODE_OPTIONS has flags for its tests');
   const observed = (words: readonly string[]): string => `${SET_PATH}\n${shellWords(words)} ${addedReporters(args)}`;

@@ -9,7 +9,8 @@ import { findNodeTool, type PluginListing, pluginSteps } from './node-plugin.ts'
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 
 /** The flags of a batch, which override earlier ones. */
-const BATCH = '--workers=1 --max-failures=0 --test-list="$QUORATE_TEST_IN/tests"';
+const BATCH = '--workers=1 --max-failures=0';
+const SELECTION = ' --test-list="$QUORATE_TEST_IN/tests"';
 /** Playwright empties its output folder at its start, so each batch has its own, unless it is the only one of a script. */
 const OUTPUT = '$([ -n "$QUORATE_TEST_IN_PLACE" ] || echo "--output=test-results/batch-$$")';
 /** Matches the files that a batch has written to another path than Playwright would. */
@@ -54,20 +55,34 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),
       },
       list: `${found.start} ${shellWords(args)} --list --reporter=list --pass-with-no-tests`,
-      run: (tests, listing) => batchOf(command, tests, listing),
+      run: (tests, listing, listed) => batchOf(command, tests, listing, listed),
       merge,
       startsServers: ({ playwright }) => playwright?.hasServers === true,
     }),
   };
 }
 
-function batchOf(command: string, tests: readonly Test[], { playwright }: PluginListing): TestStep {
-  const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
-  const script = `${command} ${BATCH} ${OUTPUT}${omitted && OMISSION}`;
+/** Returns the step of a batch. The one with the unlisted tests selects them by leaving out those of other batches. */
+function batchOf(
+  command: string,
+  tests: readonly Test[],
+  { playwright }: PluginListing,
+  listed: readonly Test[],
+): TestStep {
+  const ids = new Set(tests.map(({ id }) => id));
+  const runsUnlisted = playwright?.unlisted !== undefined && ids.has(playwright.unlisted);
+  const others = runsUnlisted ? listed.filter(({ id }) => !ids.has(id)) : [];
+  const omitted = [...others.map(lineOf), ...tests.flatMap(({ omits = [] }) => omits)].join('\n');
+  const script = `${command} ${BATCH} ${OUTPUT}${runsUnlisted ? '' : SELECTION}${omitted && OMISSION}`;
   return {
     script: playwright?.mergesReports
       ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
       : script,
-    files: { tests: tests.map(({ id }) => id).join('\n'), omitted },
+    files: { tests: tests.map(lineOf).join('\n'), omitted },
   };
+}
+
+/** Returns the line that selects a test. Without brackets, it would select the test in every project. */
+function lineOf({ id, group, suite }: Test): string {
+  return group === suite ? `[] › ${id}` : id;
 }

@@ -1,8 +1,12 @@
 // Lists the tests of Playwright. Their ids are lines for its `--test-list`.
+//
+// `--list` misses the tests whose declaration depends on the global setup or on a server. If there may be such tests,
+// one more id stands for all tests that no other id selects.
 
 /** @import { FullConfig, Suite, TestCase } from '@playwright/test/reporter' */
 /** @import { Test } from '../../../../../src/testing/test.ts' */
 
+const { relative } = require('node:path');
 const { pathToFileURL } = require('node:url');
 const batch = require('./batch.cjs');
 const { serversOf } = require('./playwright-servers.cjs');
@@ -10,6 +14,7 @@ const { serversOf } = require('./playwright-servers.cjs');
 const SEPARATOR = ' › ';
 /** A first guess of the start of a batch with servers or setup projects. */
 const COSTLY_START_MS = 5000;
+const UNLISTED = '(unlisted tests)';
 const ONE_WORKER = '`workers: 1`';
 const FILE_REPORTER = /^(blob|html|json|junit)$/;
 /**
@@ -126,6 +131,10 @@ async function list(config, root) {
     (!options.hasConsent && limits.includes(ONE_WORKER) && ONE_WORKER);
   const isSerial = (project) => !batch.split && (isOneBatch || serialSetting(project));
 
+  const fileOf = (test) => relative(config.rootDir, test.location.file);
+  const ofHelper = listed.flatMap((one) => one.allTests()).find((test) => fileOf(test) !== describe(test).suite);
+  if (ofHelper) batch.runWhole(`Playwright cannot select the tests that the helper ${fileOf(ofHelper)} declares`);
+
   const owners = {};
   const tests = listed.flatMap((project) => {
     const own = project.suites.flatMap((file) => {
@@ -137,6 +146,14 @@ async function list(config, root) {
     const unitOf = (test) => (isSerial(project) ? batch.SERIAL : (options.updatesFiles && test.suite) || undefined);
     return own.map((test) => ({ ...test, unit: unitOf(test) }));
   });
+
+  const hasUnlisted = (Boolean(written.globalSetup) || hasServers) && only.size === 0;
+  if (hasUnlisted) {
+    if (tests.length === 0) batch.runWhole('it lists no tests before its global setup and its servers have run');
+    // They join the batch of another test, which saves a start.
+    const { id, group, unit = id } = tests.find((test) => test.unit === batch.SERIAL) ?? tests.at(-1);
+    tests.push({ id: UNLISTED, group, suite: UNLISTED, name: null, unit });
+  }
 
   const asShards = `each batch has its own ${limits.join(' and ')}, as a shard does; if files depend on each other, add --workers 1`;
   batch.limitFailures(config.maxFailures);
@@ -157,8 +174,9 @@ async function list(config, root) {
       hasServers,
       mergesReports: options.canMerge && mergesReports(reporters),
       owners,
+      ...(hasUnlisted && { unlisted: UNLISTED }),
     },
   });
 }
 
-module.exports = { describe, list, modesOf, supportOf, usersConfig };
+module.exports = { describe, list, modesOf, SEPARATOR, supportOf, usersConfig };

@@ -6,7 +6,7 @@
 const { copyFileSync, existsSync, mkdirSync, mkdtempSync, writeFileSync } = require('node:fs');
 const { basename, join, resolve } = require('node:path');
 const batch = require('./batch.cjs');
-const { describe, list, modesOf, supportOf, usersConfig } = require('./playwright-list.cjs');
+const { describe, list, modesOf, SEPARATOR, supportOf, usersConfig } = require('./playwright-list.cjs');
 const { guardServers, printPorts, serversOf } = require('./playwright-servers.cjs');
 
 const EXTENSIONS = { 'text/plain': '.txt', 'application/json': '.json', 'image/png': '.png', 'image/jpeg': '.jpg' };
@@ -35,7 +35,9 @@ const projectOf = (test) => test.titlePath()[1];
  */
 function idOf(test) {
   const { id, group } = describe(test);
-  return batch.whole ?? [group, id].find((one) => batch.ids.has(one));
+  const { unlisted, owners = {} } = batch.listing?.playwright ?? {};
+  const candidates = Object.hasOwn(owners, projectOf(test)) ? [] : [group, id, unlisted];
+  return batch.whole ?? candidates.find((one) => batch.ids.has(one));
 }
 
 /**
@@ -70,7 +72,7 @@ function attachmentsOf(test) {
  * @type {(test: TestCase, config: FullConfig) => CaseResult}
  */
 function caseOf(test, { failOnFlakyTests }) {
-  const { id, suite, name } = describe(test);
+  const { suite, name } = describe(test);
   const file = batch.pathOf(test.location.file);
   const project = projectOf(test);
   const outcome = test.outcome();
@@ -88,7 +90,8 @@ function caseOf(test, { failOnFlakyTests }) {
   );
   const message = errors[0]?.message ?? errors[0]?.value ?? 'it was expected to fail, but passed';
   const output = [...errors.map(textOf), stdout.join(''), stderr.join('')].join('\n');
-  return { ...common, status: 'failed', message, output, selector, pattern: id };
+  const pattern = [`[${project}]`, suite, name].join(SEPARATOR);
+  return { ...common, status: 'failed', message, output, selector, pattern };
 }
 
 /**
@@ -156,7 +159,8 @@ class Reporter {
   reportRest() {
     for (const test of this.open.keys()) this.report(test);
     const all = this.root.allTests();
-    const emptied = batch.tests?.filter(({ id, omits }) => omits?.length && !all.some((test) => idOf(test) === id));
+    const mayBeEmpty = ({ id, omits }) => omits?.length || id === batch.listing.playwright.unlisted;
+    const emptied = batch.tests?.filter((one) => mayBeEmpty(one) && !all.some((test) => idOf(test) === one.id));
     for (const { id } of emptied ?? []) batch.emit('end', { test: id, ms: 0, cases: [] });
     const support = all.filter((test) => !idOf(test) && test.results.length > 0);
     const failed = support.map((test) => caseOf(test, this.config)).find(({ status }) => status === 'failed');
