@@ -42,6 +42,7 @@ export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runne
     job: (id) => replica.state.jobs.get(id),
     successorOf: (id) => replica.state.successors.get(id),
     pauseReason: () => replica.state.runners.get(runner)?.paused?.reason ?? null,
+    stoppedSince: () => replica.state.runners.get(runner)?.stopped?.since,
     memoryRule: (queue) => memoryRuleOf(replica.state, queue),
     level: () => levelOf(replica.state),
     catchUp: () => replica.barrier(),

@@ -13,6 +13,8 @@ import { Reports } from './reports.ts';
 import { StartQueue } from './start-queue.ts';
 import { shouldStopAttempt, Starter, type StarterDependencies, type StarterOptions } from './starter.ts';
 
+const FAILED_WITHOUT_NODE = 'it failed, possibly because it could not reach its node during a long restart';
+
 export interface LifecycleDependencies
   extends
     Pick<Control, 'self' | 'assignments' | 'reports' | 'secrets' | 'logs'>,
@@ -50,6 +52,8 @@ export class AttemptLifecycle {
   readonly #unreported = new Set<string>();
   /** The jobs of ended attempts whose outputs are being stored, by attempt name. Storing may take any time. */
   readonly #storing = new Map<string, JobId>();
+  /** The attempts that ran while this node was away for longer than the usual lease, and since when that held. */
+  #doubted = { names: new Set<string>(), since: Infinity };
   /** Whether the node is stopping. No attempt starts any more, but ends may still be reported. */
   #isStopping = false;
 
@@ -124,7 +128,8 @@ export class AttemptLifecycle {
     // A registration need not wait for the outputs, because `uncommittedEnds` keeps it from declaring the attempt lost.
     this.#unreported.delete(name);
     const job = assignments.job(event.job);
-    const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
+    const judged = this.#lostIfDoubted(event);
+    const end = job !== undefined && mayHaveOutputs(judged, job) ? await this.#withOutputs(judged, job) : judged.end;
     if (delivery !== undefined) await delivery;
     this.#storing.delete(name);
     // A new runner process may have listed the attempt again meanwhile.
@@ -208,6 +213,20 @@ export class AttemptLifecycle {
     for (const attempt of held) this.#unreported.add(attemptName(attempt));
   }
 
+  /**
+   * Lets these attempts count as lost if they fail after this time. They could not reach the API for longer than clients
+   * wait, and without an extended lease they would have been stopped and retried.
+   */
+  doubtFailures(held: readonly AttemptKey[], since: number): void {
+    this.#doubted = { names: new Set(held.map(attemptName)), since };
+  }
+
+  #lostIfDoubted(event: EndedEvent): EndedEvent {
+    const { names, since } = this.#doubted;
+    if (!hasFailed(event.end) || event.endedAt <= since || !names.has(attemptName(event))) return event;
+    return { ...event, end: { ...event.end, outcome: 'lost', reason: FAILED_WITHOUT_NODE } };
+  }
+
   /** Resumes the attempts that were held back, which the runner process may now be able to run. */
   abilitiesChanged(): void {
     this.#starter.resume();
@@ -257,7 +276,9 @@ export class AttemptLifecycle {
     // The cluster must know that the runner process has stopped, or it would assign the job to it again.
     if (end.causedBy === 'stoppedRunner') pending.push(this.plannedEnd.announce(incarnation));
     // After a restart, the state may not have the job and its list of outputs yet, so it must catch up first.
-    if (assignments.job(job) === undefined && !runner.isRegistered()) pending.push(runner.caughtUp());
+    // Only then is it known, too, whether a failure is doubted.
+    const needsState = assignments.job(job) === undefined || hasFailed(end);
+    if (needsState && !runner.isRegistered()) pending.push(runner.caughtUp());
     return pending;
   }
 
@@ -285,6 +306,10 @@ export class AttemptLifecycle {
     this.#reports.stop();
     this.#startQueue.stop();
   }
+}
+
+function hasFailed({ outcome }: AttemptEnd): boolean {
+  return outcome === 'failed' || outcome === 'timedOut';
 }
 
 /**

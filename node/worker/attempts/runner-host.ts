@@ -274,7 +274,7 @@ export class RunnerHost {
     this.#session = { incarnation, pid, abilities, registered: 'no', level: 0, lease: 'unknown' };
     this.#attempts.connected(connected.held);
     if (!lease.canExpire()) this.#grantLease(null);
-    if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
+    if (connected.held.length > 0) this.#caughtUp = this.#catchUp(connected.held);
     void this.#register(connected.held);
   }
 
@@ -376,12 +376,14 @@ export class RunnerHost {
     return JSON.stringify([this.obstacle?.kind, isolations, android, privileged]);
   }
 
-  async #catchUp(): Promise<void> {
+  async #catchUp(held: readonly AttemptKey[]): Promise<void> {
     const { assignments, logger } = this.#dependencies;
     await this.#retryUntilStopped(
       () => assignments.catchUp(),
       (err) => logger.info({ err }, 'the state has not caught up yet'),
     );
+    const usualLeaseEnd = (assignments.stoppedSince?.() ?? Infinity) + this.#options.leaseMs;
+    if (Date.now() > usualLeaseEnd) this.#attempts.doubtFailures(held, usualLeaseEnd);
   }
 
   async #retryUntilStopped(step: () => Promise<void>, log: (error: unknown) => void): Promise<void> {

@@ -41,6 +41,8 @@ export interface Assignments {
   successorOf(id: JobId): JobId | undefined;
   /** Returns why the cluster assigns no jobs to this machine until it registers again, or null if it is not paused. */
   pauseReason(): string | null;
+  /** Returns when this machine told the cluster of its stop, unless it has registered since. Only members know that. */
+  stoppedSince?(): number | undefined;
   memoryRule(queue: string): NonNullable<QueueSettings['memory']>;
   /** Returns the level of the cluster. */
   level(): number;

@@ -683,8 +683,8 @@ describe('the lease for a restart', () => {
     cluster.system({ kind: 'createCluster', clusterId: 'cluster', auth: 'loopbackOpen' });
     cluster.system({ kind: 'raiseLevel', level });
     const commit = async (commands: readonly Command[]) => cluster.system(...commands);
-    const start = async (registrationMs = 100) => {
-      const started = setUp([SELF, OTHER], [], { state: cluster.state, commit, registrationMs });
+    const start = async (registrationMs = 100, held: (typeof LEFT)[] = []) => {
+      const started = setUp([SELF, OTHER], [], { state: cluster.state, commit, registrationMs, held });
       await started.host.start();
       return started;
     };
@@ -750,6 +750,29 @@ describe('the lease for a restart', () => {
     await vi.advanceTimersByTimeAsync(100);
     expect(record()?.stopped).toBeUndefined();
   });
+
+  it.each([
+    { awayMs: LEASE_MS / 2, endsAfterMs: 5 * LEASE_MS, own: 'failed', outcome: 'failed' },
+    { awayMs: 3 * LEASE_MS, endsAfterMs: LEASE_MS / 2, own: 'failed', outcome: 'failed' },
+    { awayMs: 3 * LEASE_MS, endsAfterMs: 2 * LEASE_MS, own: 'failed', outcome: 'lost' },
+    { awayMs: 3 * LEASE_MS, endsAfterMs: 5 * LEASE_MS, own: 'failed', outcome: 'lost' },
+    { awayMs: 3 * LEASE_MS, endsAfterMs: 2 * LEASE_MS, own: 'succeeded', outcome: 'succeeded' },
+  ] as const)(
+    'retries a failure only if the usual lease would have: %j',
+    async ({ awayMs, endsAfterMs, own, outcome }) => {
+      const { extend, host, start, record } = await startHost();
+      await extend();
+      await host.stop('keep');
+      const since = record()!.stopped!.since;
+      vi.setSystemTime(since + awayMs);
+      const end = { ...LEFT.end, outcome: own };
+      const event = { ...LEFT, job: jobId(1), incarnation: INCARNATION, endedAt: since + endsAfterMs, end };
+      const { emit, proposed } = await start(100, [event]);
+      emit(event);
+      await vi.advanceTimersByTimeAsync(LEASE_MS);
+      expect(proposed.find(({ kind }) => kind === 'ended')).toMatchObject({ end: { outcome } });
+    },
+  );
 
   it('ends in the runner process first, and then in the cluster', async () => {
     const { extend, host, start, record } = await startHost();
