@@ -223,10 +223,12 @@ export class PeerAnswers {
     keepMs,
     sizes: wanted,
     acknowledge = 'durable',
+    retention,
   }: Extract<BulkRequest, { kind: 'have' }>): Promise<readonly BlobHolding[]> {
     const absent: BlobHolding = this.#local.space.isFull ? 'full' : 'none';
     if (wanted !== undefined) {
-      const sizes = await this.#local.useAll(names, acknowledge);
+      if (retention !== undefined) await this.#local.retain(names, retention);
+      const sizes = await this.#local.useAll(names, retention === undefined ? acknowledge : 'written');
       return names.map((name, at) => (isWanted(withSize(name, wanted[at]), sizes[at] ?? null) ? 'here' : absent));
     }
     if (keepMs === 0) return (await this.#local.sizes(names)).map((size) => (size === null ? absent : 'here'));

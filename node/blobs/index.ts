@@ -40,6 +40,7 @@ export {
   type RegistryMirror,
 } from './api/registry-mirror.ts';
 export type { ReadDiscards, ResultLookUp, ResultName, ResultStore } from './api/result-store.ts';
+export type { ReuseContent } from './api/reuse-content.ts';
 export type {
   AddressedBlob,
   AddressedRun,

@@ -35,7 +35,10 @@ import { openLogs } from './open-logs.ts';
 import { openPools } from './open-pools.ts';
 import { nodeReadiness } from './readiness.ts';
 import type { WrongState } from './recovery/wrong-state.ts';
+import { imageNamesIn } from './replica-control.ts';
+import { NameUses } from './replica/name-uses.ts';
 import { QuorumContact } from './replica/quorum-contact.ts';
+import { openLookUps } from './reuse/open-look-ups.ts';
 import { SecretSealer } from './secrets/sealer.ts';
 import { AuditLog } from './service/access/audit-log.ts';
 import { JobTokenAccess } from './service/access/job-token-access.ts';
@@ -147,9 +150,13 @@ async function createParts(
   const runnerLevel = (): number => (config.runner === null ? LATEST_LEVEL : (runner.host?.level ?? 0));
   const upgrades = new UpgradeService(member, folder, runnerLevel);
   const keys = openKeys(member, { inquiry, search, blobs: blobs.membership });
+  const mirror = new MirroredImages(member, blobs, config.mirrors);
+  const state = new StateService(member, capacity, room);
+  const images = imageNamesIn(replica, new NameUses(state, logger));
+  const lookUps = openLookUps(member, { jobs, sealer, images, mirror, content: blobs.reuse, store: blobs.results });
   const leader: LeaderDuties = new LeaderDuties(
     member,
-    { clocks, loadOf, room, upgrades, comparison, keys },
+    { clocks, loadOf, room, upgrades, comparison, keys, lookUps },
     config.timing,
   );
   const limits = new LimitWatch(member, { blobs: blobs.space, heap: heapFill, finalJobs: () => leader.finalJobs() });
@@ -167,6 +174,7 @@ async function createParts(
 
   return {
     ...blobParts,
+    state,
     membership,
     jobs,
     logs,
@@ -187,7 +195,7 @@ async function createParts(
     tokens,
     sealer,
     renewals,
-    mirror: new MirroredImages(member, blobs, config.mirrors),
+    mirror,
     watch: new JobWatch(),
     events: new EventFeed(replica.applier.applied),
     audit: new AuditLog(replica),
@@ -233,11 +241,11 @@ function createCore(member: Foundation, parts: Parts, runner: OwnRunner): CoreSe
   const attemptWait: MemberInquiry['attemptWait'] = (id, attempt) =>
     isWorkerId(id) ? workerAttempts.waitOf(id, attempt) : inquiry.attemptWait(id, attempt);
   return {
-    state: new StateService(member, parts.capacity, room),
-    submitter: new Submitter(member, { jobs, room, loadOf, tracer }),
+    state: parts.state,
+    submitter: new Submitter(member, { jobs, room, loadOf, tracer, content: blobs.reuse }),
     jobs: new JobService(member, { jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService(member, { watch, leases: parts.leader.groupLeases }),
-    schedules: new ScheduleService(member, new CronLines(), room),
+    schedules: new ScheduleService(member, { lines: new CronLines(), room, content: blobs.reuse }),
     pools: parts.pools.checks,
     load: parts.load,
     logs: new LogService(member, { jobs, watch, reader: parts.logs.reader, blobs: blobs.store }),

@@ -33,6 +33,7 @@ import {
   type RunnerConfig,
   type WorkerDisk,
 } from './machine/machine.ts';
+import { SystemWatch } from './machine/system-watch.ts';
 import { whyJobsEnd } from './machine/why-jobs-end.ts';
 import { createRunnerSupervisor } from './supervisor/supervisor.ts';
 
@@ -126,7 +127,9 @@ export async function openWorker(
   const kept = adb && new KeptDevices(warnings, runnerLayout(runnerRoot(dataDir)));
   shutdown.defer(() => kept?.stop());
   await kept?.follow(adb?.devices ?? [], []);
-  const offer = new MachineOffer({ engine: engineCheck, adb, kept, warnings, logger }, options);
+  const system = options.isolations.includes('sandbox') ? await SystemWatch.open(options) : undefined;
+  shutdown.defer(() => system?.stop());
+  const offer = new MachineOffer({ engine: engineCheck, adb, kept, system, warnings, logger }, options);
   for (const [label, own] of Object.entries(correctedLabels(options.labels)))
     logger.warn(`--label ${label}=${options.labels[label]} is ignored, because this machine has ${label}=${own}`);
   const host = new RunnerHost(

@@ -61,6 +61,8 @@ export interface Identity {
    * to read a cache.
    */
   readonly isUnprotectedJob?: true;
+  /** Set if the token belongs to a job that must not reach what the key of a reusable job does not cover. */
+  readonly isWithinReusableJob?: true;
 }
 
 export function jobPrincipal(job: JobAttempt): Principal {

@@ -41,3 +41,13 @@ export function expectProjectAccess({ principal, access }: Identity): void {
   if (principal.job === undefined || access?.state === 'granted') return;
   throw new Rejection('forbidden', refuseWithoutAccess(access).message, { field: 'access' });
 }
+
+/**
+ * Refuses the token of a job that asks for reuse, or descends from one.
+ * @param what something that can change the result of the job without changing its key
+ * @throws Rejection `forbidden`
+ */
+export function expectNotReusable({ isWithinReusableJob }: Pick<Identity, 'isWithinReusableJob'>, what: string): void {
+  if (!isWithinReusableJob) return;
+  throw new Rejection('forbidden', `a job that asks for reuse cannot use ${what}, because its key does not cover that`);
+}

@@ -94,6 +94,12 @@ export const FEATURES = {
   sharedMemorySize: 6,
   /** A job can ask for input files that have the time of its start. */
   inputStartTime: 6,
+  /** A job gets the result of an equal one instead of running. */
+  'spec.reuse': 6,
+  /** A job gets only some files of its input tree. */
+  'spec.inputs.only': 6,
+  /** A job gets only one folder of the outputs of another job. */
+  'spec.inputs.outputsOf.path': 6,
 
   // Queues, projects and scheduling
 

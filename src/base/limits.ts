@@ -108,7 +108,7 @@ export const LIMITS = {
   jobProcessesMax: 1_000_000,
   /** The smallest `limits.memory`: no program starts with less. */
   memoryLimitMinBytes: 6 * 1024 * 1024,
-  /** Paths and patterns in `outputs`. */
+  /** Paths and patterns in `outputs`, and in `inputs.only`. */
   outputPatterns: 256,
   /** Patterns that the braces of one output pattern expand to. */
   patternAlternatives: 64,
@@ -150,6 +150,10 @@ export const LIMITS = {
   idempotencyKeys: 1_000_000,
   /** Jobs of the cluster that are not final. */
   liveJobs: 2_000_000,
+  /** The age up to which a result is reused, if the job's `reuse` has no `maxAge`. */
+  reuseMaxAgeMs: 7 * 24 * 60 * 60 * 1000,
+  /** Differences to an earlier job that are recorded for a job which is not reused. */
+  reuseChanges: 10,
   /** Jobs that one job depends on (`dependsOn`). */
   dependencies: 256,
   /** Ancestors of a job: its parent, the parent of that job, and so on. */

@@ -57,6 +57,8 @@ export const CACHE_TTL = '30d';
 export const PIPELINE_SPACE = 'pipeline';
 /** The space of the results of test runs. Clients cannot use a space with a slash. */
 export const TEST_RUN_SPACE = 'test/run';
+/** The space of the durations and results of earlier tests, by which `quorate test` divides a suite. */
+export const TEST_HISTORY_SPACE = 'test-history';
 /** The space of images. Only the image registry sets names here and in `UPLOAD_SPACE`, as they depend on each other. */
 export const IMAGE_SPACE = 'image';
 export const UPLOAD_SPACE = 'upload';

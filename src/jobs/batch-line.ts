@@ -3,7 +3,7 @@ import { Rejection } from '../base/errors.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { jobReference, textWithoutNul } from '../base/fields.ts';
-import { expectInputsFit, inputsSchema, relativePath } from './files.ts';
+import { expectInputsFit, inputsSchema, outputsOfFields } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
 import { dependencyOn, type JobSpec, jobSpecSchema } from './spec.ts';
 
@@ -22,7 +22,7 @@ const NAMES_ONE = 'must name either a job by its id, or an earlier line of the b
 const lineDependencySchema = namedJobSchema.extend({ on: dependencyOn }).refine(namesOne, NAMES_ONE);
 const lineInputsSchema = inputsSchema.extend({
   outputsOf: z
-    .array(namedJobSchema.extend({ at: relativePath.optional() }).refine(namesOne, NAMES_ONE))
+    .array(namedJobSchema.extend(outputsOfFields).refine(namesOne, NAMES_ONE))
     .max(LIMITS.dependencies)
     .optional(),
 });
@@ -88,9 +88,9 @@ function inputsOfLine(
     ...rest,
     ...(outputsOf && {
       // An unresolved `ref` is kept as the job id: `expectInputsFit` then refuses it.
-      outputsOf: outputsOf.map(({ job, ref, at }) => ({
+      outputsOf: outputsOf.map(({ job, ref, ...place }) => ({
         job: job ?? idOf(ref as string) ?? (ref as JobId),
-        ...(at === undefined ? {} : { at }),
+        ...place,
       })),
     }),
   };

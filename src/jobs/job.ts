@@ -3,6 +3,7 @@ import type { Incarnation, JobId, NodeId, TokenId } from '../base/ids.ts';
 import type { Timestamp } from '../base/time.ts';
 import type { AssignedDevice } from '../resources/devices.ts';
 import type { JobPlan, Precaution } from './plan.ts';
+import type { JobReuse } from './reuse.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The firing of a schedule that submitted a job. */
@@ -54,6 +55,8 @@ export interface Placement {
 export interface RunnerNames {
   readonly runnerName?: string;
   readonly pool?: string;
+  /** What `systemAt` returned for the runner. Only the attempts of a job that asks for reuse have this. */
+  readonly system?: string;
 }
 
 interface AttemptBase extends RunnerNames {
@@ -228,6 +231,12 @@ export interface JobBase {
   readonly traceparent?: string;
   /** The job's precaution, if it has one. The scheduler reads the copy in the plan, but plans are not stored. */
   readonly precaution?: Precaution;
+  /** The outcome of the look-up of a job that asks for reuse. Absent before the look-up, and after a retry by a client. */
+  readonly reuse?: JobReuse;
+  /** Set if the job asks for reuse, and may use and leave the results that protected refs trust. */
+  readonly hasProtectedResults?: true;
+  /** Set if the job that submitted it asked for reuse, or has this field itself. */
+  readonly belowReusableJob?: true;
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }
@@ -237,6 +246,8 @@ export type Wait =
   /** The jobs that have to be final first and are not yet. */
   | { readonly why: 'dependencies'; readonly missing: readonly JobId[] }
   | { readonly why: 'notBefore' | 'backoff'; readonly until: Timestamp }
+  /** The leader has to look for an earlier result, once the job `equal` has ended if there is one. */
+  | { readonly why: 'reuse'; readonly equal?: JobId }
   /** Another job of its resource group is queued or running, or its group has reached `maxRunning`. */
   | { readonly why: 'resourceGroup' | 'group' };
 
@@ -258,6 +269,8 @@ export type Job =
 export type WaitingJob = Extract<Job, { state: 'waiting' }>;
 /** A job that waits for others to become final. */
 export type UnmetJob = Extract<WaitingJob, { why: 'dependencies' }>;
+/** A job that waits for the look-up of its result. */
+export type LookUpJob = Extract<WaitingJob, { why: 'reuse' }>;
 export type QueuedJob = Extract<Job, { state: 'queued' }>;
 export type LiveJob = Extract<Job, { state: 'assigned' | 'running' }>;
 export type FinalJob = Extract<Job, { state: FinalState }>;
@@ -280,6 +293,10 @@ export function isFinal(job: Job): job is FinalJob {
 
 export function waitsForDependencies(job: Job): job is UnmetJob {
   return job.state === 'waiting' && job.why === 'dependencies';
+}
+
+export function waitsForLookUp(job: Job): job is LookUpJob {
+  return job.state === 'waiting' && job.why === 'reuse';
 }
 
 /** Returns the time at which to check whether the claim is still needed. */

@@ -14,6 +14,7 @@ import {
   type Job,
   type LiveAttempt,
   type LiveJob,
+  type LookUpJob,
   NO_PAST,
   type AttemptOutputTree,
   type Placement,
@@ -26,6 +27,7 @@ import {
 } from './job.ts';
 import { type PlannedDependency, type JobPlan, ownPriority } from './plan.ts';
 import { allowsAnotherAttempt, retryDelayMs, type RetryRules } from './retry.ts';
+import type { JobReuse } from './reuse.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -49,6 +51,8 @@ export interface Submission {
   readonly limits?: JobLimits;
   readonly submitterToken?: NonNullable<Job['submitterToken']>;
   readonly inCi?: true;
+  readonly hasProtectedResults?: true;
+  readonly belowReusableJob?: true;
   readonly priorityScope?: 'project';
   readonly traceparent?: string;
 }
@@ -102,6 +106,22 @@ export function unmetReason(on: JobId, outcome: FinalState): string {
 /** Makes a job wait because of the limit of its resource group or group. */
 export function waitForTurn(job: QueuedJob, why: 'resourceGroup' | 'group', now: Moment): WaitingJob {
   return { ...baseOf(job, now), state: 'waiting', why };
+}
+
+/** Whether a job that is about to be queued has to be looked up first. A job that has had an attempt runs again. */
+export function needsLookUp({ spec, reuse, past }: QueuedJob): boolean {
+  return spec.reuse !== undefined && reuse === undefined && past.length === 0;
+}
+
+export function waitForLookUp(job: QueuedJob, now: Moment): LookUpJob {
+  return { ...baseOf(job, now), state: 'waiting', why: 'reuse' };
+}
+
+/** Makes a job succeed with a copy of another job's attempt, which took no time and used no resources. */
+export function succeedAsReused(job: LookUpJob, source: EndedAttempt, reuse: JobReuse, now: Moment): FinalJob {
+  const { devices: _, ...copied } = source;
+  const attempt = { ...copied, attempt: 1, assignedAt: now.at, startedAt: now.at, endedAt: now.at, usage: null };
+  return finishJobAs({ ...job, past: [attempt], reuse }, 'succeeded', null, now);
 }
 
 /** Returns the number of the current attempt, or of the next one. */
@@ -329,8 +349,8 @@ export function reviveJob(
   if (job.state === 'succeeded') return refuse('wrongState', 'the job has succeeded, so it cannot be retried');
   if (job.past.length >= LIMITS.attempts)
     return refuse('wrongState', `the job had ${LIMITS.attempts} attempts (attempts)`);
-  // Drop `shared`, because another job may have been submitted with the same key since.
-  const { shared: _, ...base } = baseOf(job, now);
+  // Drop `shared`, because another job may have been submitted with the same key since. The key of `reuse` is outdated.
+  const { shared: _shared, reuse: _reuse, ...base } = baseOf(job, now);
   const revived = { ...base, sequence, revivals: (job.revivals ?? 0) + 1 };
   return missing === null ? { ...revived, state: 'queued', queuedAt: now.at } : waitForOthers(revived, missing, now);
 }
@@ -399,11 +419,14 @@ function baseOf(job: Job, now: Moment) {
     ...(priorityScope && { priorityScope }),
     ...(traceparent && { traceparent }),
     ...(job.precaution && { precaution: job.precaution }),
+    ...(job.reuse && { reuse: job.reuse }),
+    ...(job.hasProtectedResults && { hasProtectedResults: job.hasProtectedResults }),
+    ...(job.belowReusableJob && { belowReusableJob: job.belowReusableJob }),
   };
 }
 
-function placeOf({ attempt, runner, incarnation, assignedAt, via, runnerName, pool, devices }: LiveAttempt) {
-  const names = { ...(runnerName && { runnerName }), ...(pool && { pool }) };
+function placeOf({ attempt, runner, incarnation, assignedAt, via, runnerName, pool, system, devices }: LiveAttempt) {
+  const names = { ...(runnerName && { runnerName }), ...(pool && { pool }), ...(system && { system }) };
   return { attempt, runner, incarnation, assignedAt, ...(via && { via }), ...names, ...(devices && { devices }) };
 }
 

@@ -22,6 +22,13 @@ export function pathPattern(pattern: string): PathPattern | null {
   };
 }
 
+/** Compiles one name of a pattern without braces. It also matches its own text, and names that begin with a dot. */
+export function namePattern(text: string): (name: string) => boolean {
+  const part = readPart(text);
+  if (part === 'anyParts' || !/[*?[]/.test(text)) return (name) => part === 'anyParts' || name === text;
+  return (name) => name === text || matchesName({ ...part, matchesDot: true }, name);
+}
+
 /**
  * Returns the patterns that the braces expand to, or null if there are too many. Unmatched braces, and braces without a
  * comma, are literal.

@@ -19,6 +19,10 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   const used: (Feature | false)[] = [
     spec.inputs?.writable !== undefined && 'spec.inputs.writable',
     spec.inputs?.subtree !== undefined && 'spec.inputs.subtree',
+    spec.inputs?.only !== undefined && 'spec.inputs.only',
+    Array.isArray(spec.inputs?.outputsOf) &&
+      spec.inputs.outputsOf.some((entry) => entry?.path !== undefined) &&
+      'spec.inputs.outputsOf.path',
     spec.services?.some(({ aliases }) => aliases !== undefined) === true && 'spec.services.aliases',
     spec.services?.some(({ optional }) => optional !== undefined) === true && 'spec.services.optional',
     spec.services?.some(wantsOwnAddress) === true && 'serviceAddresses',
@@ -37,10 +41,10 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   return used;
 }
 
-/**
- * Returns the level that a worker or a runner process must support to run this job. `outputsRetention` does not count,
- * because members apply it.
- */
+/** The features that members apply, so that the machine of a job need not know them. */
+const OF_MEMBERS: ReadonlySet<Feature | false> = new Set(['spec.outputsRetention', 'spec.inputs.only'] as const);
+
+/** Returns the level that a worker or a runner process must support to run this job. */
 export function machineLevelFor(spec: JobSpec): number {
-  return levelNeededFor(featuresOfSpec(spec).filter((feature) => feature !== 'spec.outputsRetention'));
+  return levelNeededFor(featuresOfSpec(spec).filter((feature) => !OF_MEMBERS.has(feature)));
 }

@@ -18,6 +18,7 @@ import { parseConstraint } from '../resources/constraint.ts';
 import { cachesSchema } from './caches.ts';
 import { inputsSchema, outputsSchema, relativePath } from './files.ts';
 import { isolationFields } from './isolation.ts';
+import { reuseSchema } from './reuse.ts';
 
 /**
  * The job spec of the API, as clients write it. It is validated once at the API boundary; the rest of the code trusts
@@ -177,6 +178,11 @@ export const jobSpecSchema = z.strictObject({
   caches: cachesSchema
     .optional()
     .describe('Folders that are restored from earlier jobs of the same project, and stored for later ones.'),
+  reuse: reuseSchema
+    .optional()
+    .describe(
+      'If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`.',
+    ),
   resources: resourcesSchema.optional().describe('The resources that the job needs. Default: one processor.'),
   limits: attemptLimitsSchema
     .optional()

@@ -223,6 +223,8 @@ function explainWaiting({ relations }: ClusterState, job: WaitingJob): Explanati
     }
     case 'dependencies':
       return { state, why: job.why, missing: job.missing };
+    case 'reuse':
+      return { state, why: 'dependencies', missing: [] };
     case 'resourceGroup':
     case 'group': {
       const semaphore = relations.semaphoreOf(job);

@@ -42,6 +42,8 @@ export { dropLost, type Dropped } from './content/drop-lost.ts';
 export { manifestOf, restoredWith } from './images/replaced-images.ts';
 export { findUnusedImage, unrecordedMs, type UnusedReason } from './images/unused-images.ts';
 export { idempotencyKey } from './jobs/idempotency.ts';
+export { secretsVersionOf } from './jobs/result-keys.ts';
+export { secretsOf } from './tables/secrets.ts';
 export { LOST_PER_COMMAND } from './jobs/lost-attempts.ts';
 export { finishLoading, loadRecord } from './loading.ts';
 export { PrincipalReader } from './principal-reader.ts';

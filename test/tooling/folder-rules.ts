@@ -73,7 +73,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     scheduling api client`),
   'node/server':
     words(`observability storage secrets config p2p replica member recovery identity cluster rotation blobs logs traces
-    leader hosted workers pools service http grpc`),
+    reuse leader hosted workers pools service http grpc`),
 };
 
 export function forbiddenImports(imports: Imports): string[] {

@@ -57,6 +57,7 @@ class _OutputsOf(TypedDict):
 
 class OutputsOf(_OutputsOf, total=False):
     at: str
+    path: str
 
 
 class Inputs(TypedDict, total=False):
@@ -64,8 +65,10 @@ class Inputs(TypedDict, total=False):
     """The root digest of the tree of input files, as `sha256:…`."""
     subtree: Subtree
     """Uses only the folder `path` of the tree `rootDigest`, and puts its contents in the folder `at`."""
+    only: list[str]
+    """Paths and patterns that select files of `rootDigest`, or of its `subtree`. A folder includes its contents, `!` leaves files out, and the last match decides. The job has the digest of the selected files as its `rootDigest`."""
     outputsOf: list[OutputsOf]
-    """Jobs that this job depends on and whose outputs it gets, each in the folder `at`, or else at the root."""
+    """Jobs that this job depends on and whose outputs it gets, each in the folder `at`, or else at the root. With `path`, it gets only the contents of that folder of the outputs, if there is one."""
     folders: list[str]
     """Folders that must exist when the job starts. They are created unless the trees contain them."""
     writable: bool
@@ -90,6 +93,15 @@ class Cache(_Cache, total=False):
     """Restore the modification times and permission bits that the files had when they were stored. Otherwise files are older than all inputs. Not for resident caches."""
     ttl: str
     """How long the cache is kept after its last use. Default: 30d."""
+
+
+class Reuse(TypedDict, total=False):
+    maxAge: str
+    """A duration: how long ago the equal job may have ended. Default: `7d`."""
+    fresh: bool
+    """Runs the job in any case. Its result replaces the earlier one."""
+    system: str
+    """A name for the programs of the machine that the job uses, which becomes a part of the key. A plain process needs one. In a sandbox it replaces the comparison of the machines."""
 
 
 class Resources(TypedDict, total=False):
@@ -185,6 +197,8 @@ class JobSpec(TypedDict, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    reuse: Reuse
+    """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
     """The resources that the job needs. Default: one processor."""
     limits: Limits
@@ -231,6 +245,7 @@ class BatchOutputsOf(TypedDict, total=False):
     job: str
     ref: str
     at: str
+    path: str
 
 
 class BatchInputs(TypedDict, total=False):
@@ -238,6 +253,8 @@ class BatchInputs(TypedDict, total=False):
     """The root digest of the tree of input files, as `sha256:…`."""
     subtree: Subtree
     """Uses only the folder `path` of the tree `rootDigest`, and puts its contents in the folder `at`."""
+    only: list[str]
+    """Paths and patterns that select files of `rootDigest`, or of its `subtree`. A folder includes its contents, `!` leaves files out, and the last match decides. The job has the digest of the selected files as its `rootDigest`."""
     outputsOf: list[BatchOutputsOf]
     folders: list[str]
     """Folders that must exist when the job starts. They are created unless the trees contain them."""
@@ -297,6 +314,8 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    reuse: Reuse
+    """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
     """The resources that the job needs. Default: one processor."""
     limits: Limits
@@ -423,6 +442,8 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    reuse: Reuse
+    """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
     """The resources that the job needs. Default: one processor."""
     limits: Limits
@@ -544,6 +565,30 @@ class WaitsForTurn(TypedDict):
     why: Literal["resourceGroup", "group"]
 
 
+class ChangedInput(TypedDict):
+    kind: Literal["file", "variable", "secret", "dependency", "image", "field"]
+    name: str
+
+
+class _ReuseOutcome(TypedDict):
+    state: Literal["waiting", "hit", "miss"]
+    """`waiting`: the job waits for an equal one. `hit`: it has the result of another job. `miss`: it runs."""
+
+
+class ReuseOutcome(_ReuseOutcome, total=False):
+    job: str
+    """The id of the equal job, or for the cause `changed` that of the last job with the same name."""
+    savedMs: float
+    """For a hit, how long the equal job ran."""
+    cause: Literal["new", "changed", "fresh", "tooOld", "unsuccessful", "tainted", "evicted", "otherSystem", "unfinished", "noKey"]
+    """Why a miss runs. `new`: no earlier job is known. `changed`: see `changes`. `fresh`: it asked to run. `noKey`: see `detail`. The other causes concern the equal job: it is `tooOld`, was `unsuccessful` in an attempt, is `tainted` by something outside its key, had its outputs or log `evicted`, ran on an `otherSystem`, or is `unfinished`."""
+    changes: list[ChangedInput]
+    """The first differences to the earlier job."""
+    hasMoreChanges: Literal[True]
+    detail: str
+    """Why the job has no key."""
+
+
 class _Job(TypedDict):
     id: str
     state: Literal["waiting", "queued", "assigned", "running", "succeeded", "failed", "timedOut", "cancelled", "lost", "expired"]
@@ -570,6 +615,8 @@ class _Job(TypedDict):
 class Job(_Job, total=False):
     awaitedBy: str
     """The id of a job that waits for this one. That job may also be its parent."""
+    reuse: ReuseOutcome
+    """The outcome of the search for an earlier result. Absent unless the job asks for `reuse` and has one."""
 
 
 class GroupLease(TypedDict):

@@ -21,6 +21,7 @@ import { WebLink } from '../../ui/web-link.tsx';
 import { PipelineLink, TestRunLinks, useTestRunsOf } from './job-links.tsx';
 import { originOf, SERVER_LABELS } from './job-origin.ts';
 import { NeededJobLinks, useDependencies, useNeeds } from './needed-jobs.tsx';
+import { ReuseOutcome } from './reuse-outcome.tsx';
 
 type Usage = NonNullable<AttemptView['usage']>;
 
@@ -54,6 +55,7 @@ export function JobFacts({ job, definition }: JobFactsProps): VNode {
       facts={{
         Duration: times && <RunTime attempt={times} />,
         'Exit code': job.signal ?? job.exitCode,
+        Reuse: job.reuse && <ReuseOutcome reuse={job.reuse} />,
         Submitted: (
           <>
             <Ago time={job.submittedAt} /> by{' '}

@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { EventView } from '../../../src/api/views/event-view.ts';
 import type { PipelineJobView, PipelineView, TestRunView } from '../../../src/api/views/generated-layer-types.ts';
 import type { Page as ListPage } from '../../../src/api/views/views.ts';
+import { describeSaving } from '../../../src/api/wording/describe-reuse.ts';
 import { formatNumber } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
@@ -106,6 +107,7 @@ function PipelineFacts({ pipeline, plan }: Props & { readonly plan: ShownPlan | 
         Source: source,
         Started: <Ago time={createdAt} />,
         Duration: <Span from={createdAt} to={finishedAt} />,
+        Reuse: describeSaving(plan?.items.map(({ reuse }) => reuse) ?? []),
         'Started by job': job !== null && <a href={pathTo(['jobs', job])}>{shortId(job)}</a>,
         Group: <a href={pathTo(['groups', id])}>{shortId(id)}</a>,
       }}

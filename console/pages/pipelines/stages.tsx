@@ -72,6 +72,7 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
   let note: string | false = kind === 'trigger' && 'trigger';
   if (isAllowed) note = 'allowed to fail';
   else if (attempts > 1) note = `attempt ${attempts}`;
+  else if (job.reuse?.state === 'hit') note = 'reused';
   const name = { class: 'card-name', title: job.name, children: path.at(-1) };
   // A trigger job is only a placeholder for its child pipeline, so its duration is not shown.
   const hasTime = kind === 'script' && lastAttempt !== undefined;

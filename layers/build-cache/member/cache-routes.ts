@@ -67,6 +67,7 @@ function route(
     path: '/cache/:project/*',
     scope,
     own: 'project',
+    forReusableJobs: true,
     summary: 'Serve the remote caches of build tools',
     params: cachePath,
     // The query is accepted and ignored: Turborepo names its team in it, but only the project selects the entries.

@@ -7,6 +7,7 @@ import type { ClusterState } from '../../../src/state/index.ts';
 import { count, time } from '../../../src/api/fields/fields.ts';
 import type { Wire } from '../../../src/api/fields/wire.ts';
 import { toTime } from '../../../src/api/views/job-view.ts';
+import { reuseField } from '../../../src/api/views/reuse-view.ts';
 import { GitlabTables } from '../state/tables.ts';
 
 const text = z.string().nullable();
@@ -77,6 +78,7 @@ export const pipelineJobView = z
       .object({ startedAt: time, endedAt: time.nullable() })
       .optional()
       .describe('The times of the last attempt that has started. Its duration counts as the duration of the job.'),
+    reuse: reuseField,
     child: z
       .object({ status: z.enum(PIPELINE_JOB_STATUSES), stages: z.array(z.string()) })
       .nullable()

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { JobView } from '../../../src/api/views/views.ts';
+import { describeReuse } from '../../../src/api/wording/describe-reuse.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
@@ -104,6 +105,7 @@ export class LivePipelineOutput implements Disposable {
   }
 
   #formatEnd(job: PipelineJobState, view: JobView): string {
+    if (view.reuse?.state === 'hit') return this.#output.paint('bold', plain(describeReuse(view.reuse)));
     const time = job.child === null ? formatLastAttemptTime(view) : '';
     const failure = job.child === null ? plain(describeEnd(view)) : 'failed';
     const end = job.status === 'failed' ? `${failure}${job.optional ? ' (allowed)' : ''}` : displayedStatusOf(job);

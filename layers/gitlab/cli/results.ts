@@ -1,5 +1,6 @@
 import type { PipelineView as SummaryView } from '../api/pipeline-view.ts';
 import type { JobView, Page } from '../../../src/api/views/views.ts';
+import { describeSaving, summarizeReuse } from '../../../src/api/wording/describe-reuse.ts';
 import { formatCommand, formatShortDuration } from '../../../src/api/wording/format.ts';
 import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineName } from '../../../src/api/wording/pipeline-number.ts';
@@ -60,11 +61,13 @@ export async function runResult(
     if (problem !== null && waitsForRoom(problem)) next.push(['project', 'show', run.group.project]);
     else if (isLeftDue || problem !== null) next.push(['pipeline', 'resume', id]);
     else if (controller === 'cluster' && state.status === 'failed') next.push(['pipeline', 'retry', id]);
+    const saving = describeSaving(jobs.map(({ view }) => view?.reuse));
     const status = state.status === 'manual' ? 'waits for a manual job' : state.status;
     return [
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
       `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
       ...titleLines,
+      ...(saving === null ? [] : [`  ${saving}`]),
       ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
     ].join('\n');
   };
@@ -169,8 +172,9 @@ export function displayedStatusOf({ status, optional, view, child }: PipelineJob
   return status === 'failed' && optional ? 'failed (allowed)' : status;
 }
 
-/** Formats the duration of a job's last attempt. Returns an empty text unless that attempt has started and ended. */
+/** Formats the duration of a job's last attempt. Returns an empty text unless that attempt has run and ended. */
 export function formatLastAttemptTime(view: JobView | null): string {
+  if (view?.reuse?.state === 'hit') return '';
   const { startedAt, endedAt } = view?.attempts.at(-1) ?? {};
   return startedAt && endedAt ? formatShortDuration(Date.parse(endedAt) - Date.parse(startedAt)) : '';
 }
@@ -178,8 +182,10 @@ export function formatLastAttemptTime(view: JobView | null): string {
 function notesOf(job: PipelineJobState, coverage: Coverage): string {
   const { environment } = job.planned;
   const attempts = job.view?.attempts.length ?? 0;
+  const reuse = job.view?.reuse;
   const percent = coverage.get(job) ?? null;
   return [
+    ...(reuse === undefined || reuse.state === 'waiting' ? [] : [summarizeReuse(reuse)]),
     ...(attempts > 1 ? [`${attempts} attempts`] : []),
     ...(percent === null ? [] : [`coverage ${percent}%`]),
     ...(environment === null ? [] : [`environment ${environment.name}`]),

@@ -66,6 +66,7 @@ export const createTestRun = endpoint({
   path: '/v1/test-runs',
   scope: 'jobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Create the record of a test run',
   body: jsonBody(
     z.strictObject({
@@ -98,6 +99,7 @@ export const updateTestRun = endpoint({
   path: '/v1/test-runs/:id/progress',
   scope: 'jobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Replace the results of a test run that the caller created; a run without updates becomes `lost`',
   params,
   query: z.strictObject({
@@ -235,6 +237,7 @@ export const cancelTestRun = endpoint({
   path: '/v1/test-runs/:id/cancel',
   scope: 'jobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'End a test run as `interrupted`, and cancel its workers',
   params,
   responses: oneRun,

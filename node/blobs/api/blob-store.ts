@@ -32,6 +32,12 @@ export const NO_RETENTION = 0;
 
 export type BatchPutOptions = Pick<BlobPutOptions, 'keepUntil' | 'project' | 'acknowledge'>;
 
+/** The time until which a blob is kept, and the project or account that it is charged to. */
+export interface Retention {
+  readonly keepUntil: number;
+  readonly project: string;
+}
+
 export interface WrittenFile {
   readonly path: string;
   /** The number of bytes that have been written so far. */

@@ -8,6 +8,8 @@ export interface TreePart {
   readonly at: string;
   /** The folder of the tree that is used instead of its root. */
   readonly subtree?: string;
+  /** Set if the part is left out when the tree lacks that folder. */
+  readonly isOptional?: true;
 }
 
 /**

@@ -2,7 +2,15 @@ import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, isEmptyBlob, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
+import type {
+  Acknowledge,
+  BatchPutOptions,
+  HeldBlob,
+  OpenBlob,
+  BlobPutOptions,
+  Retention,
+  Stored,
+} from '../api/blob-store.ts';
 import type { Bucket } from '../bucket/bucket.ts';
 import { type BlobRange, concat, WHOLE_BLOB } from '../bytes/blob-bytes.ts';
 import type { LocalStore } from '../local/local-store.ts';
@@ -259,6 +267,13 @@ export class ClusterStore {
     if (this.#dependencies.bucket()?.isUnreadable !== true) return await this.missing(names, 'written');
     const lacking = await this.#lackingCopies(names, 'written');
     return lacking.filter(({ isFound }) => !isFound).map(({ name }) => name);
+  }
+
+  /** Extends the retention of the copies of these blobs. A member that cannot be reached may evict its copies earlier. */
+  async retain(names: readonly WantedBlob[], retention: Retention): Promise<void> {
+    const { local, holders, peers } = this.#dependencies;
+    const elsewhere = Promise.allSettled(holders.reachable().map((peer) => peers.retain(peer, names, retention)));
+    await Promise.all([local.retain(names, retention), elsewhere]);
   }
 
   /**

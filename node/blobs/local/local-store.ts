@@ -3,7 +3,15 @@ import { type Fault, Rejection } from '../../../src/base/errors.ts';
 import { type BlobName, formatName, isWanted, type WantedBlob } from '../../../src/content/cas/digest.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import { settleFreeSpace } from '../../platform/fs/settle-free-space.ts';
-import type { Acknowledge, BatchPutOptions, HeldBlob, OpenBlob, BlobPutOptions, Stored } from '../api/blob-store.ts';
+import type {
+  Acknowledge,
+  BatchPutOptions,
+  HeldBlob,
+  OpenBlob,
+  BlobPutOptions,
+  Retention,
+  Stored,
+} from '../api/blob-store.ts';
 import { type BlobRange, clampRange, verified } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -348,6 +356,12 @@ export class LocalStore {
     this.#noteIfKept(name, keepUntil);
     const [row] = await this.#stored.use([name], 'stored', { keepUntil, project });
     return row !== null;
+  }
+
+  /** Extends the retention of those of the blobs that are present, as if they were stored again. */
+  async retain(names: readonly BlobName[], retention: Retention): Promise<void> {
+    for (const name of names) this.#noteIfKept(name, retention.keepUntil);
+    await this.#stored.use(names, 'stored', retention);
   }
 
   /**

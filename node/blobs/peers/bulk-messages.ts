@@ -64,6 +64,8 @@ const have = defineCall(
     sizes: z.array(count.nullable()).max(NAMES_MAX).readonly().optional(),
     /** With `written`, the blobs that are marked as used need not be durable. Versions before 0.3 ignore this field. */
     acknowledge: acknowledge.optional(),
+    /** A retention that the blobs which are marked as used get at least. Versions before 0.6 ignore this field. */
+    retention: z.object({ keepUntil: count, project: text }).optional(),
     /** The `MemberStoreIds` of the sender. Versions before 0.4 ignore it. */
     view: view.optional(),
   }),

@@ -9,6 +9,7 @@ import {
   type HeldBlob,
   NO_RETENTION,
   type BlobPutOptions,
+  type Retention,
 } from '../api/blob-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
@@ -178,6 +179,17 @@ export class Peers {
         acknowledge,
       };
     });
+  }
+
+  /** Has a member extend the retention of those of the blobs that it has. */
+  async retain(at: NodeId, names: readonly WantedBlob[], { keepUntil, project }: Retention): Promise<void> {
+    await this.#ask(at, names, (some) => ({
+      kind: 'have',
+      names: some.map(formatName),
+      keepMs: 0,
+      sizes: some.map(({ size }) => size ?? null),
+      retention: { keepUntil, project: truncateProject(project) },
+    }));
   }
 
   async #ask<Name extends BlobName>(

@@ -13,15 +13,16 @@ type Files = Pick<JobSpec, 'inputs' | 'outputs' | 'caches' | 'dependsOn'>;
 export async function filesFromFlags(
   context: ActionContext,
   client: QuorateClient,
-  { input, gitIgnore, outputsOf = [], writable, output, cache }: FileOptions,
+  { input, gitIgnore, only, outputsOf = [], writable, output, cache }: FileOptions,
 ): Promise<Files> {
   const caches = cache?.map(cacheOf);
   if (gitIgnore === true && input === undefined) throw new UsageError('--git-ignore requires --input DIR');
+  if (only !== undefined && input === undefined) throw new UsageError('--only requires --input DIR, such as --input .');
   if (writable === true && input === undefined && outputsOf.length === 0) {
     throw new UsageError('--writable requires --input DIR or --outputs-of ID');
   }
   const ignore = gitIgnore === true ? 'git' : 'nothing';
-  const rootDigest = input === undefined ? undefined : await uploadInput(context, client, input, ignore);
+  const rootDigest = input === undefined ? undefined : await uploadInput(context, client, input, { ignore, only });
   const sources: { job: JobId; at?: string }[] = [];
   for (const text of outputsOf) sources.push(await outputSourceOf(client, text));
   return {
@@ -30,6 +31,7 @@ export async function filesFromFlags(
       : {
           inputs: {
             ...(rootDigest && { rootDigest }),
+            ...(only && { only: [...only] }),
             ...(sources.length > 0 && { outputsOf: sources }),
             ...(writable && { writable }),
           },
@@ -72,13 +74,14 @@ async function uploadInput(
   context: ActionContext,
   client: QuorateClient,
   folder: string,
-  ignore: 'git' | 'nothing',
+  { ignore, only }: { readonly ignore: 'git' | 'nothing'; readonly only: readonly string[] | undefined },
 ): Promise<string> {
   const { uploadWithProgress } = await import('../terminal/upload-with-progress.ts');
   const { IgnoredEnvFiles } = await import('../../client/ignored-env-files.ts');
   const envFiles = new IgnoredEnvFiles();
   const rootDigest = await uploadWithProgress(context, client, folder, {
     ignore,
+    only,
     ifInterrupted: 'no job was submitted',
     onFile: (path) => envFiles.note(path),
   });

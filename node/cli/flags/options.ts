@@ -76,6 +76,13 @@ const TIME_FLAGS = flagGroup('Timeouts and retries:', {
   '--retention <DURATION>': 'how long the job is kept after it has ended, e.g. 7d',
 });
 
+const REUSE_FLAGS = flagGroup('Reuse:', {
+  '--reuse': 'do not run the job if an equal one has succeeded, but use its output and files',
+  '--fresh': 'run the job in any case, and let later jobs reuse this result; implies --reuse',
+  '--max-age <DURATION>': 'with --reuse: how long ago the equal job may have ended (default: 7d)',
+  '--reuse-system <NAME>': 'with --reuse: a name for the programs of the machine, which a plain process needs',
+});
+
 /** The flags that describe a job, except its name, for commands in which `--name` would be ambiguous. */
 export const UNNAMED_SPEC_FLAGS = defineFlags({
   ...NAME_FLAGS,
@@ -84,6 +91,7 @@ export const UNNAMED_SPEC_FLAGS = defineFlags({
   ...RESOURCE_FLAGS,
   ...SCHEDULING_FLAGS,
   ...TIME_FLAGS,
+  ...REUSE_FLAGS,
 });
 
 export const SPEC_FLAGS = defineFlags({
@@ -97,6 +105,10 @@ export type SpecOptions = FlagValues<typeof SPEC_FLAGS>;
 export const FILE_FLAGS = flagGroup('Files:', {
   '--input <DIR>': "copy this folder's files into the job's work folder; only missing files are uploaded",
   '--git-ignore': 'with --input: skip the files that git ignores',
+  '--only <PATTERN>': {
+    help: 'with --input: give the job only these files or folders, e.g. src or **/*.go; !PATTERN leaves some out',
+    repeatable: true,
+  },
   '--outputs-of <ID>': { help: "use this job's outputs as inputs; ID:PATH places them at PATH", repeatable: true },
   '--writable': 'give the job writable copies of its input files',
   '--output <PATH>': { help: 'keep the files that match this path or pattern, e.g. reports/*.xml', repeatable: true },

@@ -54,7 +54,29 @@ export async function specFromFlags(
     group: options.group === undefined ? undefined : ((await resolveGroupId(client, options.group)) as GroupId),
     resourceGroup: options.resourceGroup,
     infeasible: options.refuseInfeasible === true ? 'refuse' : undefined,
+    reuse: reuseOf(options),
   });
+}
+
+/** @throws UsageError */
+function reuseOf({ reuse, fresh, maxAge, reuseSystem: system }: SpecOptions): JobSpec['reuse'] {
+  if (reuse === true || fresh === true) return omitUndefined({ fresh, maxAge, system });
+  if (maxAge === undefined && system === undefined) return undefined;
+  throw new UsageError(`${maxAge === undefined ? '--reuse-system' : '--max-age'} requires --reuse`);
+}
+
+/**
+ * Returns the spec of a file with the fields that flags override. The patterns and the settings of reuse are kept
+ * beside the flags, so that `--input` and `--fresh` work with such a file.
+ */
+export function overriddenBy(flags: Partial<JobSpec>, file: Partial<JobSpec>): Partial<JobSpec> {
+  const only = file.inputs?.only;
+  return {
+    ...file,
+    ...flags,
+    ...(only !== undefined && flags.inputs?.rootDigest !== undefined && { inputs: { only, ...flags.inputs } }),
+    ...(flags.reuse !== undefined && { reuse: { ...file.reuse, ...flags.reuse } }),
+  };
 }
 
 /** Resolves the values of `--after`, each of which is `ID` or `ID:CONDITION`. */

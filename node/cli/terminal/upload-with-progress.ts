@@ -1,6 +1,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { errorCode, errorMessage } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { FileSelection } from '../../../src/jobs/file-selection.ts';
 import { scanFolder, type ScannedEntry, type ScanOptions } from '../../blobs/trees/index.ts';
 import { DigestCache } from '../../client/digest-cache.ts';
 import { uploadTree } from '../../client/upload-tree.ts';
@@ -11,6 +12,8 @@ import type { ActionContext } from './result.ts';
 
 interface UploadOptions {
   readonly ignore: 'nothing' | 'git';
+  /** The patterns of `inputs.only`. Files that the cluster would leave out are not uploaded. */
+  readonly only?: readonly string[] | undefined;
   /** The message after an interrupt. */
   readonly ifInterrupted: string;
   /** Receives the path on the disk of each file in the upload. */
@@ -26,7 +29,7 @@ export async function uploadWithProgress(
   context: ActionContext,
   client: QuorateClient,
   folder: string,
-  { ignore, ifInterrupted, onFile }: UploadOptions,
+  { ignore, only = ['**'], ifInterrupted, onFile }: UploadOptions,
 ): Promise<string> {
   if (!(await isFolder(folder))) throw new UsageError(`${folder} is not a folder`);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {
@@ -42,7 +45,7 @@ export async function uploadWithProgress(
       folder: await realpath(folder),
       now: Date.now(),
     });
-    const entries = counted(context, folder, { ignore, signal }, onFile);
+    const entries = counted(context, selected(folder, { ignore, signal }, FileSelection.of(only)), { signal, onFile });
     const root = await uploadTree(client, entries, { signal, onSent, known });
     await known.save();
     signal.throwIfAborted();
@@ -60,15 +63,23 @@ async function isFolder(path: string): Promise<boolean> {
   }
 }
 
+async function* selected(folder: string, options: ScanOptions, all: FileSelection): AsyncGenerator<ScannedEntry, void> {
+  const skips = (path: string): boolean => {
+    const { isSettled, isSelected } = all.at(path);
+    return isSettled && !isSelected;
+  };
+  for await (const entry of scanFolder(folder, { ...options, skips }))
+    if (entry.kind === 'directory' || all.at(entry.path).isSelected) yield entry;
+}
+
 async function* counted(
   context: ActionContext,
-  folder: string,
-  options: ScanOptions,
-  onFile: UploadOptions['onFile'],
+  entries: AsyncIterable<ScannedEntry>,
+  { signal, onFile }: { readonly signal: AbortSignal; readonly onFile: UploadOptions['onFile'] },
 ): AsyncGenerator<ScannedEntry, void> {
   using progress = new ProgressMeter(context, { what: 'files and folders read', total: null });
-  for await (const entry of scanFolder(folder, options)) {
-    options.signal?.throwIfAborted();
+  for await (const entry of entries) {
+    signal.throwIfAborted();
     progress.increment();
     if (entry.kind === 'file') onFile?.(entry.source);
     yield entry;

@@ -15,6 +15,7 @@ import type {
   FreeIdle,
   ReleaseNames,
   ResultStore,
+  ReuseContent,
   WorkerBlobs,
 } from '../../blobs/index.ts';
 import type { BlobThreadCalls, BlobThreadData, MainThreadCalls } from '../../blobs/blob-thread.ts';
@@ -27,6 +28,7 @@ interface BlobParts {
   readonly store: BlobStore;
   readonly results: ResultStore;
   readonly trees: JobTreeStore;
+  readonly reuse: ReuseContent;
   readonly logs: LogArchives;
   readonly workers: WorkerBlobs;
   readonly mirror: RegistryMirror;
@@ -130,6 +132,7 @@ export async function startBlobClient(
     store: part('store', { missing }),
     results: thread.remote.host.results,
     trees: forwardCalls<JobTreeStore>((method, args) => call(`trees.${method}`, args), {}),
+    reuse: part('reuse'),
     logs: part('logs'),
     workers: part('workers'),
     mirror: part('mirror'),

@@ -64,6 +64,8 @@ async function contentOfJob(
 ): Promise<readonly OwnedContent[]> {
   const owner = { kind: 'job', project: job.plan.project, name: job.id };
   const retainedUntil = isFinal(job) ? keptUntil(job) : Date.now() + job.plan.retentionMs;
+  // The outputs of a reused result were stored with the retention of the earlier job.
+  const ofReused = job.reuse?.kind === 'hit' && { isExtended: true };
   // The inputs of a job that has ended are not kept.
   const owned: OwnedContent[] = isFinal(job)
     ? []
@@ -76,7 +78,7 @@ async function contentOfJob(
       const keeping =
         wantedUntil > storedUntil + EXTENSION_MIN_MS
           ? { keepUntil: wantedUntil, isExtended: true }
-          : { keepUntil: storedUntil };
+          : { keepUntil: storedUntil, ...ofReused };
       const need = { project: owner.project, use: 'outputs', ...roots[0] } as const;
       owned.push({ ...owner, part: 'outputs', roots, ...keeping, isNeeded: isNeeded(need), endedAt });
     }

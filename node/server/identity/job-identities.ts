@@ -1,5 +1,6 @@
 import type { JWTPayload } from 'jose';
 import type { Identity } from '../../../src/access/auth.ts';
+import { expectNotReusable } from '../../../src/access/job-access.ts';
 import { valuesByKey } from '../../../src/base/by-key.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
@@ -59,9 +60,11 @@ export class JobIdentities {
 
   /**
    * Issues a token for the calling attempt, which must still be running.
-   * @throws Rejection `notSupported` for other callers, `unauthenticated`, `notFound` without an issuer URL
+   * @throws Rejection `notSupported` for other callers, `forbidden`, `unauthenticated`, `notFound` without an issuer URL
    */
-  async issue({ principal }: Identity, audience: string): Promise<{ token: string; expiresAt: string }> {
+  async issue(identity: Identity, audience: string): Promise<{ token: string; expiresAt: string }> {
+    const { principal } = identity;
+    expectNotReusable(identity, 'an identity token');
     const { replica, now } = this.#member;
     if (principal.job === undefined)
       throw new Rejection('notSupported', 'only jobs have an identity: run this in a job');

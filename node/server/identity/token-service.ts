@@ -12,6 +12,7 @@ import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
+import { isWithinReusableJob } from '../../../src/jobs/reusable-job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { WorkerTerms } from '../../../src/matching/worker.ts';
 import { isUnprotectedJob, rightsOfJob } from '../../../src/state/member.ts';
@@ -276,7 +277,15 @@ export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, att
   const rights = rightsOfJob(state, job, Date.now());
   const own = rights.access !== undefined && job.limits === undefined && { ownScopes: JOB_SCOPES };
   const unprotected = isUnprotectedJob(state, job) && { isUnprotectedJob: true as const };
-  return { principal: jobPrincipal(attempt), project: job.plan.project, ...rights, ...own, ...unprotected };
+  const reusable = isWithinReusableJob(job) && { isWithinReusableJob: true as const };
+  return {
+    principal: jobPrincipal(attempt),
+    project: job.plan.project,
+    ...rights,
+    ...own,
+    ...unprotected,
+    ...reusable,
+  };
 }
 
 /**

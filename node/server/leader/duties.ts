@@ -33,6 +33,8 @@ export interface LeaderDutiesDependencies {
   readonly comparison: Pick<StateComparison, 'ask' | 'report'>;
   /** Carries out rotations of the cluster key. */
   readonly keys: { review(): void; stop(): void };
+  /** Looks for the results of jobs that ask for reuse. */
+  readonly lookUps: Task & { changed(events: readonly ChangeEvent[]): void };
 }
 
 /** If this long passes between two reviews, the process was suspended. */
@@ -98,7 +100,7 @@ export class LeaderDuties implements Duty {
       this.#logTime,
       this.#placer,
     ];
-    this.#timedTasks = [this.#deadlines, this.#schedules, this.#purger, this.#overdue];
+    this.#timedTasks = [this.#deadlines, this.#schedules, this.#purger, this.#overdue, dependencies.lookUps];
   }
 
   roleChanged({ role, term }: RoleChange): void {
@@ -132,6 +134,7 @@ export class LeaderDuties implements Duty {
     this.#deadlines.review();
     this.#schedules.review();
     this.#purger.changed(events);
+    this.#dependencies.lookUps.changed(events);
   }
 
   stop(): void {

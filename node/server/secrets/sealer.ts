@@ -1,12 +1,15 @@
+import { createHmac } from 'node:crypto';
 import { type Secret, secretKey } from '../../../src/access/secret.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { POOL_SECRETS_PROJECT } from '../../../src/pools/pool.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import type { RevealedSecret } from '../../worker/index.ts';
-import type { ClusterKeys } from './cluster-keys.ts';
+import { type ClusterKeys, deriveKey, perKey } from './cluster-keys.ts';
 import { TextCipher, textKeysOf } from './text-cipher.ts';
 
 type NamedSecret = Pick<Secret, 'project' | 'name'>;
+
+const fingerprintKey = perKey((key) => deriveKey(key, '', 'quorate secret fingerprint 1'));
 
 export interface RevealDependencies {
   readonly state: Pick<ClusterState, 'secrets'>;
@@ -25,6 +28,13 @@ export class SecretSealer {
 
   seal(secret: NamedSecret, value: string): string {
     return this.#cipher.encrypt(secretKey(secret), value);
+  }
+
+  /** Returns a keyed hash of the value of a secret, which reveals nothing to those who lack the cluster key. */
+  fingerprint(secret: NamedSecret, value: string): string {
+    return createHmac('sha256', fingerprintKey(this.#keys.clusterKey))
+      .update(`${secretKey(secret)} ${value}`)
+      .digest('base64url');
   }
 
   /** Returns the secret sealed with the current key, or null as `TextCipher.renew` does. */

@@ -167,10 +167,7 @@ export class AssignmentFeed {
     const { replica, jobTokens, sealer } = this.#dependencies;
     const { state } = replica;
     const { project, queue } = job.plan;
-    const names = [
-      ...(job.spec.secrets ?? []),
-      ...imagesWantedBy(job.spec).flatMap(({ credentials }) => credentials ?? []),
-    ];
+    const names = [...(job.spec.secrets ?? []), ...imagesWantedBy(job).flatMap(({ credentials }) => credentials ?? [])];
     const traceparent = this.#dependencies.traceparent?.(job);
     return {
       job,

@@ -20,9 +20,10 @@ export const READ_REASONS = {
 } as const;
 
 /** Returns the reasons for which this job may read blobs. */
-export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): readonly string[] {
+export function reasonsOf(job: Pick<LiveJob, 'spec' | 'plan' | 'reuse'>): readonly string[] {
+  const { spec, plan } = job;
   const { inputs: { rootDigest, outputsOf = [] } = {}, caches = [] } = spec;
-  const images = imagesWantedBy(spec).flatMap(({ name, credentials }) => {
+  const images = imagesWantedBy(job).flatMap(({ name, credentials }) => {
     const pushed = clusterImage(name);
     const mirrored = mirroredImage(fullImageName(name));
     return [
@@ -32,7 +33,7 @@ export function reasonsOf({ spec, plan }: Pick<LiveJob, 'spec' | 'plan'>): reado
   });
   return [
     ...(rootDigest === undefined ? [] : [READ_REASONS.inputs(rootDigest)]),
-    ...outputsOf.map(({ job }) => READ_REASONS.outputs(job)),
+    ...outputsOf.map((entry) => READ_REASONS.outputs(entry.job)),
     ...caches.filter(({ mode }) => mode !== 'write').map(({ key }) => READ_REASONS.cache(plan.project, key)),
     ...images,
   ];

@@ -5,6 +5,7 @@ import type { Incarnation } from '../../../src/base/ids.ts';
 import { levelHas } from '../../../src/base/features.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Isolation, ISOLATION_PROBLEM_LABEL } from '../../../src/jobs/isolation.ts';
+import { SYSTEM_LABEL } from '../../../src/jobs/reuse.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { ASSIGNED_LABEL, deviceLabels, EXPOSED_LABEL } from '../../../src/resources/devices.ts';
 import { ZERO } from '../../../src/resources/resources.ts';
@@ -372,8 +373,8 @@ export class RunnerHost {
     session.isPublishing = false;
   }
 
-  #describeOffer({ abilities: { isolations, android, privileged } }: Session): string {
-    return JSON.stringify([this.obstacle?.kind, isolations, android, privileged]);
+  #describeOffer({ abilities: { isolations, android, privileged, system } }: Session): string {
+    return JSON.stringify([this.obstacle?.kind, isolations, android, privileged, system]);
   }
 
   async #catchUp(held: readonly AttemptKey[]): Promise<void> {
@@ -416,7 +417,7 @@ export class RunnerHost {
     const session = this.#session;
     if (session === null || this.#stopped) return false;
     session.level = assignments.level();
-    const { android } = session.abilities;
+    const { android, system } = session.abilities;
     const custom = { ...this.#options.total.custom, ...android?.custom };
     // With an obstacle the runner offers no resources, so that other machines run the jobs meanwhile. Attempts that
     // already run here are not affected.
@@ -430,6 +431,7 @@ export class RunnerHost {
       ...(acceptsAssigned && { [ASSIGNED_LABEL]: 'yes', ...android?.keptLabels }),
       ...isolationLabels(this.#session?.abilities.isolations ?? []),
       ...privilegedLabel(session.abilities),
+      ...(system !== undefined && levelHas(session.level, 'spec.reuse') && { [SYSTEM_LABEL]: system }),
       ...this.#problemLabel(),
     };
     const sentAt = performance.now();

@@ -39,9 +39,10 @@ export async function inputParts(
     if (job === null) throw new Rejection('notFound', `the job ${id}, whose outputs are its inputs, is no longer kept`);
     roots.set(id, job.past.at(-1)?.outputs?.rootDigest);
   });
-  for (const { job, at = '' } of outputsOf) {
+  for (const { job, at = '', path } of outputsOf) {
     const root = roots.get(job);
-    if (root !== undefined) parts.push({ root: parseName(root), at });
+    if (root === undefined) continue;
+    parts.push({ root: parseName(root), at, ...(path !== undefined && { subtree: path, isOptional: true }) });
   }
   for (const at of inputs?.folders ?? []) {
     expectInside(at);

@@ -1,4 +1,5 @@
-import type { JobSpec } from '../../../src/jobs/spec.ts';
+import type { Job } from '../../../src/jobs/job.ts';
+import { resultKeyOf } from '../../../src/jobs/reusable-job.ts';
 import type { ClusterImage, ClusterImages, MirroredImage } from './cluster-images.ts';
 
 export interface WantedImage {
@@ -33,12 +34,17 @@ export async function imageSourcesOf(
   return [{ storedAs: mirrored.storedAs, credentials, cluster: mirrored }, direct];
 }
 
-/** Returns the images of the job and of its services, with the names of the secrets for their registries. */
-export function imagesWantedBy({ image, services = [] }: JobSpec): { name: string; credentials: string | undefined }[] {
+/**
+ * Returns the images of the job and of its services, with the names of the secrets for their registries. A job with a
+ * key gets the images that its key covers, even if a tag has moved since.
+ */
+export function imagesWantedBy(job: Pick<Job, 'spec' | 'reuse'>): { name: string; credentials: string | undefined }[] {
+  const { image, services = [] } = job.spec;
+  const pinned = resultKeyOf(job)?.facts.images;
   const own = typeof image === 'string' ? { name: image } : image;
   const all = [
     ...(own === undefined ? [] : [own]),
     ...services.map((service) => ({ ...service, name: service.image })),
   ];
-  return all.map(({ name, credentials }) => ({ name, credentials }));
+  return all.map(({ name, credentials }, at) => ({ name: pinned?.[at] ?? name, credentials }));
 }

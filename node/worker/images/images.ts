@@ -96,7 +96,7 @@ export class JobImages {
     this.#preparing.set(attemptName(key), stopped);
     const { signal } = stopped;
     try {
-      const wanted = imagesWantedBy(job.spec).map(({ name, credentials }) => ({
+      const wanted = imagesWantedBy(job).map(({ name, credentials }) => ({
         name,
         credentials: credentials === undefined ? null : this.#credentials(job, credentials),
       }));

@@ -21,6 +21,7 @@ import type { AdbWatch } from './adb-watch.ts';
 import { defaultIsolationOf, isolationsHere, type MachineObstacle, type RunnerAbilities } from './isolation-here.ts';
 import type { KeptDevices } from './kept-devices.ts';
 import type { RunnerConfig } from './machine.ts';
+import type { SystemWatch } from './system-watch.ts';
 
 const OUTDATED =
   'jobs that an earlier version has started still run: until they have ended, all jobs are started, isolated and limited as in that version';
@@ -32,6 +33,7 @@ export interface MachineOfferDependencies {
   readonly engine: Pick<EngineCheck, 'state' | 'start' | 'stop' | 'onResult'>;
   readonly adb?: Pick<AdbWatch, 'devices' | 'onChange'> | undefined;
   readonly kept?: Pick<KeptDevices, 'follow' | 'projectOf' | 'onChange'> | undefined;
+  readonly system?: Pick<SystemWatch, 'identity' | 'onChange'> | undefined;
   readonly warnings: Pick<NodeWarnings, 'set'>;
   readonly logger: Pick<Logger, 'info'>;
 }
@@ -40,6 +42,8 @@ export type MachineOfferOptions = Pick<RunnerConfig, 'isolations' | 'namedIsolat
   Partial<Pick<RunnerConfig, 'devices'>>;
 
 export interface CurrentOffer extends RunnerAbilities {
+  /** Identifies the system files that sandboxes see. Absent if the machine has no sandboxes. */
+  readonly system?: string;
   /** The devices of the adb server, and the custom resource for them. */
   readonly android?: {
     readonly devices: readonly Device[];
@@ -78,6 +82,7 @@ export class MachineOffer {
     this.#dependencies.engine.onResult(report);
     this.#dependencies.adb?.onChange(report);
     this.#dependencies.kept?.onChange(report);
+    this.#dependencies.system?.onChange(report);
   }
 
   /**
@@ -85,7 +90,7 @@ export class MachineOffer {
    * @param level the level of the runner process
    */
   review(offered: OfferedIsolations, level: number): CurrentOffer {
-    const { warnings, adb } = this.#dependencies;
+    const { warnings, adb, system } = this.#dependencies;
     const { isolations: allowed, namedIsolations, devices = [] } = this.#options;
     this.#last = { offered, level };
     const { isolations, missing } = this.#withEngine(offered);
@@ -105,6 +110,7 @@ export class MachineOffer {
       level,
       isolations: isolationsHere(allowed, isolations),
       missing,
+      ...(system && isolations.includes('sandbox') && { system: system.identity }),
       ...this.#offerAndroid(offered, exposure),
       ...this.#offerPrivileged(missing.image ?? offered.unenforced, level),
     };

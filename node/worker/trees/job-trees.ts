@@ -182,10 +182,10 @@ export class DiskJobTrees implements JobTreeStore {
    */
   async #selectSubtrees(parts: readonly TreePart[]): Promise<readonly TreePart[]> {
     const selected: TreePart[] = [];
-    for (const { root, at, subtree } of parts) {
+    for (const { root, at, subtree, isOptional } of parts) {
       const found = subtree === undefined ? root : await this.#openFolders().find(root, namesOfPath(subtree));
-      if (found === null) throw invalidTreeError(`the inputs have no folder ${subtree}`);
-      selected.push({ root: found, at });
+      if (found !== null) selected.push({ root: found, at });
+      else if (!isOptional) throw invalidTreeError(`the inputs have no folder ${subtree}`);
     }
     return selected;
   }

@@ -29,6 +29,7 @@ export const putBlob = endpoint({
   path,
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Upload a blob under its hash',
   params: hashParams,
   body: { kind: 'stream', types: null, content: null },
@@ -55,6 +56,7 @@ export const putBlobPart = endpoint({
   path: '/v1/blobs/sha256/:hash/parts',
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Upload a part of a blob; it is safe to repeat, at any node',
   params: hashParams,
   query: partQuery,
@@ -73,6 +75,7 @@ export const putBlobs = endpoint({
   path: '/v1/blobs',
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Upload many small blobs, each prefixed with its length as a big-endian unsigned 32-bit integer',
   body: { kind: 'stream', types: ['application/octet-stream'], content: null },
   responses: {
@@ -88,6 +91,7 @@ export const uploadTree = endpoint({
   path: '/v1/trees',
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Upload a tar archive, plain or with gzip, as a tree of input files',
   query: z.strictObject({
     project: identifier
@@ -108,6 +112,7 @@ export const findMissingBlobs = endpoint({
   path: '/v1/blobs/missing',
   scope: 'blobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Find out which blobs are missing; the others count as recently used',
   body: jsonBody(
     z.strictObject({
@@ -128,6 +133,7 @@ export const readBlob = endpoint({
   path,
   scope: 'blobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Download a blob, or a range of it',
   params: hashParams,
   headers: z.object({ range: z.string().optional() }),
@@ -142,6 +148,7 @@ export const findBlob = endpoint({
   path,
   scope: 'blobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Check whether a blob exists, and get its size',
   params: hashParams,
   responses: { 200: { description: 'The blob exists.' } },

@@ -81,7 +81,7 @@ export interface StateMoment {
   readonly sees: (project: string) => boolean;
   /** Whether the caller has the scope `admin`. */
   readonly isAdmin?: boolean;
-  readonly rights?: Rights & Pick<Identity, 'isUnprotectedJob'>;
+  readonly rights?: Rights & Pick<Identity, 'isUnprotectedJob' | 'isWithinReusableJob'>;
   /** The current time by the clock of this node. */
   readonly now?: Timestamp;
 }
@@ -117,6 +117,11 @@ export interface Endpoint<
    * The command of the endpoint also needs a `permitJob`.
    */
   readonly own?: 'new' | 'job' | 'group' | 'handler' | 'project';
+  /**
+   * Opens an endpoint with `own: 'project'` to jobs that ask for reuse. It must give them no secret, and no file except
+   * by its digest or from a cache.
+   */
+  readonly forReusableJobs?: true;
   /**
    * How to find the project in which a token that is limited to projects needs the scope. Default: that of the job or
    * group that `own` names; otherwise the scope is needed in the whole cluster. `each`: the scope in any project admits

@@ -8,6 +8,7 @@ export const execInJob = endpoint({
   path: '/v1/jobs/:id/exec',
   scope: 'jobs:write',
   own: 'project',
+  forReusableJobs: true,
   project: 'job',
   summary: 'Run a command or a shell in a running job, over a WebSocket',
   params: jobParams,

@@ -61,6 +61,7 @@ export const measureCapacity = endpoint({
   path: '/v1/capacity',
   scope: 'jobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Count how many jobs with this spec the runners and pools can run at once; nothing is submitted',
   body: submission.body,
   responses: {

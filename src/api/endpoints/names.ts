@@ -1,8 +1,11 @@
 import { z } from 'zod';
+import type { Identity } from '../../access/auth.ts';
+import { expectNotReusable } from '../../access/job-access.ts';
 import { stringParsedBy } from '../../base/fields.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseName } from '../../content/cas/digest.ts';
 import {
+  CACHE_SPACE,
   type ContentName,
   contentName,
   isProtectedCache,
@@ -10,6 +13,7 @@ import {
   type NameReference,
   nameSpace,
   REGISTRY_SPACES,
+  TEST_HISTORY_SPACE,
 } from '../../content/content-name.ts';
 import { labelsSchema } from '../../jobs/spec.ts';
 import type { ClusterState } from '../../state/index.ts';
@@ -37,11 +41,20 @@ const blob = stringParsedBy(parseName, (name) => (name.function === 'sha256' ? n
 /** Names are in the query and not in the path: they may contain any text, such as `..`, which clients would resolve. */
 const nameQuery = z.strictObject({ space: ownSpace, project, name: contentName });
 
+/**
+ * Keeps a job that asks for reuse from names that lead to the files of other work, such as the sources of pipelines.
+ * @throws Rejection `forbidden`
+ */
+export function expectSpaceOpen(caller: Pick<Identity, 'isWithinReusableJob'>, named: string): void {
+  if (named !== CACHE_SPACE && named !== TEST_HISTORY_SPACE) expectNotReusable(caller, `names of the space ${named}`);
+}
+
 export const listNames = endpoint({
   method: 'GET',
   path: '/v1/names',
   scope: 'blobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'List the names for content of one kind and project, by name',
   query: z.strictObject({
     ...pageQuery,
@@ -53,6 +66,7 @@ export const listNames = endpoint({
   }),
   responses: { 200: { description: 'One page of the list.', schema: pageSchema(contentNameView) } },
   answer({ names }, { query: { limit, cursor = '', prefix = '', ...group } }, { sees, rights }) {
+    expectSpaceOpen(rights ?? {}, group.space);
     if (!sees(group.project)) return { items: [], nextCursor: null };
     const wanted = namesAfter(names, { ...group, name: prefix }, cursor).filter(
       (name) => !(rights?.isUnprotectedJob && isProtectedCache(name)),
@@ -66,6 +80,7 @@ export const findName = endpoint({
   path: '/v1/names/find',
   scope: 'blobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Find a name, or else the newest one with a fallback prefix; this renews its `ttl`',
   query: z.strictObject({
     space,
@@ -87,6 +102,7 @@ export const setName = endpoint({
   path: '/v1/names',
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Create or replace a name; its blobs are not evicted while it exists',
   body: jsonBody(
     z.strictObject({
@@ -120,6 +136,7 @@ export const deleteName = endpoint({
   path: '/v1/names',
   scope: 'blobs:write',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Delete a name; its blobs are evicted when space is needed',
   query: nameQuery,
   responses: { 204: { description: 'The name was deleted.' } },

@@ -120,7 +120,7 @@ export const discardBuildCache = endpoint({
   path: '/v1/projects/:name/build-cache',
   scope: 'secrets:write',
   project: 'each',
-  summary: "Discard a project's results of Bazel and its entries of the build cache; needs cluster level 6",
+  summary: "Discard a project's results of jobs and of Bazel, and its build cache; needs cluster level 6",
   params: nameParams,
   responses: { 204: { description: 'No member returns the results any more.' } },
 });

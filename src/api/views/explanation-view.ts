@@ -6,6 +6,7 @@ import { explainJobState, PLAIN_OBSTACLES, POOL_OUTLOOKS, type PoolExplanation }
 import type { ClusterState } from '../../state/index.ts';
 import { count, time } from '../fields/fields.ts';
 import { toTime, waitView } from './job-view.ts';
+import { reuseField, reuseFieldOf } from './reuse-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
 const runners = count.describe(
@@ -91,6 +92,7 @@ const poolOutlook = z.object({
 
 const queued = z.object({
   state: z.literal('queued'),
+  reuse: reuseField,
   deadlock,
   ahead: count.describe(
     'The number of jobs that certainly run before this one: those of higher priority, and older ones of its queue and project, or of its build while builds take turns.',
@@ -155,6 +157,7 @@ const queued = z.object({
 
 const live = z.object({
   state: z.enum(['assigned', 'running']),
+  reuse: reuseField,
   runner: z.string(),
   attempt: z.int(),
   lendsTo: z
@@ -177,6 +180,7 @@ const live = z.object({
 
 const waiting = {
   state: z.literal('waiting'),
+  reuse: reuseField,
   deadlock,
   inside: z.exactOptional(count).describe("The number of queued or running jobs in the job's group or resource group."),
   ahead: z.exactOptional(count).describe('The number of jobs that wait ahead of this one.'),
@@ -185,7 +189,7 @@ const [forJobs, forTime, forTurn] = waitView.options;
 
 export const explanationView = z
   .union([
-    z.object({ state: z.enum(FINAL_STATES), reason: z.string().nullable() }),
+    z.object({ state: z.enum(FINAL_STATES), reason: z.string().nullable(), reuse: reuseField }),
     live,
     forJobs.extend(waiting),
     forTime.extend({
@@ -210,6 +214,11 @@ export type ExplanationView = Wire<typeof explanationView>;
  * @param job the job as it was found, in the heap or in the database
  */
 export function toExplanationView(state: ClusterState, job: Job, now?: Timestamp): ExplanationView | null {
+  const explanation = explainState(state, job, now);
+  return explanation && { ...explanation, ...reuseFieldOf(job) };
+}
+
+function explainState(state: ClusterState, job: Job, now?: Timestamp): ExplanationView | null {
   if (isFinal(job)) return { state: job.state, reason: job.reason };
   const explanation = explainJobState(state, job.id, now);
   switch (explanation?.state) {

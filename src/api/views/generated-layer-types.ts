@@ -2,6 +2,7 @@
 // whole API with these types, and import no layer.
 
 import type { JobResources, JobRetry } from '../fields/job-spec.ts';
+import type { ReuseView } from './reuse-view.ts';
 
 /** A build, or another run of a build tool. A field is null if the tool has not reported its value. */
 export interface InvocationView {
@@ -172,6 +173,8 @@ export interface PipelineJobView {
     readonly startedAt: string;
     readonly endedAt: string | null;
   };
+  /** The outcome of the search for an earlier result. Absent unless the job asks for `reuse` and has one. */
+  readonly reuse?: ReuseView;
   /** The child pipeline that this trigger job has started, or null if there is none. */
   readonly child: {
     readonly status: 'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped';

@@ -13,6 +13,7 @@ import {
 } from '../../jobs/job.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
+import { reuseField, reuseFieldOf } from './reuse-view.ts';
 
 const usage = z.object({
   cpuUserMs: z.number(),
@@ -101,6 +102,7 @@ export const jobView = z
       .nullable()
       .describe('The schedule that submitted the job, or null if no schedule did.'),
     waitsFor: waitView.nullable().describe('Why the job is not queued yet; null unless its state is `waiting`.'),
+    reuse: reuseField,
     index: z.int(),
   })
   .meta({ id: 'Job' });
@@ -128,6 +130,7 @@ export function toJobView(job: Job): JobView {
     group: job.plan.group,
     schedule: scheduleView(job),
     waitsFor: job.state === 'waiting' ? toWaitView(job) : null,
+    ...reuseFieldOf(job),
     index: job.index,
   };
 }
@@ -142,6 +145,9 @@ export function toWaitView(wait: Wait): WaitView {
   switch (wait.why) {
     case 'dependencies':
       return { why: wait.why, missing: wait.missing };
+    // Released clients fail on a reason that they do not know. The field `reuse` has the details.
+    case 'reuse':
+      return { why: 'dependencies', missing: [] };
     case 'notBefore':
     case 'backoff':
       return { why: wait.why, until: toTime(wait.until) };

@@ -20,6 +20,7 @@ export type { OutputItem, OutputsView } from './outputs-view.ts';
 export type { BatchLine, Problem } from './problem.ts';
 export type { ProjectView } from './project-view.ts';
 export type { QueueLimitsView, QueueView } from './queue-view.ts';
+export type { ReuseView } from './reuse-view.ts';
 export type { RunnerView } from './runner-view.ts';
 export type { CreatedJoinToken, CreatedToken, InvitationView, TokenUsesView, TokenView } from './token-view.ts';
 

@@ -9,6 +9,7 @@ import {
   nameAmount,
   nameRequirement,
 } from './describe-obstacles.ts';
+import { describeReuse } from './describe-reuse.ts';
 import { formatCount, formatShare } from './format.ts';
 import { shortenIds } from '../../base/object-names.ts';
 import {
@@ -44,7 +45,8 @@ type Live = Extract<ExplanationView, { state: 'assigned' | 'running' }>;
  * spaces for each level.
  */
 export function describeExplanation(explanation: ExplanationView): readonly string[] {
-  const lines = describeState(explanation);
+  const { reuse } = explanation;
+  const lines = [...describeState(explanation), ...(reuse === undefined ? [] : [`  ${describeReuse(reuse)}`])];
   if (!('deadlock' in explanation)) return lines;
   const [summary = '', ...details] = lines;
   return [`${explanation.state}: deadlock: ${explanation.deadlock}`, `  ${withoutState(summary)}`, ...details];
@@ -83,6 +85,7 @@ function describeState(explanation: ExplanationView): readonly string[] {
 export function describeWait(wait: WaitView): string {
   switch (wait.why) {
     case 'dependencies': {
+      if (wait.missing.length === 0) return 'for a result to reuse';
       const more = wait.missing.length > JOBS_NAMED ? ` and ${wait.missing.length - JOBS_NAMED} more` : '';
       return `for ${wait.missing.slice(0, JOBS_NAMED).join(', ')}${more} to end`;
     }

@@ -2,6 +2,7 @@ import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';
+import { isWithinReusableJob } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { JobCaller } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
@@ -26,8 +27,10 @@ export function permitChild(
   const mayJoin =
     group === undefined || group === caller.job.plan.group || state.groups.get(group)?.createdBy === caller.id;
   if (!mayJoin) return refuse('forbidden', 'a job can submit only to its own group or to one that it created', 'group');
-  if (caller.access?.state === 'granted')
-    return refusePrivateSecrets({ ...caller.job.spec, inCi: caller.job.inCi }, spec);
+  if (caller.access?.state === 'granted') {
+    const outsideKey = isWithinReusableJob(caller.job) ? refuseOtherSecrets(caller.job, spec) : null;
+    return outsideKey ?? refusePrivateSecrets({ ...caller.job.spec, inCi: caller.job.inCi }, spec);
+  }
   if (!sharesSecrets(caller.job, spec)) {
     return refuse(
       'forbidden',
@@ -37,6 +40,15 @@ export function permitChild(
   }
   if (spec.caches === undefined || !isFromOtherProject(caller.job, spec)) return null;
   return refuse('forbidden', 'caches: a job cannot use those of another project through its children', 'caches');
+}
+
+/** Refuses a child that names a secret which its parent does not use, and which the key of no ancestor covers. */
+function refuseOtherSecrets({ spec }: LiveJob, child: JobSpec): Refusal | null {
+  const own = new Set(secretsOf(spec).map(({ name }) => name));
+  const other = secretsOf(child).find(({ name }) => !own.has(name));
+  if (other === undefined) return null;
+  const why = `a job that asks for reuse can pass on only secrets that it has itself, not ${other.name}`;
+  return refuse('forbidden', `secrets: ${why}`, other.field);
 }
 
 /**

@@ -129,7 +129,7 @@ const END_FIELDS = {
 
 export const isAttemptEnd = shape(END_FIELDS);
 
-const isEndedAttempt = shape({
+export const isEndedAttempt = shape({
   attempt: isPositive,
   runner: isNodeId,
   runnerName: optional(isString),

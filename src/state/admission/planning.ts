@@ -8,6 +8,7 @@ import { isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
+import { dependsOnMachine } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { couldHold, takesJobs, type JobRequirements } from '../../matching/feasibility.ts';
 import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
@@ -22,14 +23,22 @@ import { checkSecrets } from '../tables/secrets.ts';
 import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 import { isResources, OUTCOMES } from './field-checks.ts';
 
+const PROCESS_WITHOUT_SYSTEM = refuse(
+  'invalidRequest',
+  'reuse.system: a plain process can read anything on its machine, so give a name for what it uses there (--reuse-system), or use a sandbox or an image',
+  'reuse.system',
+);
+
 /** Completes the spec of a new job and derives its plan. It refuses a job that could never run. */
 export function planSubmission(
   state: ClusterState,
   given: JobSpec,
   now: Timestamp,
 ): Pick<Job, 'spec' | 'plan'> | Refusal {
-  const isolated = isolateForQueue(state, given);
+  const isolated = isolateForQueue(state, isolateForReuse(given));
   if (isRefusal(isolated)) return isolated;
+  if (isolated.reuse !== undefined && isolated.isolation === 'process' && dependsOnMachine(isolated))
+    return PROCESS_WITHOUT_SYSTEM;
   const spec = avoidRunners(state, isolated);
   if (isRefusal(spec)) return spec;
   const plan = planOrRefuse(spec);
@@ -40,6 +49,12 @@ export function planSubmission(
     spec.infeasible === 'refuse' ? (whyNoMachine(state, plan, now) ?? demandOverLimit(state, plan)) : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   return { spec: ownCopy(spec), plan };
+}
+
+/** Puts a job that asks for reuse into a sandbox, unless it chooses an isolation or names its system. */
+function isolateForReuse(spec: JobSpec): JobSpec {
+  const needsSandbox = spec.reuse !== undefined && spec.isolation === undefined && dependsOnMachine(spec);
+  return needsSandbox ? { ...spec, isolation: 'sandbox' } : spec;
 }
 
 /**

@@ -24,8 +24,10 @@ import type {
   Usage,
 } from '../../jobs/job.ts';
 import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
+import { systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
+import { taintedIfOutdated } from '../jobs/result-keys.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -65,7 +67,7 @@ export const assign = defineLogCommand({
     const job = findJob(changes, command.job);
     if (!isJob(job)) return job;
     const { placement, takesOverFrom = null, borrowsAt } = command;
-    const names = runnerNamesAt(changes.state, placement);
+    const names = runnerNamesAt(changes.state, placement, job);
     const devices = devicesFor(changes.state, placement, job);
     const next = assignJob(job, command.attempt, { placement, takesOverFrom, names, devices }, changes.now);
     if (!isJob(next)) return next;
@@ -136,7 +138,8 @@ export const ended = defineLogCommand({
     const level = levelOf(changes.state);
     const report = { ...command, end: toStoredEnd(command.end, level) };
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
-    const result = putStep(changes, job, endJob(job, report, changes.now, rules));
+    const next = endJob(job, report, changes.now, rules);
+    const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
     return result;
   },
@@ -151,12 +154,13 @@ export function findJob({ state }: ChangeSet, id: JobId): UnfinishedJob | Refusa
  * Returns the names that a new attempt copies from the record of its runner, because that record is removed with the
  * machine.
  */
-export function runnerNamesAt(state: ClusterState, { runner }: Placement): RunnerNames {
+export function runnerNamesAt(state: ClusterState, { runner }: Placement, { spec }: Job): RunnerNames {
   const record = state.runners.get(runner);
   if (record === undefined || !clusterHas(state, 'runnerNamesInAttempts')) return {};
   const name = runnerName(record);
   const pool = record.labels[POOL_LABEL];
-  return { ...(name && { runnerName: name }), ...(pool && { pool }) };
+  const system = spec.reuse === undefined ? null : systemAt(record, spec);
+  return { ...(name && { runnerName: name }), ...(pool && { pool }), ...(system && { system }) };
 }
 
 /**

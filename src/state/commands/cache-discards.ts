@@ -4,7 +4,7 @@ import { DONE } from '../tables/change-set.ts';
 import { defineLogCommand } from './definition.ts';
 
 /**
- * Discards the results that build tools have cached in a project. The results are not in the state: the members stop
+ * Discards the results of a project's build tools and reusable jobs. The results are not in the state: the members stop
  * finding them, because the index of this command becomes a part of their keys.
  */
 export const discardBuildCache = defineLogCommand({

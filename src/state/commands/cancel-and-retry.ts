@@ -93,6 +93,8 @@ const isFinalJob = shape({
   limits: optional(isJobLimits),
   submitterToken: optional(isId),
   inCi: optional(oneOf(true)),
+  hasProtectedResults: optional(oneOf(true)),
+  belowReusableJob: optional(oneOf(true)),
   traceparent: optional(isTraceparent),
   fromOtherProject: optional(oneOf(true)),
   precaution: optional(shape({ kind: oneOf('apart', 'newMachine') })),

@@ -5,9 +5,11 @@ import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Moment } from '../../base/time.ts';
 import type { Author } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
+import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { FinalState, Job, Placement } from '../../jobs/job.ts';
 import { assignJob, meetDependency, type Submission, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import { isWithinReusableJob } from '../../jobs/reusable-job.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
 import { submitterOf } from '../access/delegation.ts';
@@ -16,7 +18,7 @@ import { isFromOtherProject, isolateChild, permitChild } from '../admission/chil
 import { isPlacement, isSpec } from '../admission/field-checks.ts';
 import { limitAuthoredJob, type LimitedJob, scopePriority } from '../admission/limited-jobs.ts';
 import { planSubmission } from '../admission/planning.ts';
-import { limitProtection } from '../admission/protected-refs.ts';
+import { isUnprotectedCaller, limitProtection } from '../admission/protected-refs.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
 import { findRelatedJobs, isKnownOutcome } from '../admission/related-jobs.ts';
 import {
@@ -143,6 +145,9 @@ function createJob(
     ...(shareKey !== undefined && { shared: { key: shareKey, holders: 1 } }),
     ...submitterOf(state, by, spec),
     ...(spec.access === 'project' && isInCi(state, command, by) && { inCi: true }),
+    ...(spec.reuse !== undefined &&
+      isTrustedByProtectedRefs(state, { ...command, spec }, by) && { hasProtectedResults: true }),
+    ...(by.kind === 'job' && isWithinReusableJob(by.job) && { belowReusableJob: true }),
     ...(traceparent !== undefined && { traceparent }),
   };
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
@@ -158,7 +163,7 @@ function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, no
 function placeAtOnce({ state, now }: ChangeSet, job: Job, placement: Placement | null): Job {
   if (job.state !== 'queued' || placement === null || !nothingWaitsAhead(state, job.plan)) return job;
   if (checkPlacement(state, job, placement) !== null) return job;
-  const names = runnerNamesAt(state, placement);
+  const names = runnerNamesAt(state, placement, job);
   const devices = devicesFor(state, placement, job);
   const placed = assignJob(job, 1, { placement, takesOverFrom: null, names, devices }, now);
   return isJob(placed) ? placed : job;
@@ -228,7 +233,15 @@ function depthInPipeline(state: ClusterState, command: SubmitCommand, ownDepth: 
  * Returns whether a job belongs to a CI run: it is submitted under a key of its group (as the jobs of pipelines are),
  * its parent is in CI, or a layer says so. A client that fakes one of these conditions only restricts its own job.
  */
-function isInCi(state: ClusterState, { spec, keyScope }: SubmitCommand, by: Caller): boolean {
-  if (keyScope === 'group' || (by.kind === 'job' && by.job.inCi === true)) return true;
-  return hooksOf(state).some((layer) => layer.isCiJob?.(spec) === true);
+function isInCi(state: ClusterState, command: SubmitCommand, by: Caller): boolean {
+  return (by.kind === 'job' && by.job.inCi === true) || hasOwnRef(state, command);
+}
+
+function hasOwnRef(state: ClusterState, { spec, keyScope }: SubmitCommand): boolean {
+  return keyScope === 'group' || hooksOf(state).some((layer) => layer.isCiJob?.(spec) === true);
+}
+
+/** A job that has no ref of its own is trusted as far as its submitter is, as for the build cache. */
+function isTrustedByProtectedRefs(state: ClusterState, command: SubmitCommand, by: Caller): boolean {
+  return isOfProtectedRef(command.spec) || !(hasOwnRef(state, command) || isUnprotectedCaller(state, by));
 }

@@ -16,6 +16,7 @@ export { fireSchedule, planSchedule, triggerSchedule } from './schedule-firings.
 export { deleteSecret, setSecret } from './secrets.ts';
 export { changeNames, deleteManifest, deleteUnusedImage, sizeName, useName } from './names.ts';
 export { deleteProject, resetQueue, setProject, setQueue } from './queues-and-projects.ts';
+export { awaitEqualJob, missResult, reuseResult, taintResult } from './reuse.ts';
 export { discardBuildCache } from './cache-discards.ts';
 export { drainRunner, leaveRunner, loseRunner, registerRunner, stopRunner } from './runners.ts';
 export { deletePool, pausePool, setPool, setPoolManager } from './pools.ts';

@@ -22,7 +22,15 @@ import {
   type LiveJob,
   type UnmetJob,
 } from '../../jobs/job.ts';
-import { cancelBeforeQueueing, giveUpClaim, releaseJob, takeOverRoom, waitForTurn } from '../../jobs/lifecycle.ts';
+import {
+  cancelBeforeQueueing,
+  giveUpClaim,
+  needsLookUp,
+  releaseJob,
+  takeOverRoom,
+  waitForLookUp,
+  waitForTurn,
+} from '../../jobs/lifecycle.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
@@ -327,14 +335,15 @@ export class ChangeSet extends TableChanges {
   }
 
   /**
-   * Returns the record that a job gets when it is about to be queued. The job waits at the first semaphore without a
-   * free permit. It is cancelled if its group was, because the follow-up that cancels the group's members may not have
-   * reached it yet.
+   * Returns the record that a job gets when it is about to be queued. The job waits for its look-up if it asks for
+   * reuse, and then at the first semaphore without a free permit. It is cancelled if its group was, because the
+   * follow-up that cancels the group's members may not have reached it yet.
    */
   admit(before: Job | null, job: Job): Job {
     if (job.state !== 'queued' || before?.state === 'queued') return job;
     const cancelled = this.#cancellationFor(job);
     if (cancelled !== null) return cancelBeforeQueueing(job, cancelled.by, this.now);
+    if (needsLookUp(job)) return waitForLookUp(job, this.now);
     const passages = this.state.relations.passagesOf(job.plan);
     const passed = before?.state === 'waiting' ? passages.findIndex(({ why }) => why === before.why) : -1;
     const closed = passages.slice(passed + 1).find(({ semaphore }) => !semaphore.hasRoom || semaphore.waiting > 0);

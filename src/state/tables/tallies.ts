@@ -40,6 +40,7 @@ export class JobTally {
  * because until then it may be handed back.
  */
 function countStartedAttempts(job: Job): number {
+  if (job.reuse?.kind === 'hit') return 0;
   const hasRoom = (job.state === 'assigned' || job.state === 'running') && job.current.takesOverFrom === undefined;
   return job.past.length + (hasRoom ? 1 : 0);
 }

@@ -20,6 +20,7 @@ import { STATE_LAYERS } from '../../support/state-layers.ts';
 import { testMember } from '../../support/test-member.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { tempFolder } from './storage/temp-folder.ts';
+import { NO_SELECTION } from '../../support/no-selection.ts';
 
 /** As long as the real ones, because they are most of the bytes. */
 const SELF = 'n'.repeat(52) as NodeId;
@@ -89,6 +90,7 @@ async function openCluster() {
     jobs,
     room: { expectRoom: () => undefined },
     loadOf: () => 0,
+    content: NO_SELECTION,
   });
   const written = { entries: 0, syncs: 0, logBytes: 0 };
   log.onSync(({ entries, bytes }) => {

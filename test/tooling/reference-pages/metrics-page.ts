@@ -12,6 +12,7 @@ import { createRegistry, registerNodeMetrics } from '../../../node/server/observ
 import { LinkMetrics } from '../../../node/server/p2p/peer-link.ts';
 import { registerReplicaMetrics } from '../../../node/server/replica/metrics.ts';
 import type { Replica } from '../../../node/server/replica/replica.ts';
+import { createReuseCounter } from '../../../node/server/reuse/open-look-ups.ts';
 import { QuorumWatch } from '../../../node/server/service/cluster/quorum-watch.ts';
 import { registerStateMetrics } from '../../../node/server/service/cluster/state-metrics.ts';
 import { JobMetrics } from '../../../node/server/service/jobs/job-metrics.ts';
@@ -61,6 +62,7 @@ export function registeredMetrics(): readonly Metric[] {
   new QuorumWatch(testMember({ logger, registry }), notCollected, notCollected);
   createComparisonCounter(registry);
   createSpanCounter(registry);
+  createReuseCounter(registry);
   registerReplicaMetrics(registry, {} as Replica, log as LogStore);
   registerBlobMetrics(registry, { figures: notCollected });
   registerBucketMetrics(registry, notCollected);

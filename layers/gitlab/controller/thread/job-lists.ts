@@ -91,6 +91,7 @@ function toPipelineJobView(job: PipelineJobState): PipelineJobView {
     startedAt: view?.attempts.find(({ startedAt }) => startedAt !== null)?.startedAt ?? null,
     finishedAt: finishedAt(job),
     ...(lastAttempt && { lastAttempt }),
+    ...(view?.reuse && { reuse: view.reuse }),
     child: child && { status: child.status, stages: [...child.plan.stages] },
   };
 }

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { RE2JS } from 're2js';
-import { isFinalView } from '../../../../src/api/views/views.ts';
+import { isFinalView, type ReuseView } from '../../../../src/api/views/views.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
@@ -42,6 +42,7 @@ export interface PipelineJobReport {
   readonly exitCode?: number;
   readonly attempts?: number;
   readonly coverage?: number;
+  readonly reuse?: ReuseView;
   readonly error?: string;
 }
 
@@ -114,7 +115,7 @@ export function viewOfRun(state: PipelineState, coverage: Coverage): PipelineRep
 function resultFields(job: PipelineJobState, coverage: Coverage): Partial<PipelineJobReport> {
   const { planned, view, child, status, optional } = job;
   if (view === null) return {};
-  const { id, exitCode, attempts } = view;
+  const { id, exitCode, attempts, reuse } = view;
   if (child !== null) return { id, child: viewOfRun(child, coverage) };
   if (planned.kind === 'trigger') return { id, ...(isFinalView(view) && { child: null }) };
   const percent = coverage.get(job) ?? null;
@@ -124,6 +125,7 @@ function resultFields(job: PipelineJobState, coverage: Coverage): Partial<Pipeli
     ...(exitCode !== null && exitCode !== 0 && { exitCode }),
     ...(attempts.length > 1 && { attempts: attempts.length }),
     ...(percent !== null && { coverage: percent }),
+    ...(reuse && { reuse }),
   };
 }
 

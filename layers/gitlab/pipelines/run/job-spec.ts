@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
-import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
+import type { JobInputs, JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
 import { identifier } from '../../../../src/base/fields.ts';
@@ -14,6 +14,7 @@ import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../r
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
+import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
 import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts';
@@ -22,6 +23,9 @@ import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts
 
 /** GitLab's default job timeout for new projects. */
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
+
+const NOT_REUSED =
+  'the job is not reused, because it runs as a plain process: use an image or a sandbox, or set QUORATE_REUSE_SYSTEM';
 
 /** Everything that the spec of a due job is built from. */
 export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
@@ -33,6 +37,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly artifactsFrom: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
+  /** How often a user has retried the job. */
+  readonly generation?: number;
 }
 
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
@@ -50,6 +56,8 @@ export interface SubmissionChoices {
    * The reason why the cluster has refused privileges for the job's Docker daemons. Without one, the job asks for them.
    */
   readonly whyUnprivileged?: string;
+  /** Set if the cluster has refused the sandbox that the job needs to be reused. */
+  readonly lacksSandbox?: boolean;
 }
 
 /**
@@ -57,13 +65,21 @@ export interface SubmissionChoices {
  * @throws Rejection when the cluster cannot run such a job
  */
 export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: SubmissionChoices): JobSpec {
-  const { run, job, artifactsFrom } = start;
+  const { run, job, artifactsFrom, generation = 0 } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
-  const ciJob = ciJobOf(start);
   const variables = variablesOf(start);
+  const declared = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(job, variables, generation) : null;
+  const whole = ciJobOf(start);
+  const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
   const isIgnored = placement.tags === 'ignore';
-  const warnings = isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : [];
+  const isOnMachine = ciJob.image === null && declared?.reuse.system === undefined;
+  const isPlainProcess =
+    isOnMachine && (run.settings.template.isolation === 'process' || placement.lacksSandbox === true);
+  const warnings = [
+    ...(isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : []),
+    ...(declared !== null && isPlainProcess ? [NOT_REUSED] : []),
+  ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
   const { resources, constraints = [], access = offered } = run.settings.template;
   const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
@@ -71,7 +87,6 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
   const { whyUnprivileged, level } = placement;
   const { spec, settings, subtree } = translateJob({ ...ciJob, warnings, whyUnprivileged }, template, level);
-  const outputsOf = artifactsFrom.map((id, index) => ({ job: id, at: `${FOLDERS.dependencies}/${index}` }));
   const common = commonFields(start);
   return {
     ...common,
@@ -83,14 +98,33 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     ...(hasProtectedRef(start) && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: {
-      ...(settings.needsSources && { rootDigest: run.sources }),
+      ...(settings.needsSources && { rootDigest: run.sources, ...selectionOf(declared) }),
       ...(subtree && { subtree }),
-      outputsOf,
+      outputsOf: artifactsFrom.map((id, index) => artifactsOf(id, index, declared)),
       writable: true,
     },
+    ...(declared !== null && !isPlainProcess && { reuse: declared.reuse }),
     ...(levelHas(level, 'spec.outputsRetention') && outputsRetentionOf(job)),
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
   };
+}
+
+/** Returns the fields of `inputs` that select the listed files of the checkout. */
+function selectionOf(declared: DeclaredInputs | null): JobInputs {
+  return declared === null ? {} : { subtree: { path: FOLDERS.checkout, at: FOLDERS.checkout }, only: declared.only };
+}
+
+/**
+ * Returns the entry of `outputsOf` for the artifacts of another job. A job that lists its inputs gets only the files,
+ * without the reports and the list of their times, which differ even if the other job has built the same again.
+ */
+function artifactsOf(
+  job: string,
+  index: number,
+  declared: DeclaredInputs | null,
+): NonNullable<JobInputs['outputsOf']>[0] {
+  const at = `${FOLDERS.dependencies}/${index}`;
+  return declared === null ? { job, at } : { job, path: FOLDERS.artifacts, at: `${at}/${FOLDERS.artifacts}` };
 }
 
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {

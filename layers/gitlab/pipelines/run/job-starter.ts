@@ -117,8 +117,11 @@ export class JobStarter {
         this.#level = FEATURES.pipelines;
         return await this.#startScript(start, { ...placement, level: this.#level });
       }
+      const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
+      if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
+        return await this.#startScript(start, { ...placement, lacksSandbox: true });
       if (isInfeasible(error) && hasTags && placement.tags === 'require')
-        return await this.#startScript(start, { ...placement, tags: 'ignore' });
+        return await this.#startScript(start, { ...placement, tags: 'ignore', lacksSandbox: false });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
       // Retry without privileges, because many configurations give the service docker:dind to jobs that do not use it.
       if (isPrivileged && (forbids(error, 'services') || isInfeasible(error) || needsUpgrade(error)))

@@ -7,6 +7,7 @@ import { formatDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
+import { TEST_HISTORY_SPACE } from '../../../../src/content/content-name.ts';
 import { putBlob, readBlob } from '../../../../node/client/stored-content.ts';
 import { userCache } from '../../../../node/client/user-cache.ts';
 import { HISTORY_FORMAT_VERSION } from './segment.ts';
@@ -28,7 +29,6 @@ export interface StoredSegment {
   read(): Promise<Uint8Array | null>;
 }
 
-const SPACE = 'test-history';
 const UNFINISHED = '.part';
 
 /**
@@ -40,7 +40,7 @@ export function shortHash(text: string): string {
 
 /** Returns a store that keeps each segment as a named blob of a project. */
 export function clusterStore(client: QuorateClient, suite: string, project: string | undefined): SegmentStore {
-  const place = { space: SPACE, project };
+  const place = { space: TEST_HISTORY_SPACE, project };
   const prefix = `${HISTORY_FORMAT_VERSION}/${shortHash(suite)}/`;
   const ttl = formatDuration(LIMITS.testHistoryTtlMs);
   return {
@@ -63,7 +63,7 @@ export function clusterStore(client: QuorateClient, suite: string, project: stri
 
 /** Returns a store that keeps each segment as a file in the cache folder of the user. */
 export function localStore(env: NodeJS.ProcessEnv, suite: string): SegmentStore {
-  const folder = join(userCache(env, SPACE), HISTORY_FORMAT_VERSION, shortHash(suite));
+  const folder = join(userCache(env, TEST_HISTORY_SPACE), HISTORY_FORMAT_VERSION, shortHash(suite));
   const remove = (name: string): Promise<void> => rm(join(folder, name), { force: true });
   return {
     list: async () => (await listFiles(folder)).filter((file) => !file.name.endsWith(UNFINISHED) && !hasExpired(file)),

@@ -16,8 +16,8 @@ export const RUN = defineCommand({
     ...SPEC_FLAGS,
     ...FILE_FLAGS,
     '--detach': { help: 'print the job ID and exit without waiting', conflicts: ['interactive', 'tty'] },
-    '-i, --interactive': { help: 'forward standard input to the job', conflicts: ['json'] },
-    '-t, --tty': { help: 'allocate a terminal, as in: quorate run -it -- bash', conflicts: ['json'] },
+    '-i, --interactive': { help: 'forward standard input to the job', conflicts: ['json', 'reuse', 'fresh'] },
+    '-t, --tty': { help: 'allocate a terminal, as in: quorate run -it -- bash', conflicts: ['json', 'reuse', 'fresh'] },
   },
   passThrough: true,
   epilog: `

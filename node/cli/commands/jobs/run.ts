@@ -1,5 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
+import { describeReuse } from '../../../../src/api/wording/describe-reuse.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
@@ -176,10 +177,13 @@ function nextFor(id: string): string {
 
 /**
  * Returns a note on how the job ended. There is no note if the command exited by itself, unless the runner has given a
- * reason, for example that a limit was not enforced.
+ * reason, for example that a limit was not enforced, or the result was reused.
  */
 function noteOnEnd(job: JobView): string | undefined {
   if (!isFinalView(job)) return undefined;
+  // The other misses are the normal case, but this job can never be reused.
+  if (job.state === 'succeeded' && (job.reuse?.state === 'hit' || job.reuse?.cause === 'noKey'))
+    return `quorate: ${plain(describeReuse(job.reuse))}`;
   const isOwnEnd = job.state === 'succeeded' || (job.state === 'failed' && job.exitCode !== null);
   if (isOwnEnd && job.reason === null) return undefined;
   return `quorate: job ${job.id} ${plain(describeEnd(job))}`;

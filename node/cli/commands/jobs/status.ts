@@ -1,5 +1,6 @@
 import { type AttemptView, isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { describeWait } from '../../../../src/api/wording/describe-explanation.ts';
+import { describeReuse } from '../../../../src/api/wording/describe-reuse.ts';
 import {
   formatCommand,
   formatCount,
@@ -35,6 +36,7 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
     ['job', job.id],
     ['state', columns === null ? state : state.replace(/^\w+/, inWords)],
     ['why', whyNotEnded(job)],
+    ['reuse', job.reuse === undefined ? null : describeReuse(job.reuse)],
     ['name', spec.name ?? null],
     ['command', formatCommand(spec.command)],
     ['project', job.project],

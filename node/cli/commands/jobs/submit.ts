@@ -5,7 +5,7 @@ import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { readSpec } from '../../flags/read-spec.ts';
-import { specFromFlags } from '../../flags/spec-from-flags.ts';
+import { overriddenBy, specFromFlags } from '../../flags/spec-from-flags.ts';
 import { printConsoleLink } from '../../terminal/console-link.ts';
 import type { SUBMIT } from './job-commands.ts';
 
@@ -20,7 +20,7 @@ export const submit: Action<typeof SUBMIT> = async (context, { command }, option
     await specFromFlags(context, client, command, options),
     await filesFromFlags(context, client, options),
   );
-  const spec = file === undefined ? { command: [], ...flags } : { ...(await readSpec(context, file)), ...flags };
+  const spec = file === undefined ? { command: [], ...flags } : overriddenBy(flags, await readSpec(context, file));
   const job = await client.jobs.submit(spec as JobSpec, omitUndefined({ idempotencyKey }));
   printConsoleLink(context, client, `jobs/${job.id}`);
   return { value: job, text: job.id };

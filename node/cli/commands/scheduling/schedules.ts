@@ -10,7 +10,7 @@ import type { Action } from '../../flags/define-command.ts';
 import { filesFromFlags, withFiles } from '../../flags/files-from-flags.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
 import { readSpec } from '../../flags/read-spec.ts';
-import { specFromFlags } from '../../flags/spec-from-flags.ts';
+import { overriddenBy, specFromFlags } from '../../flags/spec-from-flags.ts';
 import type { Result } from '../../terminal/result.ts';
 import { formatFields, pageResult, table } from '../../terminal/table.ts';
 import type { SCHEDULE } from './scheduling-commands.ts';
@@ -30,7 +30,7 @@ export const schedule: Action<typeof SCHEDULE> = {
       await specFromFlags(context, client, command, { ...options, ...omitUndefined({ name: jobName }) }),
       await filesFromFlags(context, client, options),
     );
-    const spec = { ...(file === undefined ? { command: [] } : await readSpec(context, file)), ...flags } as JobSpec;
+    const spec = overriddenBy(flags, file === undefined ? { command: [] } : await readSpec(context, file)) as JobSpec;
     const request = { name, cron, ...omitUndefined({ timeZone, overlap, catchUp }), spec, ...(paused && { paused }) };
     return await checkedResult(client, await client.schedules.create(request));
   },

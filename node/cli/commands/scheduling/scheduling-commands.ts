@@ -42,7 +42,7 @@ export const PROJECT = defineCommand({
     },
     delete: { description: 'delete the settings of a project; its jobs are kept', operands: PROJECT_OPERANDS },
     'discard-build-cache': {
-      description: "discard a project's results of Bazel and other build tools; subprojects keep theirs",
+      description: "discard a project's results of reusable jobs, Bazel and other build tools; subprojects keep theirs",
       operands: PROJECT_OPERANDS,
     },
   },

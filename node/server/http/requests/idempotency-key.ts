@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { idempotencyKey } from '../../../../src/api/fields/fields.ts';
+import { canonicalJson } from '../../../../src/base/canonical-json.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Idempotency } from '../../../../src/state/index.ts';
@@ -31,19 +32,4 @@ export function readIdempotencyKey(headers: IncomingHttpHeaders): string | null 
 export function idempotencyOf(headers: IncomingHttpHeaders, body: unknown): Idempotency | null {
   const given = readIdempotencyKey(headers);
   return given === null ? null : { key: given, bodyHash: hash('sha256', canonicalJson(body)) };
-}
-
-/**
- * Returns JSON with the keys of every object sorted, so that equal values have equal texts. Accepts only plain data.
- */
-export function canonicalJson(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`;
-  if (typeof value === 'object' && value !== null) {
-    const members = Object.entries(value)
-      .filter(([, member]) => member !== undefined)
-      .sort(([left], [right]) => (left < right ? -1 : 1))
-      .map(([key, member]) => `${JSON.stringify(key)}:${canonicalJson(member)}`);
-    return `{${members.join(',')}}`;
-  }
-  return JSON.stringify(value);
 }

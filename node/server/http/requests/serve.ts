@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Identity, Principal } from '../../../../src/access/auth.ts';
 import { allows, allowsSomewhere } from '../../../../src/access/grants.ts';
-import { expectProjectAccess } from '../../../../src/access/job-access.ts';
+import { expectNotReusable, expectProjectAccess } from '../../../../src/access/job-access.ts';
 import { fillProjectField, groupId, jobId } from '../../../../src/api/fields/fields.ts';
 import { checkInput } from '../../../../src/base/check-input.ts';
 import { Fault, Rejection, unreachable } from '../../../../src/base/errors.ts';
@@ -277,6 +277,7 @@ function isOver({ destroyed, writableEnded }: ServerResponse): boolean {
 function expectScope(route: HttpRoute, identity: Identity): void {
   const { scope, own } = route;
   if (own === 'project') expectProjectAccess(identity);
+  if (own === 'project' && !route.forReusableJobs) expectNotReusable(identity, `${route.method} ${route.path}`);
   if (scope === 'public' || scope === 'anyToken' || allows(identity.scopes, scope)) return;
   if (!allowsSomewhere(identity, scope)) throw new Rejection('forbidden', `this needs a token with the scope ${scope}`);
   if (projectRuleOf(route) !== null) return;

@@ -38,7 +38,8 @@ export function eventRoutes(core: CoreServices, followers: SharedLimit, layers: 
   return [
     handle(followEvents, async ({ query, identity, headers, requestId, signal }) => {
       // Events contain no specs, so a job with access to its project may follow all of that project.
-      if (identity.access?.state !== 'granted') await core.jobTokenAccess.check(identity, ownPart(query));
+      const seesProject = identity.access?.state === 'granted' && !identity.isWithinReusableJob;
+      if (!seesProject) await core.jobTokenAccess.check(identity, ownPart(query));
       const after = lastEventId(headers, parsePosition) ?? query.after ?? null;
       const filter = filterOf(query, await core.jobTokenAccess.identityFor(identity, ownPart(query)));
       const ended = signal();

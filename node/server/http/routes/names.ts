@@ -2,7 +2,12 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Identity } from '../../../../src/access/auth.ts';
 import { allowsIn, type Scope } from '../../../../src/access/grants.ts';
-import { deleteName, findName as findNameEndpoint, setName } from '../../../../src/api/endpoints/names.ts';
+import {
+  deleteName,
+  expectSpaceOpen,
+  findName as findNameEndpoint,
+  setName,
+} from '../../../../src/api/endpoints/names.ts';
 import { toContentNameView } from '../../../../src/api/views/content-name-view.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -83,6 +88,7 @@ export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly 
 
 /** @throws Rejection `forbidden` */
 function expectPermission(identity: Identity, scope: Scope, name: NameReference): void {
+  expectSpaceOpen(identity, name.space);
   if (!allowsIn(identity, scope, name.project)) {
     throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${name.project}`);
   }

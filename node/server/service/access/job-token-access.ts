@@ -3,6 +3,7 @@ import { jobOfPrincipal, jobPrincipalId } from '../../../../src/access/auth.ts';
 import { Rejection, unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
+import { isWithinReusableJob } from '../../../../src/jobs/reusable-job.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { JobStore } from '../jobs/job-store.ts';
 
@@ -72,8 +73,11 @@ export class JobTokenAccess {
         return true;
       case 'job':
         return named.id === own || (await this.#jobs.find(named.id))?.plan.parent === own;
-      case 'group':
-        return made(named.id) || jobs.get(own)?.plan.group === named.id;
+      case 'group': {
+        const job = jobs.get(own);
+        // The group of a pipeline names its record, which leads to all files and variables of the commit.
+        return made(named.id) || (job?.plan.group === named.id && !isWithinReusableJob(job));
+      }
       // A job must not see what other jobs of its group run, and with which environment.
       case 'jobsOfGroup':
         return made(named.id);

@@ -1,4 +1,4 @@
-import { type Identity, jobPrincipalId } from '../../../../src/access/auth.ts';
+import { type Identity, jobPrincipalId, SYSTEM } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelNeededFor } from '../../../../src/base/features.ts';
 import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
@@ -15,11 +15,13 @@ import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
-import { isLive } from '../../../../src/state/index.ts';
+import { isWithinReusableJob, resultKeyOf, whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
+import { type Command, isLive } from '../../../../src/state/index.ts';
 import type { ExecRole, Terminal } from '../../../runner/index.ts';
 import { EXEC, type ExecHere, type ProcessChannel, processChannel } from '../../../worker/index.ts';
 import type { Member } from '../../member/member.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
+import { throwIfRefused } from '../../replica/state-access.ts';
 import type { WorkerAttempts } from '../../workers/worker-attempts.ts';
 import type { JobStore } from './job-store.ts';
 
@@ -83,7 +85,7 @@ export class ExecService {
     if (replica.state.runners.get(runner)?.hosted !== undefined) {
       throw new Rejection('notSupported', 'this job runs on a hosted runner, which cannot run commands in jobs');
     }
-    if (isNew) await this.#audit(identity, job, wanted);
+    if (isNew) await Promise.all([this.#audit(identity, job, wanted), this.#taintResults(job, own?.id)]);
     const target = 'port' in wanted ? wanted : { ...wanted, command: [...wanted.command] };
     const request = { ...target, by: identity.principal.id, job: id, attempt, resumable };
     if (replica.state.runners.get(runner)?.worker !== undefined)
@@ -93,6 +95,21 @@ export class ExecService {
         ? here.open(request)
         : await network.connect(runner, EXEC.encode({ kind: 'exec', ...request }), signal);
     return processChannel(stream);
+  }
+
+  /**
+   * Keeps the results of a job and its ancestors from being reused, because a client may change them from inside. What
+   * the calling job does to its descendants is a part of its own work.
+   */
+  async #taintResults(entered: Job, caller: JobId | undefined): Promise<void> {
+    const commands: Command[] = [];
+    let job: Job | null = entered;
+    while (job !== null && job.id !== caller && isWithinReusableJob(job)) {
+      if (resultKeyOf(job) !== undefined && whyNotReusable(job) === null)
+        commands.push({ kind: 'taintResult', job: job.id });
+      job = job.plan.parent === null ? null : await this.#dependencies.jobs.find(job.plan.parent);
+    }
+    if (commands.length > 0) throwIfRefused(await this.#member.replica.propose(SYSTEM, commands));
   }
 
   /**

@@ -15,11 +15,13 @@ import { scopedNameKey, withDefaultProject } from '../../../../src/projects/proj
 import { nameOfSchedule, type Schedule, type ScheduleSettings } from '../../../../src/schedules/schedule.ts';
 import { countUnfinished, type FullName, type NameAtLevel } from '../../../../src/state/member.ts';
 import { type Command, type CommandResult, type Idempotency, nameAtLevel } from '../../../../src/state/index.ts';
+import type { ReuseContent } from '../../../blobs/index.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { CronLines } from '../../leader/cron-line.ts';
 import type { Member } from '../../member/member.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
+import { InputSelector } from './input-selector.ts';
 
 export interface ScheduleQuery {
   /** Says which projects the caller may see. If it is absent, the caller sees all. */
@@ -31,6 +33,12 @@ export interface ScheduleQuery {
   readonly cursor: string | null;
 }
 
+export interface ScheduleServiceDependencies {
+  readonly lines: CronLines;
+  readonly room: Pick<HeapRoom, 'expectRoom'>;
+  readonly content: Pick<ReuseContent, 'select'>;
+}
+
 /** How many upcoming times are shown for one schedule. */
 const NEXT_TIMES = 5;
 
@@ -38,9 +46,11 @@ export class ScheduleService {
   readonly #member: Member;
   readonly #lines: CronLines;
   readonly #room: Pick<HeapRoom, 'expectRoom'>;
+  readonly #content: ScheduleServiceDependencies['content'];
 
-  constructor(member: Member, lines: CronLines, room: Pick<HeapRoom, 'expectRoom'>) {
+  constructor(member: Member, { lines, room, content }: ScheduleServiceDependencies) {
     this.#member = member;
+    this.#content = content;
     this.#lines = lines;
     this.#room = room;
   }
@@ -57,7 +67,7 @@ export class ScheduleService {
     const { now } = this.#member;
     this.#room.expectRoom();
     this.#lines.expectToFire(settings.cron, settings.timeZone, now());
-    const spec = withDefaultProject(identity, settings.spec);
+    const spec = await new InputSelector(this.#content, identity).select(withDefaultProject(identity, settings.spec));
     const result = await this.#propose(identity, { kind: 'createSchedule', name, settings: { ...settings, spec } });
     return { schedule: this.get(nameOfSchedule({ name, spec })), existed: result.ok && result.existed === true };
   }
@@ -100,10 +110,11 @@ export class ScheduleService {
       const { cron, timeZone } = { ...this.#find(name), ...change };
       this.#lines.expectToFire(cron, timeZone, now());
     }
+    const spec = change.spec && (await new InputSelector(this.#content, identity).select(change.spec));
     await this.#propose(identity, {
       kind: 'setSchedule',
       ...this.#inCommand(name),
-      change,
+      change: { ...change, ...(spec && { spec }) },
       ...(ifIndex !== undefined && { ifIndex }),
     });
     return this.get(change.spec === undefined ? name : nameOfSchedule({ ...name, spec: change.spec }));

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Identity } from '../../../../src/access/auth.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId } from '../../../../src/base/ids.ts';
-import { isRefusal, type Refusal } from '../../../../src/base/refusal.ts';
+import { isRefusal, type Refusal, refuse } from '../../../../src/base/refusal.ts';
 import type { Job, Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
@@ -9,11 +10,13 @@ import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { type LoadOf, placeOne } from '../../../../src/scheduling/index.ts';
 import { type Command, type CommandResult, type Idempotency, identify } from '../../../../src/state/index.ts';
 import { type BatchKey, idempotencyKey, withoutPoolConstraint } from '../../../../src/state/member.ts';
+import type { ReuseContent } from '../../../blobs/index.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { Member } from '../../member/member.ts';
 import type { Tracer } from '../../traces/tracer.ts';
 import type { HeapRoom } from '../cluster/heap-room.ts';
 import { EndedDependencies, type KnownEnds } from './ended-dependencies.ts';
+import { InputSelector } from './input-selector.ts';
 import type { JobStore } from './job-store.ts';
 import { SubmissionRounds } from './submission-rounds.ts';
 
@@ -45,11 +48,15 @@ export interface SubmitItem {
 /** The most characters of JSON in the submissions that are proposed together. */
 const PROPOSAL_CHARACTERS = 1024 * 1024;
 
+/** The items with `inputs.only` applied, or why that has failed. */
+type Selected = readonly (SubmitItem | Refusal)[];
+
 export interface SubmitterDependencies {
   readonly jobs: JobStore;
   readonly room: Pick<HeapRoom, 'expectRoom'>;
   /** Returns how much busier a machine is than the state says. */
   readonly loadOf: LoadOf;
+  readonly content: Pick<ReuseContent, 'select'>;
   readonly tracer?: Pick<Tracer, 'originOf'> | null;
 }
 
@@ -61,6 +68,8 @@ export class Submitter {
   readonly #dependencies: SubmitterDependencies;
   readonly #rounds = new SubmissionRounds();
   readonly #endedDependencies: EndedDependencies;
+  /** The last selection of files that is under way for a request. Later parts of its batch must not overtake it. */
+  readonly #selections = new WeakMap<Identity, Promise<Selected>>();
 
   constructor(member: Member, dependencies: SubmitterDependencies) {
     this.#member = member;
@@ -73,6 +82,42 @@ export class Submitter {
    * @param traceparent the request's header of that name
    */
   submit(identity: Identity, items: readonly SubmitItem[], traceparent?: unknown): Promise<readonly SubmitResult[]> {
+    const earlier = this.#selections.get(identity);
+    if (earlier === undefined && items.every(({ spec }) => spec.inputs?.only === undefined))
+      return this.#submit(identity, items, traceparent);
+    const select = (): Promise<Selected> => this.#select(identity, items);
+    const selection = earlier?.then(select, select) ?? select();
+    this.#selections.set(identity, selection);
+    return this.#submitSelected(identity, selection, traceparent);
+  }
+
+  async #select(identity: Identity, items: readonly SubmitItem[]): Promise<Selected> {
+    const selector = new InputSelector(this.#dependencies.content, identity);
+    const selected: (SubmitItem | Refusal)[] = [];
+    for (const item of items) {
+      const spec = await selector.select(withDefaultProject(identity, item.spec)).catch(refusalOrThrow);
+      selected.push(isRefusal(spec) ? spec : { ...item, spec });
+    }
+    return selected;
+  }
+
+  async #submitSelected(
+    identity: Identity,
+    selection: Promise<Selected>,
+    traceparent: unknown,
+  ): Promise<readonly SubmitResult[]> {
+    let selected: Selected;
+    try {
+      selected = await selection;
+    } finally {
+      if (this.#selections.get(identity) === selection) this.#selections.delete(identity);
+    }
+    const accepted = selected.filter((item): item is SubmitItem => !isRefusal(item));
+    const results = (accepted.length === 0 ? [] : await this.#submit(identity, accepted, traceparent)).values();
+    return selected.map((item) => (isRefusal(item) ? item : (results.next().value as SubmitResult)));
+  }
+
+  #submit(identity: Identity, items: readonly SubmitItem[], traceparent: unknown): Promise<readonly SubmitResult[]> {
     return this.#rounds.run(items.length, async () => {
       const jobs = items.map((item) => this.#complete(identity, item, traceparent));
       this.#dependencies.room.expectRoom(jobs.map(({ spec }) => spec));
@@ -105,7 +150,7 @@ export class Submitter {
     const { replica } = this.#member;
     const { loadOf } = this.#dependencies;
     const plan = planOf(spec);
-    if (plan.notBefore !== null && plan.notBefore > Date.now()) return null;
+    if (spec.reuse !== undefined || (plan.notBefore !== null && plan.notBefore > Date.now())) return null;
     return placeOne(replica.state, plan, Math.random, loadOf, spec);
   }
 
@@ -160,6 +205,11 @@ function splitBySize(commands: readonly Command[]): readonly (readonly Command[]
     }
   }
   return parts;
+}
+
+function refusalOrThrow(error: unknown): Refusal {
+  if (!(error instanceof Rejection)) throw error;
+  return refuse(error.code, error.message, 'inputs.only');
 }
 
 function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {

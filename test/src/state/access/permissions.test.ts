@@ -29,6 +29,7 @@ import {
 } from '../../builders.ts';
 import { setPool } from '../../machine-builders.ts';
 import { createPipeline, setPipelineSettings } from '../../pipeline-builders.ts';
+import { resultKey, sourceAttempt } from '../../reuse-builders.ts';
 import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
 const refused = (code: string) => expect.objectContaining({ ok: false, code });
@@ -42,6 +43,19 @@ const COMMANDS: Readonly<Record<CommandKind, Command>> = {
   preempt: { kind: 'preempt', job: jobId(1), attempt: 1, placement: { runner: R1, incarnation: I1 }, victims: [] },
   lendPermit: { kind: 'lendPermit', job: jobId(1) },
   endDeadlock: { kind: 'endDeadlock', job: jobId(1), index: 1, reason: 'deadlock' },
+  reuseResult: {
+    kind: 'reuseResult',
+    job: jobId(1),
+    index: 1,
+    key: resultKey(),
+    source: jobId(2),
+    attempt: sourceAttempt(),
+    log: null,
+    ranMs: 1,
+  },
+  missResult: { kind: 'missResult', job: jobId(1), index: 1, miss: { cause: 'new' } },
+  awaitEqualJob: { kind: 'awaitEqualJob', job: jobId(1), index: 1, equal: jobId(2) },
+  taintResult: { kind: 'taintResult', job: jobId(1) },
   started: started(1, 1),
   ended: ended(1, 1),
   cancel: cancel(1),

@@ -29,6 +29,7 @@ import {
 import { testMember } from '../../../../support/test-member.ts';
 import { FakeCore } from '../fake-core.ts';
 import { serve } from '../serving.ts';
+import { NO_SELECTION } from '../../../../support/no-selection.ts';
 
 const GRANTS: Readonly<Record<string, readonly Grant[]>> = {
   a: [{ projects: ['a'], scopes: PROJECT_SCOPES }],
@@ -205,8 +206,7 @@ describe('a request that names a schedule or a build', () => {
         },
         now: () => START,
       }),
-      new CronLines(),
-      { expectRoom() {} },
+      { lines: new CronLines(), content: NO_SELECTION, room: { expectRoom() {} } },
     );
     const core = Object.assign(new FakeCore(), { replica, schedules });
     for (const [id, grants] of Object.entries(GRANTS)) {

@@ -11,6 +11,7 @@ import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { changeNames, jobId, LOCAL, noteInvocation, TestReplica } from '../../../../src/builders.ts';
 import { createPipeline } from '../../../../src/pipeline-builders.ts';
 import { testMember } from '../../../../support/test-member.ts';
+import { NO_SELECTION } from '../../../../support/no-selection.ts';
 
 const HERE: HeapUse = { node: 'here' as NodeId, share: 0.2 };
 const FULL: HeapUse = { node: 'small' as NodeId, share: 0.86 };
@@ -52,7 +53,12 @@ describe('room for further jobs', () => {
       () => [FULL],
       () => new Shares(),
     );
-    const jobs = new Submitter(testMember({ replica }), { jobs: {} as JobStore, room, loadOf: () => 0 });
+    const jobs = new Submitter(testMember({ replica }), {
+      jobs: {} as JobStore,
+      room,
+      loadOf: () => 0,
+      content: NO_SELECTION,
+    });
     const identity = { principal: { id: 'local', token: null, kind: 'local' as const }, scopes: ['admin' as const] };
     const submission = jobs.submit(identity, [{ spec: { command: ['true'] }, idempotency: null }]);
     await expect(submission).rejects.toMatchObject({ code: 'overloaded' });

@@ -27,6 +27,7 @@ import {
 import { setBucket } from '../../../../support/bucket/bucket-state.ts';
 import { STATE_LAYERS } from '../../../../support/state-layers.ts';
 import { testMember } from '../../../../support/test-member.ts';
+import { NO_SELECTION } from '../../../../support/no-selection.ts';
 
 const IDENTITY: Identity = { principal: { id: 'local', token: null, kind: 'local' }, scopes: ['admin'] };
 
@@ -43,7 +44,12 @@ function setUp() {
       return commands.map(() => ({ ok: true as const }));
     },
   } as unknown as Replica;
-  const submitter = new Submitter(testMember({ replica }), { jobs: {} as JobStore, room: ROOM, loadOf: () => 0 });
+  const submitter = new Submitter(testMember({ replica }), {
+    jobs: {} as JobStore,
+    room: ROOM,
+    loadOf: () => 0,
+    content: NO_SELECTION,
+  });
   const submit = (count: number, stdin: string) =>
     submitter.submit(
       IDENTITY,
@@ -103,7 +109,7 @@ function setUpState() {
     inquiry: NO_INQUIRY,
   };
   const jobs = new JobService(member, dependencies);
-  const submitter = new Submitter(member, dependencies);
+  const submitter = new Submitter(member, { ...dependencies, content: NO_SELECTION });
   const item = (n: number, ...on: readonly number[]) => ({
     id: jobId(n),
     spec: { command: ['true'], dependsOn: on.map((job) => ({ job: jobId(job) })) },

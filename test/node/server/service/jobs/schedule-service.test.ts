@@ -7,6 +7,7 @@ import type { ScheduleSettings } from '../../../../../src/schedules/schedule.ts'
 import type { Command } from '../../../../../src/state/proposal.ts';
 import { LOCAL, planSchedule, START, TestReplica } from '../../../../src/builders.ts';
 import { testMember } from '../../../../support/test-member.ts';
+import { NO_SELECTION } from '../../../../support/no-selection.ts';
 
 const WHO = { principal: LOCAL, scopes: ['admin'] } as const;
 const SETTINGS: ScheduleSettings = {
@@ -34,10 +35,13 @@ function setUp() {
       },
       now: () => START,
     }),
-    new CronLines(),
     {
-      expectRoom() {
-        if (isFull) throw new Fault('overloaded', 'no room');
+      lines: new CronLines(),
+      content: NO_SELECTION,
+      room: {
+        expectRoom() {
+          if (isFull) throw new Fault('overloaded', 'no room');
+        },
       },
     },
   );

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { canonicalJson } from '../../../../../node/server/http/requests/idempotency-key.ts';
+import { canonicalJson } from '../../../src/base/canonical-json.ts';
 
 describe('canonical JSON', () => {
   it('is the same for equal values in any key order, and parses to the same value', () => {

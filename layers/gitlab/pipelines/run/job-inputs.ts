@@ -1,0 +1,122 @@
+import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
+import { Rejection } from '../../../../src/base/errors.ts';
+import { quoted } from '../../../../src/base/units.ts';
+import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import type { CiJob } from '../../rules/job/ci-job.ts';
+import type { CiVariable, Variables } from '../../rules/job/variables.ts';
+import type { ScriptJob } from '../plan/plan.ts';
+
+// A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
+// differs between pipelines unless it names that variable, so that the jobs of two pipelines can be equal.
+
+const INPUTS = 'QUORATE_INPUTS';
+const MAX_AGE = 'QUORATE_REUSE_MAX_AGE';
+const SYSTEM = 'QUORATE_REUSE_SYSTEM';
+const FRESH = 'QUORATE_REUSE_FRESH';
+/** Brings the hashes of `cache:key:files` into the job's key, even if the job does not list those files. */
+const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
+const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, SYSTEM, FRESH]);
+
+/** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
+const OF_EVENT = /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_ID$)|GITLAB_USER_)/;
+/** Matches an entry of the list that names a variable. With `!`, the job does not get it. */
+const VARIABLE_ENTRY = /^(!?)env:(\w+)$/;
+
+/** What the variables of a job say about its inputs. */
+export interface DeclaredInputs {
+  /** The value for `inputs.only`. */
+  readonly only: readonly string[];
+  readonly reuse: NonNullable<JobSpec['reuse']>;
+  readonly listedVariables: readonly string[];
+  readonly withheldVariables: ReadonlySet<string>;
+}
+
+/**
+ * Returns the inputs that a job lists, or null if it lists none. A job that deploys, waits to be played or has an
+ * identity acts on other systems, and one that only pushes a cache runs for that, so their lists are ignored.
+ * @param retries how often a user has asked for the job to run again
+ * @throws Rejection `invalidRequest`
+ */
+export function declaredInputsOf(job: ScriptJob, variables: Variables, retries: number): DeclaredInputs | null {
+  const read = (name: string): string => variables.expand(`$${name}`).trim();
+  const entries = read(INPUTS).match(/\S+/g);
+  const hasEffects = job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0;
+  const fillsCache = job.caches.some(({ policy }) => variables.expand(policy) === 'push');
+  if (entries === null || hasEffects || fillsCache) return null;
+  const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
+  const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
+  return {
+    only: patternsOf(
+      job,
+      entries.filter((entry) => !VARIABLE_ENTRY.test(entry)),
+    ),
+    reuse: {
+      ...(read(MAX_AGE) !== '' && { maxAge: read(MAX_AGE) }),
+      ...(read(SYSTEM) !== '' && { system: read(SYSTEM) }),
+      ...((retries > 0 || parseFresh(read(FRESH))) && { fresh: true }),
+    },
+    listedVariables: namesWith(''),
+    withheldVariables: new Set(namesWith('!')),
+  };
+}
+
+/** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
+function patternsOf({ artifacts }: ScriptJob, written: readonly string[]): readonly string[] {
+  const patterns = written.length === 0 ? ['!**'] : written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
+  // Only git can say which files are untracked.
+  if (artifacts?.untracked === true) return [...patterns, '.git'];
+  return patterns.some((pattern) => namesOfPath(pattern)[0] === '.git') ? patterns : [...patterns, '!.git'];
+}
+
+function parseFresh(value: string): boolean {
+  if (/^(?:true|1|false|0|)$/i.test(value)) return /^(?:true|1)$/i.test(value);
+  throw new Rejection('invalidRequest', `${FRESH} is ${quoted(value)}, not true or false`);
+}
+
+/**
+ * Returns the job without the private variables and those of the event, except for those that it lists or that its
+ * definition names. A name counts wherever it appears as a word, so `printenv NAME` works like `$NAME`.
+ */
+export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVariables }: DeclaredInputs): CiJob {
+  const offered = job.variables.filter(({ key }) => !SETTINGS.has(key) && !withheldVariables.has(key));
+  const isOnRequest = (variable: CiVariable): boolean => variable.private === true || OF_EVENT.test(variable.key);
+  const named = new Set([...listedVariables, ...textsOf(job).flatMap(wordsIn)]);
+  const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));
+  const byKey = new Map(offered.map((variable) => [variable.key, variable]));
+  // The values are expanded except for references to some kinds of variables. The loop also visits what it adds.
+  for (const { value, private: isPrivate } of given) {
+    const references = isPrivate ? [] : value.matchAll(/\$\{?(\w+)/g).map(([, key = '']) => byKey.get(key));
+    for (const variable of references) if (variable !== undefined) given.add(variable);
+  }
+  const keys = new Set(given.values().map(({ key }) => key));
+  return {
+    ...job,
+    variables: [...job.variables.filter((variable) => given.has(variable)), ...cacheKeysOf(job)],
+    publicKeys: job.publicKeys.filter((key) => keys.has(key)),
+    // The names of caches may still use the other variables, because no key covers these names.
+    unmasked: [...job.unmasked, ...job.variables.filter((variable) => !given.has(variable) && !variable.private)],
+  };
+}
+
+function cacheKeysOf({ caches }: CiJob): readonly CiVariable[] {
+  const hashes = caches.flatMap(({ key }) => /\b[\da-f]{64}$/.exec(key) ?? []);
+  return hashes.length === 0 ? [] : [{ key: CACHE_KEYS, value: hashes.join(' ') }];
+}
+
+/** Returns the parts of a job's definition in which variables are expanded for the job. */
+function textsOf({ preGetSourcesScript, steps, afterScript, image, services, artifacts, caches }: CiJob): string[] {
+  const files = [...artifacts.values(), ...caches].flatMap(({ paths, exclude }) => [...paths, ...exclude]);
+  const containers = [...(image === null ? [] : [image]), ...services];
+  return [
+    ...preGetSourcesScript,
+    ...steps.flat(),
+    ...afterScript,
+    ...files,
+    ...containers.flatMap(({ name, entrypoint, user }) => [name, ...(entrypoint ?? []), user ?? '']),
+    ...services.flatMap(({ command, variables }) => [...(command ?? []), ...variables.map(({ value }) => value)]),
+  ];
+}
+
+function wordsIn(text: string): readonly string[] {
+  return text.match(/\w+/g) ?? [];
+}

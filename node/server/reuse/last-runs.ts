@@ -1,0 +1,82 @@
+import { hash } from 'node:crypto';
+import { type CacheSection, READ_SECTIONS } from '../../../src/access/cache-section.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import type { Job } from '../../../src/jobs/job.ts';
+import { resultKeyOf } from '../../../src/jobs/reusable-job.ts';
+import type { ResultKey } from '../../../src/jobs/reuse.ts';
+import type { ResultName, ResultStore } from '../../blobs/index.ts';
+
+export interface LastRunsDependencies {
+  readonly store: ResultStore;
+  readonly jobs: { find(id: JobId): Promise<Job | null> };
+}
+
+/** A job that runs or ran with a key. */
+export interface KeyedRun {
+  readonly job: Job;
+  readonly key: ResultKey;
+}
+
+/**
+ * Remembers which job last ran with each key, and with each name. The entries are in the store of results that build
+ * tools use too, and are evicted and discarded with theirs (docs/internals/formats.md#the-results-of-jobs).
+ *
+ * An entry is only a hint: the job that it names is returned only if its own record has the right project and section.
+ */
+export class LastRuns {
+  readonly #dependencies: LastRunsDependencies;
+
+  constructor(dependencies: LastRunsDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * Returns the last run with this key in each section that the job may read, the latest first. Unlike in the build
+   * cache, a protected run is not preferred, because a branch could then never replace it with a fresh one.
+   */
+  async withKey(job: Job, key: ResultKey): Promise<readonly KeyedRun[]> {
+    const runs = await this.#read(job, ['key', key.hash]);
+    return runs.filter((run) => run.key.hash === key.hash);
+  }
+
+  /** Returns the last run with the job's name in each section that the job may read, the latest first. */
+  async withName(job: Job): Promise<readonly KeyedRun[]> {
+    return await this.#read(job, nameOf(job));
+  }
+
+  /**
+   * Records that a job is about to run.
+   * @throws as `ResultStore.put`
+   */
+  async record(job: Job, key: ResultKey): Promise<void> {
+    const entries = [['key', key.hash], nameOf(job)].map((subject) => entryName(job, sectionOf(job), subject));
+    await Promise.all(entries.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
+  }
+
+  async #read(reader: Job, subject: readonly string[]): Promise<readonly KeyedRun[]> {
+    const { store, jobs } = this.#dependencies;
+    const readSection = async (section: CacheSection): Promise<readonly KeyedRun[]> => {
+      const bytes = await store.get(entryName(reader, section, subject));
+      const job = bytes === null ? null : await jobs.find(Buffer.from(bytes).toString() as JobId);
+      if (job?.plan.project !== reader.plan.project || sectionOf(job) !== section) return [];
+      const key = resultKeyOf(job);
+      return key === undefined ? [] : [{ job, key }];
+    };
+    const runs = await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
+    return runs.flat().toSorted((a, b) => b.key.readAt - a.key.readAt);
+  }
+}
+
+function sectionOf({ hasProtectedResults }: Job): CacheSection {
+  return hasProtectedResults ? 'protected' : 'unprotected';
+}
+
+/** Pipelines of several repositories have jobs with the same name, but put their sources into different folders. */
+function nameOf({ spec: { name, command, inputs } }: Job): readonly string[] {
+  return ['name', name ?? JSON.stringify(command), inputs?.subtree?.at ?? ''];
+}
+
+/** The hashed text has no line break, unlike that of every entry which the clients of build caches can write. */
+function entryName({ plan: { project } }: Job, section: CacheSection, subject: readonly string[]): ResultName {
+  return { project, key: hash('sha256', JSON.stringify([project, section, ...subject])) };
+}

@@ -1,0 +1,140 @@
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
+import { parseName } from '../../../src/content/cas/digest.ts';
+import { type EndedAttempt, type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
+import { depthOf } from '../../../src/jobs/nesting.ts';
+import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
+import {
+  dependsOnMachine,
+  endedWithoutVerdict,
+  maxAgeMsOf,
+  systemAt,
+  whyNotReusable,
+} from '../../../src/jobs/reusable-job.ts';
+import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
+import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldHold } from '../../../src/state/index.ts';
+import type { LogLocationRecord } from '../../../src/state/member.ts';
+import type { ReuseContent } from '../../blobs/index.ts';
+import type { LastRuns } from './last-runs.ts';
+
+export interface ResultSearchDependencies {
+  readonly replica: { readonly state: ClusterState };
+  readonly runs: Pick<LastRuns, 'withKey'>;
+  readonly jobs: { findWholeLog(id: JobId, attempt: number): Promise<LogLocationRecord | null> };
+  readonly content: Pick<ReuseContent, 'keepResult'>;
+  /** Returns the time of the cluster. */
+  readonly now: () => Timestamp;
+  readonly sleep: (ms: number) => Promise<void>;
+}
+
+export type SearchOutcome =
+  | {
+      readonly kind: 'hit';
+      readonly source: JobId;
+      readonly attempt: EndedAttempt;
+      readonly log: LogLocationRecord | null;
+    }
+  | { readonly kind: 'underWay'; readonly equal: JobId }
+  | { readonly kind: 'miss'; readonly miss: Miss };
+
+/** A machine archives a log shortly after the end of its attempt. A hit waits for that until this long after the end. */
+const LOG_WAIT_MS = 5_000;
+const LOG_POLL_MS = 100;
+/** Extending a retention asks all members, so a hit accepts content that ends too early by less than both of these. */
+const SHORTFALL_MS_MAX = 60 * 60 * 1000;
+const SHORTFALL_PART_MAX = 1 / 20;
+
+/** Decides whether an earlier job has a result that a job with the same key may reuse. */
+export class ResultSearch {
+  readonly #dependencies: ResultSearchDependencies;
+
+  constructor(dependencies: ResultSearchDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * The latest run decides, so that a failure hides the successes before it. A run that was cancelled or lost says
+   * nothing about them.
+   * @throws Fault if the store of results or the state cannot be read
+   */
+  async find(job: Job, key: ResultKey): Promise<SearchOutcome> {
+    if (job.spec.reuse?.fresh === true) return { kind: 'miss', miss: { cause: 'fresh' } };
+    const runs = (await this.#dependencies.runs.withKey(job, key)).map((run) => run.job);
+    const earlier = runs.find((run) => !endedWithoutVerdict(run)) ?? runs[0];
+    if (earlier === undefined) return { kind: 'miss', miss: { cause: 'new' } };
+    const found = whyNotReusable(earlier) ?? (await this.#judge(job, earlier));
+    return typeof found === 'string' ? { kind: 'miss', miss: { cause: found, earlier: earlier.id } } : found;
+  }
+
+  async #judge(job: Job, earlier: Job): Promise<SearchOutcome | Miss['cause']> {
+    if (!isFinal(earlier)) return isWorthWaiting(job, earlier) ? { kind: 'underWay', equal: earlier.id } : 'unfinished';
+    const attempt = earlier.past.at(-1);
+    if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
+    if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
+    if (!this.#couldRunOn(job, attempt.system)) return 'otherSystem';
+    const log = attempt.silent ? null : await this.#findLog(earlier, attempt);
+    const isComplete = (attempt.silent === true || log !== null) && !attempt.outputsLost && !attempt.logLost;
+    if (!isComplete || !(await this.#keepContent(job, earlier, attempt, log))) return 'evicted';
+    return { kind: 'hit', source: earlier.id, attempt, log };
+  }
+
+  /**
+   * Whether the job could run on this system now. While no runner suits the job, as when its pool is empty, the
+   * platform is taken to be the same, but nothing is known about the files of a future machine.
+   */
+  #couldRunOn({ spec, plan }: Job, system: string | undefined): boolean {
+    if (system === undefined) return false;
+    const { state } = this.#dependencies.replica;
+    const isPresent = (runner: RunnerRecord): boolean => runner.state !== 'lost';
+    if (someRunnerCouldHold(state, plan, (one) => isPresent(one) && systemAt(one, spec) === system)) return true;
+    return !dependsOnMachine(spec) && !someRunnerCouldHold(state, plan, isPresent);
+  }
+
+  async #findLog({ id, finalAt }: FinalJob, { attempt }: EndedAttempt): Promise<LogLocationRecord | null> {
+    const { jobs, now, sleep } = this.#dependencies;
+    for (let leftMs = Math.min(LOG_WAIT_MS, finalAt + LOG_WAIT_MS - now()); ; leftMs -= LOG_POLL_MS) {
+      const log = await jobs.findWholeLog(id, attempt);
+      if (log !== null || leftMs <= 0) return log;
+      await sleep(LOG_POLL_MS);
+    }
+  }
+
+  /** Returns whether the outputs and the log still exist, and keeps them as long as those of the job would be kept. */
+  async #keepContent(
+    job: Job,
+    earlier: FinalJob,
+    attempt: EndedAttempt,
+    log: LogLocationRecord | null,
+  ): Promise<boolean> {
+    const { content, now } = this.#dependencies;
+    const outputs = attempt.outputs === undefined ? null : parseName(attempt.outputs.rootDigest);
+    const archive = log !== null && 'blob' in log ? parseName(log.blob) : null;
+    if (outputs === null && archive === null) return true;
+    const wanted = { outputs: keepOutputsUntil(job, now()), log: now() + job.plan.retentionMs };
+    const isEnough = (kept: Timestamp, until: Timestamp): boolean =>
+      until - kept < Math.min(SHORTFALL_MS_MAX, (until - now()) * SHORTFALL_PART_MAX);
+    const lasts =
+      isEnough(keepOutputsUntil(earlier, earlier.finalAt), wanted.outputs) && isEnough(keptUntil(earlier), wanted.log);
+    const keepUntil = lasts ? null : wanted;
+    try {
+      return await content.keepResult({ project: job.plan.project, outputs, log: archive, keepUntil });
+    } catch (error) {
+      // Content that cannot be read counts as evicted, because the job can produce it again.
+      if (error instanceof Rejection || error instanceof Fault) return false;
+      throw error;
+    }
+  }
+}
+
+/**
+ * Whether waiting for an equal job ends no later than running would, and cannot cause a deadlock. A nested job waits
+ * only for a running job that cannot be its ancestor, because a queued one may need what that ancestor holds.
+ */
+export function isWorthWaiting(job: Job, equal: Job): boolean {
+  if (whyNotReusable(equal) !== null) return false;
+  if (isLive(equal)) return equal.cancel === null && depthOf(equal) >= depthOf(job);
+  // A job that waits here is not queued, so it would not expire.
+  if (equal.state !== 'queued' || depthOf(job) > 0 || job.spec.queueTimeout !== undefined) return false;
+  return equal.plan.queue === job.plan.queue && equal.plan.priority >= job.plan.priority;
+}

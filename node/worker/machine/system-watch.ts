@@ -1,0 +1,114 @@
+import { hash } from 'node:crypto';
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { every, type Repeating } from '../../platform/every.ts';
+import type { RunnerConfig } from './machine.ts';
+
+/** The files and folders that change whenever a distribution's packages or its default programs do. */
+const PACKAGE_PATHS = [
+  '/etc/os-release',
+  '/etc/alternatives',
+  '/usr/bin',
+  '/usr/sbin',
+  '/usr/lib',
+  '/var/lib/dpkg/status',
+  '/var/lib/rpm/rpmdb.sqlite',
+  '/var/lib/rpm/Packages',
+  '/var/lib/pacman/local',
+  '/lib/apk/db/installed',
+  '/nix/store',
+  '/gnu/store',
+];
+/** The folders in which programs are installed without a package manager. */
+const LOCAL_FOLDERS = ['/usr/local', '/opt'];
+/** The number of paths that are watched below each of these folders and of the sandbox paths, the nearest ones first. */
+const PATHS_PER_FOLDER = 250;
+const CHECK_EVERY_MS = 10_000;
+const IDENTITY_DIGITS = 16;
+
+export interface SystemWatchOptions extends Pick<RunnerConfig, 'sandboxPaths' | 'variables' | 'jobUser'> {
+  readonly dataDir: string;
+}
+
+/**
+ * Identifies the programs that the sandboxes of this machine see, so that a result is not reused after they have
+ * changed. Hashing the files would take minutes, so the identity covers the sizes and times of the package databases,
+ * and of the upper folders and programs of other installations. Machines from one disk image have the same identity.
+ */
+export class SystemWatch {
+  readonly #options: SystemWatchOptions;
+  #paths: readonly string[] = [];
+  #identity = '';
+  #isChecking = false;
+  #timer: Repeating | null = null;
+  #listener = (): void => {};
+
+  static async open(options: SystemWatchOptions): Promise<SystemWatch> {
+    const watch = new SystemWatch(options);
+    await watch.check();
+    watch.#timer = every(CHECK_EVERY_MS, () => void watch.check()).unref();
+    return watch;
+  }
+
+  private constructor(options: SystemWatchOptions) {
+    this.#options = options;
+  }
+
+  get identity(): string {
+    return this.#identity;
+  }
+
+  onChange(listener: () => void): void {
+    this.#listener = listener;
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+  }
+
+  /** Updates the identity. The folders are listed again only after a change, because a new entry changes their time. */
+  async check(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    if (this.#paths.length === 0 || (await this.#identify()) !== this.#identity) {
+      const { sandboxPaths, dataDir } = this.#options;
+      const below = await Promise.all([...LOCAL_FOLDERS, ...sandboxPaths].map((root) => upperPaths(root, dataDir)));
+      this.#paths = [...PACKAGE_PATHS, ...below.flat()];
+      this.#identity = await this.#identify();
+      this.#listener();
+    }
+    this.#isChecking = false;
+  }
+
+  /** Reads one path at a time, so that a file system that hangs occupies only one thread of the pool. */
+  async #identify(): Promise<string> {
+    const { variables = {}, jobUser } = this.#options;
+    const lines = [JSON.stringify([variables, jobUser])];
+    for (const path of this.#paths) {
+      // A path that cannot be read is absent for sandboxes too.
+      const found = await stat(path).catch(() => null);
+      if (found !== null) lines.push(`${path} ${found.mode} ${found.mtimeMs} ${found.isFile() ? found.size : ''}`);
+    }
+    return hash('sha256', lines.join('\n')).slice(0, IDENTITY_DIGITS);
+  }
+}
+
+/** Returns a path, the folders below it and the entries of those that are named `bin`, breadth first. */
+async function upperPaths(root: string, dataDir: string): Promise<readonly string[]> {
+  const paths = [root];
+  // The loop also visits the paths that it adds.
+  for (const folder of paths) {
+    if (paths.length >= PATHS_PER_FOLDER) break;
+    // A file has no entries, and neither has a folder that sandboxes cannot read.
+    const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
+    const hasPrograms = folder === root || /\/s?bin$/.test(folder);
+    const watched = entries.filter((entry) => entry.isDirectory() || hasPrograms);
+    paths.push(
+      ...watched
+        .map(({ name }) => join(folder, name))
+        .filter((path) => path !== dataDir)
+        .toSorted(),
+    );
+  }
+  return paths.slice(0, PATHS_PER_FOLDER);
+}

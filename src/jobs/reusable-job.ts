@@ -1,0 +1,56 @@
+import { LIMITS } from '../base/limits.ts';
+import { parseDuration } from '../base/units.ts';
+import type { Job } from './job.ts';
+import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
+import type { JobSpec } from './spec.ts';
+
+/** This file answers questions about a job that asks for reuse. `reuse.ts` has an overview. */
+
+export function maxAgeMsOf({ reuse }: JobSpec): number {
+  return reuse?.maxAge === undefined ? LIMITS.reuseMaxAgeMs : parseDuration(reuse.maxAge);
+}
+
+/** Returns the key with which a job runs or ran, if it has one. */
+export function resultKeyOf({ reuse }: Pick<Job, 'reuse'>): ResultKey | undefined {
+  return reuse?.kind === 'miss' ? reuse.key : undefined;
+}
+
+/** Whether a job asked for reuse or descends from one that did. Its token then reaches only what the job has. */
+export function isWithinReusableJob({ spec, belowReusableJob }: Job): boolean {
+  return spec.reuse !== undefined || belowReusableJob === true;
+}
+
+/**
+ * Returns why the result of a job that has a key cannot be reused, or null if it can be once the job has succeeded. A
+ * success after a failure does not count, because the job's result depends on more than its key.
+ */
+export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
+  const { past, reuse } = job;
+  if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
+  if (endedWithoutVerdict(job)) return 'unsuccessful';
+  return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
+}
+
+export function endedWithoutVerdict({ state }: Job): boolean {
+  return state === 'cancelled' || state === 'lost' || state === 'expired';
+}
+
+/** Whether the files of the machine's system are a part of what the job sees, and its spec does not name them. */
+export function dependsOnMachine({ image, reuse }: JobSpec): boolean {
+  return image === undefined && reuse?.system === undefined;
+}
+
+/**
+ * Returns what a job depends on at a runner: the platform, and in a sandbox also the system files. Returns null if the
+ * runner does not report that.
+ */
+export function systemAt(
+  { labels, hosted }: { readonly labels: Readonly<Record<string, string>>; readonly hosted?: object },
+  spec: JobSpec,
+): string | null {
+  if (hosted !== undefined) return null;
+  const platform = `${labels['os']}/${labels['arch']}`;
+  if (!dependsOnMachine(spec)) return platform;
+  const system = labels[SYSTEM_LABEL];
+  return system === undefined ? null : `${platform} ${system}`;
+}

@@ -1,0 +1,115 @@
+import { z } from 'zod';
+import { shortText, stringParsedBy } from '../base/fields.ts';
+import type { JobId } from '../base/ids.ts';
+import { LIMITS } from '../base/limits.ts';
+import { parseDuration } from '../base/units.ts';
+
+/**
+ * A job that asks for `reuse` does not run if an equal job has succeeded. Two jobs are equal if they have the same key
+ * (`reuse-key.ts`).
+ *
+ * When such a job would be queued, it waits instead, until the leader has looked its key up (`node/server/reuse`). The
+ * leader then proposes one of three commands (`state/commands/reuse.ts`):
+ *
+ * - A hit makes the job succeed with a copy of the earlier attempt, which names the same outputs and log.
+ * - A miss queues the job, and records its key and why it runs.
+ * - If an equal job is under way, the job waits for that one, and is then looked up again.
+ *
+ * The store of results maps a key to the job that last ran with it. That job's record alone decides whether there is a
+ * result to reuse, so a lost, late or outdated entry of the store can cause a miss, but never a wrong hit.
+ */
+
+export const reuseSchema = z
+  .strictObject({
+    maxAge: stringParsedBy(parseDuration, (ms) =>
+      ms < 1000 || ms > LIMITS.retentionMaxMs ? 'must be from 1s to 365d' : null,
+    )
+      .optional()
+      .describe('A duration: how long ago the equal job may have ended. Default: `7d`.'),
+    fresh: z.boolean().optional().describe('Runs the job in any case. Its result replaces the earlier one.'),
+    system: shortText
+      .min(1)
+      .optional()
+      .describe(
+        'A name for the programs of the machine that the job uses, which becomes a part of the key. A plain process needs one. In a sandbox it replaces the comparison of the machines.',
+      ),
+  })
+  .meta({ title: 'Reuse' });
+
+/** The label by which a runner identifies the system files that its sandboxes see. */
+export const SYSTEM_LABEL = 'isolation.system';
+
+export const MISS_CAUSES = [
+  'new',
+  'changed',
+  'fresh',
+  'tooOld',
+  'unsuccessful',
+  'tainted',
+  'evicted',
+  'otherSystem',
+  'unfinished',
+  'noKey',
+] as const;
+export type MissCause = (typeof MISS_CAUSES)[number];
+
+export const KEY_PART_KINDS = ['file', 'variable', 'secret', 'dependency', 'image', 'field'] as const;
+
+/** Names something that a key covers, such as one file or one variable. */
+export interface KeyPart {
+  readonly kind: (typeof KEY_PART_KINDS)[number];
+  readonly name: string;
+}
+
+/** Why a job that asked for reuse runs. */
+export interface Miss {
+  readonly cause: MissCause;
+  /** The job that the cause refers to: the equal one, or for `changed` the last one with the same name. */
+  readonly earlier?: JobId;
+  /** For `changed`, the first of the differences to the earlier job. */
+  readonly changes?: readonly KeyPart[];
+  readonly hasMoreChanges?: true;
+  /** For `noKey`, why the key could not be computed. */
+  readonly detail?: string;
+}
+
+/** What a key covers besides the spec. The leader reads these values when the job's dependencies have ended. */
+export interface KeyFacts {
+  /** The root of the files that the job gets from each entry of `inputs.outputsOf`, or null if it gets none. */
+  readonly outputs: readonly (string | null)[];
+  /** The job's image and those of its services, named by digest. The job runs with these. */
+  readonly images: readonly string[];
+  /** A keyed hash of the value of each secret, by its name. */
+  readonly secrets: Readonly<Record<string, string>>;
+  /** Whether the job's queue makes the requested memory a limit. */
+  readonly memoryRule: string;
+  /** The version of `quorate`, if the job gets that command. */
+  readonly version: string | null;
+}
+
+export interface ResultKey {
+  /** A SHA-256 in 64 hexadecimal digits. */
+  readonly hash: string;
+  readonly facts: KeyFacts;
+  /** The log index that had at least been applied when the facts were read. */
+  readonly readAt: number;
+  /** Identifies the stored values of the job's secrets at that time, so that `apply` notices a later change. */
+  readonly secretsVersion: number;
+}
+
+/** The outcome of the look-up of a job. */
+export type JobReuse =
+  | {
+      readonly kind: 'hit';
+      /** The job that has produced the result, and how long its attempt took. */
+      readonly source: JobId;
+      readonly ranMs: number;
+    }
+  | {
+      readonly kind: 'miss';
+      readonly miss: Miss;
+      /** Absent for the cause `noKey`. */
+      readonly key?: ResultKey;
+      /** Set if the job may have seen something that its key does not cover. */
+      readonly isTainted?: true;
+    };

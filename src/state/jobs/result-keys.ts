@@ -1,0 +1,39 @@
+import { secretKey } from '../../access/secret.ts';
+import { hash32 } from '../../base/hash.ts';
+import type { Job } from '../../jobs/job.ts';
+import { resultKeyOf } from '../../jobs/reusable-job.ts';
+import type { ResultKey } from '../../jobs/reuse.ts';
+import { secretsOf } from '../tables/secrets.ts';
+import type { ClusterState } from '../tables/state.ts';
+
+/**
+ * Returns a number that changes whenever a secret of the job is set. That holds even if a secret gets an earlier value
+ * back, because each encryption has a new nonce.
+ */
+export function secretsVersionOf({ secrets }: ClusterState, { spec, plan: { project } }: Job): number {
+  return hash32(
+    secretsOf(spec)
+      .map(({ name }) => secrets.get(secretKey({ project, name }))?.sealed)
+      .join(' '),
+  );
+}
+
+/** Whether the secrets of a job and the outputs of its dependencies are still those that its key covers. */
+export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVersion }: ResultKey): boolean {
+  const wasRetried = job.spec.inputs?.outputsOf?.some(
+    ({ job: id }) => state.jobs.has(id) || (state.revived.get(id)?.index ?? 0) > readAt,
+  );
+  return wasRetried !== true && secretsVersionOf(state, job) === secretsVersion;
+}
+
+/** Returns the job with a mark that keeps other jobs from reusing its result. A job without a key needs none. */
+export function tainted<Marked extends Job>(job: Marked): Marked {
+  const { reuse } = job;
+  return reuse?.kind === 'miss' && reuse.key !== undefined ? { ...job, reuse: { ...reuse, isTainted: true } } : job;
+}
+
+/** Taints a job whose attempt ends, if that attempt may have got other secrets or files than its key covers. */
+export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
+  const key = resultKeyOf(job);
+  return key === undefined || isKeyCurrent(state, job, key) ? job : tainted(job);
+}

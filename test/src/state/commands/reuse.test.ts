@@ -1,0 +1,84 @@
+import { describe, expect, it } from 'vitest';
+import { toJobView } from '../../../../src/api/views/job-view.ts';
+import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import { assign, cancel, ended, I1, jobId, R1, submit, TestReplica } from '../../builders.ts';
+import { resultKey, sourceAttempt } from '../../reuse-builders.ts';
+
+const setSecret = (sealed: string): Command => ({ kind: 'setSecret', project: 'default', name: 'TOKEN', sealed });
+
+/** A cluster whose job 1 waits for its look-up, and the commands with which the leader would end that. */
+function waiting(spec: Partial<JobSpec> = {}) {
+  const replica = TestReplica.withRunner();
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  replica.local(setSecret('first'));
+  const placement = { runner: R1, incarnation: I1 };
+  replica.local(submit(1, { spec: { reuse: { system: 'test' }, secrets: ['TOKEN'], ...spec }, placement }));
+  const key = resultKey({ readAt: replica.index, secretsVersion: secretsVersionOf(replica.state, replica.job(1)) });
+  const named = { job: jobId(1), index: replica.job(1).index, key };
+  const hit: Command = {
+    kind: 'reuseResult',
+    ...named,
+    source: jobId(9),
+    attempt: sourceAttempt(),
+    log: null,
+    ranMs: 7,
+  };
+  const miss: Command = { kind: 'missResult', ...named, miss: { cause: 'new' } };
+  return { replica, hit, miss };
+}
+
+describe('a job that asks for reuse', () => {
+  it('waits for its look-up although a runner is free, in a form that released clients know', () => {
+    const { replica } = waiting();
+    replica.reload();
+    expect(toJobView(replica.job(1))).toMatchObject({ state: 'waiting', waitsFor: { why: 'dependencies' } });
+  });
+
+  it('succeeds with the outputs of its source, and releases the jobs that wait for it', () => {
+    const { replica, hit } = waiting();
+    replica.local(submit(2, { spec: { dependsOn: [{ job: jobId(1) }] } }));
+    expect(replica.system(hit, hit)).toMatchObject([{ ok: true }, { ok: false }]);
+    const { outputs } = sourceAttempt();
+    expect(replica.job(1)).toMatchObject({ state: 'succeeded', past: [{ attempt: 1, outputs, usage: null }] });
+    expect(replica.job(2).state).toBe('queued');
+  });
+
+  it.each([
+    ['it was cancelled', cancel(1)],
+    ['a secret has changed', setSecret('second')],
+    ['the results were discarded', { kind: 'discardBuildCache', project: 'default' } as const],
+  ])('gets no late hit after %s', (_, change) => {
+    const { replica, hit } = waiting();
+    expect(replica.local(change)).toMatchObject([{ ok: true }]);
+    expect(replica.system(hit)).toMatchObject([{ ok: false }]);
+  });
+
+  it.each([
+    [null, []],
+    ['tainted', [setSecret('second')]],
+  ])('leaves a result that is %s after %j', (expected, meanwhile) => {
+    const { replica, miss } = waiting();
+    replica.system(miss, assign(1, 1));
+    for (const command of meanwhile) replica.local(command);
+    replica.system(ended(1, 1));
+    expect(replica.job(1).state).toBe('succeeded');
+    expect(whyNotReusable(replica.job(1))).toBe(expected);
+  });
+
+  it('gets a sandbox, and is refused as a plain process without a system', () => {
+    const { replica } = waiting({ reuse: {} });
+    expect(replica.job(1).spec.isolation).toBe('sandbox');
+    const plain = submit(2, { spec: { reuse: {}, isolation: 'process' } });
+    expect(replica.local(plain)).toMatchObject([{ ok: false, field: 'reuse.system' }]);
+  });
+
+  it('is refused below level 6', () => {
+    const replica = TestReplica.withRunner();
+    replica.system({ kind: 'raiseLevel', level: 5 });
+    expect(replica.local(submit(1, { spec: { reuse: {} } }))).toMatchObject([{ ok: false }]);
+  });
+});
