@@ -86,7 +86,7 @@ const WORKERS_IN_CI = [
   'test/e2e/bazel/bazel.test.ts',
   'test/e2e/clients/test-scheduler.test.ts',
   'test/e2e/gitlab/same-job.test.ts',
-  'test/e2e/jobs/{devices,job-rules,secrets}.test.ts',
+  'test/e2e/jobs/{devices,job-rules,reuse,secrets}.test.ts',
   // All files of CI that share a cluster of three are here, so that only one such cluster is needed.
   'test/e2e/{clients/build-cache,jobs/files,jobs/port-forward}.test.ts',
   'test/conformance/remote-execution/log-streams.test.ts',

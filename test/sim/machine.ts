@@ -12,6 +12,7 @@ import type { Invariants } from './invariants.ts';
 import { LogImage } from './support/log-image.ts';
 import { type MachineClock, NodeProcess } from './node-process.ts';
 import type { Profile } from './profile.ts';
+import type { ReusingJobs, ReusingMember } from './reuse/reusing-jobs.ts';
 import { SimDisk } from './support/sim-disk.ts';
 import { StateImage } from './support/state-image.ts';
 import { SimLogStore } from './support/sim-log-store.ts';
@@ -31,6 +32,8 @@ export interface World {
   readonly profile: Profile;
   /** Null in a run without workers. */
   readonly fleet: Pick<Fleet, 'attach'> | null;
+  /** Null in a run without jobs that ask for reuse. */
+  readonly reuse: Pick<ReusingJobs, 'attach'> | null;
 }
 
 /** One start of the node on a machine. */
@@ -171,15 +174,16 @@ export class Machine {
       running.log = log;
       const logger = this.#logger(session);
       let member: SimMember | undefined = undefined;
+      let reusing: ReusingMember | undefined = undefined;
       const replica = await Replica.open(
         { layers: STATE_LAYERS, self: this.id, session, log, store, inbox, network: end, logger, runtime: process },
         { ...profile, initial: this.#initial },
         {
-          changed: (events) => member?.changed(events),
+          changed: (events) => (member ?? reusing)?.changed(events),
           configuration: () => undefined,
           roleChanged: (change) => {
             trace.note(`${session} ${change.role} term ${change.term} leader ${change.leader}`);
-            void member?.roleChanged(change);
+            void (member ?? reusing)?.roleChanged(change);
           },
           restored: () => {
             trace.note(`${session} installed a snapshot`);
@@ -192,6 +196,7 @@ export class Machine {
         throw new Violation('no restart looks like an old copy', `${this.id} lacks ${JSON.stringify(this.#promises)}`);
       running.replica = replica;
       member = this.#world.fleet?.attach({ replica, process, end, logger });
+      reusing = this.#world.reuse?.attach({ replica, process, end, logger });
       end.handleOpen((_from, body) => {
         OPEN.decode(body);
         return replica.snapshotBytes();

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { CONTENT_MISTAKES } from './content/content-mistakes.ts';
 import { findMistakes } from './find-mistakes.ts';
-import { MISTAKES } from './mistakes.ts';
+import { MISTAKES, REUSE_MISTAKES } from './mistakes.ts';
 import { POOL_MISTAKES } from './pools/pool-mistakes.ts';
 import { search, type SearchOptions } from './search.ts';
 import type { RunOptions } from './simulation.ts';
@@ -42,7 +42,7 @@ const { values } = parseArgs({
 });
 
 const SUBJECTS = {
-  cluster: { mistakes: MISTAKES, load: async () => (await import('./simulation.ts')).simulate },
+  cluster: { mistakes: [...MISTAKES, ...REUSE_MISTAKES], load: async () => (await import('./simulation.ts')).simulate },
   content: {
     mistakes: CONTENT_MISTAKES,
     load: async () => (await import('./content/simulate-content.ts')).simulateContent,

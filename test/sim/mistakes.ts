@@ -232,3 +232,38 @@ export const MISTAKES: readonly Mistake[] = [
     '',
   ),
 ];
+
+/** The seeds with reuse find these. */
+export const REUSE_MISTAKES: readonly ExplainedMistake[] = [
+  ...breaking(
+    'a hit has the outputs of its inputs',
+    mistake(
+      'a result kept after its secret has changed',
+      'src/state/jobs/result-keys.ts',
+      '? job : tainted(job)',
+      '? job : job',
+    ),
+  ),
+  ...breaking(
+    'no result is older than maxAge',
+    mistake(
+      'a result that never expires',
+      'node/server/reuse/result-search.ts',
+      '> maxAgeMsOf(job.spec)',
+      '> Infinity',
+    ),
+  ),
+  ...breaking(
+    'evicted outputs are a miss',
+    mistake('a hit without outputs', 'node/server/reuse/result-search.ts', "return 'evicted';", ';'),
+  ),
+  ...breaking(
+    'no job waits for ever',
+    mistake(
+      'a new leader that forgets waiting jobs',
+      'node/server/reuse/look-ups.ts',
+      '.filter(waitsForLookUp)',
+      '.take(0)',
+    ),
+  ),
+];

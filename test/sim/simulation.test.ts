@@ -55,3 +55,12 @@ describe('a simulated cluster with workers', () => {
     expect((await simulate({ seed: 10 })).hash).toBe(hash);
   });
 });
+
+describe('a simulated cluster with jobs that ask for reuse', () => {
+  it('has hits, waits and misses of each kind through its faults, deterministically', async () => {
+    const { tally, hash } = await reportOf(5);
+    const causes = ['new', 'changed', 'tooOld', 'evicted', 'unsuccessful'].map((cause) => `miss, ${cause}`);
+    for (const name of ['hits', 'waits', ...causes]) expect(tally.of(`reuse: ${name}`), name).toBeGreaterThan(0);
+    expect((await simulate({ seed: 5 })).hash).toBe(hash);
+  });
+});

@@ -17,6 +17,7 @@ import { Trace } from './support/trace.ts';
 import { asViolation, Violation } from './support/violation.ts';
 import { ErraticRunner } from './erratic-runner.ts';
 import { Fleet } from './fleet/fleet.ts';
+import { ReusingJobs } from './reuse/reusing-jobs.ts';
 import { call } from './caller.ts';
 
 export interface RunOptions {
@@ -49,6 +50,8 @@ const PATIENCE_MAX_MS = 20 * PATIENCE_MS;
 const FLEET_SEEDS = { first: 10, every: 20 } as const;
 /** Each of their jobs is run, so their clients submit fewer. */
 const FLEET_CLIENTS = { clients: 3, thinkMs: 150 } as const;
+/** The seeds 5, 25, 45 and so on have jobs that ask for reuse, instead of the usual clients. */
+const REUSE_SEEDS = { first: 5, every: 20 } as const;
 const EVENTS_MAX = 5_000_000;
 
 /** One run of a whole cluster; its seed decides everything. */
@@ -68,6 +71,7 @@ export class Simulation implements World {
   readonly acknowledged = new Map<string, JobId>();
   readonly operator: Operator;
   readonly fleet: Fleet | null;
+  readonly reuse: ReusingJobs | null;
   readonly #seed: number;
   readonly #byOwner = new Map<object, Machine>();
   readonly #byId = new Map<NodeId, Machine>();
@@ -78,7 +82,12 @@ export class Simulation implements World {
     this.#seed = seed;
     this.chance = new Chance(seed);
     const hasFleet = seed % FLEET_SEEDS.every === FLEET_SEEDS.first;
-    this.profile = { ...profileOf(this.chance.fork()), ...(hasFleet && FLEET_CLIENTS) };
+    const hasReuse = seed % REUSE_SEEDS.every === REUSE_SEEDS.first;
+    this.profile = {
+      ...profileOf(this.chance.fork()),
+      ...(hasFleet && FLEET_CLIENTS),
+      ...(hasReuse && { clients: 0 }),
+    };
     this.loop = new EventLoop((owner) => this.#settled(owner));
     this.trace = new Trace(() => this.loop.now, print ?? null);
     const { loop, trace, faults } = this;
@@ -86,6 +95,7 @@ export class Simulation implements World {
     this.invariants = new Invariants((id) => this.#byId.get(id)?.disk.log ?? null);
     this.operator = new Operator(this, this.chance.fork());
     this.fleet = hasFleet ? new Fleet(this, this.chance.fork()) : null;
+    this.reuse = hasReuse ? new ReusingJobs(this, this.chance.fork()) : null;
   }
 
   async run(): Promise<RunReport> {
@@ -164,16 +174,17 @@ export class Simulation implements World {
 
   async #script(): Promise<void> {
     await this.#found();
-    await this.fleet?.prepare();
+    const workload = this.fleet ?? this.reuse;
+    await workload?.prepare();
     this.phase = 'storm';
     for (let i = 1; i <= this.profile.clients; i += 1) this.watch(new Client(i, this, this.chance.fork()).run());
-    if (this.fleet !== null) this.watch(this.fleet.run());
+    if (workload !== null) this.watch(workload.run());
     else for (let i = 0; i < 2; i += 1) this.watch(new ErraticRunner(this, this.chance.fork()).run());
     const storm = new Storm(this, this.chance.fork());
     await storm.rage();
     this.phase = 'healing';
     storm.calm();
-    await this.fleet?.drain();
+    await workload?.drain();
     await checkHealed(this);
     this.phase = 'over';
     this.loop.stop();

@@ -1,0 +1,187 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { flattenJobs, type PipelineReport } from '../../../layers/gitlab/pipelines/results/pipeline-report.ts';
+import { ROLES } from '../../../src/access/grants.ts';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
+import { fencedBlocks } from '../../support/shell-blocks.ts';
+import { expectShownOutput } from '../../support/shown-output.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+
+const GUIDE = 'docs/guides/reuse.md';
+const CHANCE = 'cat /proc/sys/kernel/random/uuid';
+
+const cluster = useSharedCluster({ size: 3 });
+let teams = 0;
+
+/** A new project with the token of its team, whose jobs are isolated. */
+async function team() {
+  const project = `reuse-${(teams += 1)}`;
+  const admin = await cluster().client(...cluster().nodes);
+  const grants = [{ projects: [project], scopes: [...ROLES.maintainer] }];
+  const { token } = await admin.tokens.create({ name: project, grants });
+  const urls = await cluster().urls();
+  const client = new QuorateClient({ urls, token });
+  const quorate = (...args: readonly string[]) =>
+    startHere(args, { QUORATE_URL: urls.join(), QUORATE_TOKEN: token }).ended;
+  const specOf = (script: string, some: Partial<JobSpec> = {}): JobSpec => ({
+    command: ['sh', '-euc', script],
+    resources: { cpu: 0.1 },
+    reuse: {},
+    ...some,
+  });
+  const run = (script: string, some?: Partial<JobSpec>) => client.jobs.run(specOf(script, some));
+  const pipeline = async (path: string, ...flags: readonly string[]) => {
+    const { code, stdout, stderr } = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--json', ...flags);
+    expect(code, stdout + stderr).toBe(0);
+    const jobs = flattenJobs(JSON.parse(stdout).pipeline as PipelineReport).filter(({ child }) => !child);
+    return { jobs, ran: jobs.filter(({ reuse }) => reuse?.state !== 'hit').map(({ name }) => name) };
+  };
+  return { project, client, quorate, specOf, run, pipeline };
+}
+
+describe('reuse', needs('sandboxes'), () => {
+  beforeAll(() => cluster().untilOffered('sandbox'));
+
+  it('works for a job as the guide shows', async () => {
+    const { quorate, client } = await team();
+    const { path, write } = await projectFolder({ 'src/a.txt': 'one two three', README: 'old' });
+    const run = (...flags: readonly string[]) =>
+      quorate('run', '--reuse', '--input', path, '--only', 'src', ...flags, '--', 'sh', '-c', 'cat src/*.txt | wc -w');
+    expect((await run()).stderr).not.toContain('reused');
+    write({ README: 'new' });
+    const { stdout, stderr } = await run();
+    expectShownOutput(GUIDE, 'A job', stdout + stderr);
+    write({ 'src/a.txt': 'one' });
+    expect((await run('--env', 'MODE=fast')).stdout).toBe('1\n');
+    const [last] = (await client.jobs.list({ limit: 1 })).items;
+    expectShownOutput(GUIDE, 'Why did a job run?', (await quorate('explain', last!.id)).stdout);
+  });
+
+  it('works for a pipeline as the guide shows', async () => {
+    const { quorate } = await team();
+    const config = fencedBlocks(GUIDE).find(({ info }) => info === 'yaml')!.text;
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, 'src/a.txt': 'a b', expected: '2\n' });
+    expect((await quorate('pipeline', 'run', '-C', path)).code).toBe(0);
+    write({ 'src/a.txt': 'c d' });
+    expectShownOutput(GUIDE, 'A pipeline', (await quorate('pipeline', 'run', '-C', path)).stdout);
+  });
+
+  it('runs equal jobs once, and again if they ask for a fresh result or after a discard', async () => {
+    const { run, client, project } = await team();
+    const outputs = async (...all: readonly Partial<JobSpec>[]) =>
+      (await Promise.all(all.map((some) => run(CHANCE, some)))).map(({ stdout }) => stdout);
+    const equal = await outputs({}, {}, { name: 'other' });
+    expect(new Set(equal).size).toBe(1);
+    const fresh = await outputs({ reuse: { fresh: true } });
+    expect(fresh).not.toContain(equal[0]);
+    expect(await outputs({})).toEqual(fresh);
+    expect([(await (await team()).run(CHANCE)).stdout]).not.toEqual(fresh);
+    await client.projects.discardBuildCache(project);
+    expect(await outputs({})).not.toEqual(fresh);
+  });
+
+  it('keeps no result of a job that somebody has entered', async () => {
+    const { client, specOf, quorate } = await team();
+    const spec = specOf('until [ -e done ]; do sleep 0.05; done');
+    const { id } = await client.jobs.submit(spec);
+    await waitUntil('the start', async () => (await client.jobs.get(id)).state === 'running' || null);
+    await quorate('exec', id, '--', 'touch', 'done');
+    expect((await client.jobs.wait(id)).state).toBe('succeeded');
+    const next = await client.jobs.submit(spec);
+    const outcome = await waitUntil('the look-up', async () => (await client.jobs.get(next.id)).reuse ?? null);
+    expect(outcome).toMatchObject({ state: 'miss', cause: 'tainted', job: id });
+    await client.jobs.cancel(next.id);
+  });
+
+  it('gives the token of a job no other secret and no other job', async () => {
+    const { client, run } = await team();
+    for (const name of ['OWN', 'OTHER']) await client.secrets.set({ name }, `the value of ${name}`);
+    const other = await run('echo private', { reuse: undefined });
+    const script = `quorate run --secret OWN -- echo child
+      quorate run --secret OTHER -- echo secret || echo refused
+      quorate logs ${other.job.id} || echo refused
+      quorate run --outputs-of ${other.job.id} -- echo files || echo refused`;
+    const { stdout, stderr } = await run(script, { access: 'project', commandLine: true, secrets: ['OWN'] });
+    expect(stdout, stderr).toBe('child\nrefused\nrefused\nrefused\n');
+  });
+
+  it('passes on artifacts and variables, and reaches parallel jobs, child pipelines and test runs', async () => {
+    const { pipeline, client } = await team();
+    const listing = (inputs: string, job: object) => ({ ...job, variables: { QUORATE_INPUTS: inputs } });
+    const { path, write, commit } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        build: listing('src', {
+          stage: 'build',
+          script: ['test "$(ls -A)" = src', 'sh src/check.sh', 'cp src/a made', 'echo MADE=yes > made.env'],
+          artifacts: { paths: ['made'], reports: { dotenv: 'made.env' } },
+        }),
+        part: listing('parts', { parallel: 2, script: 'cat made parts' }),
+        suite: listing('a.sh', { script: "quorate test --list 'echo a.sh' -- sh {test}" }),
+        plain: { script: 'echo $MADE $(cat made)' },
+        nested: { trigger: { include: 'child.yml', strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({ inner: listing('parts', { script: 'cat parts' }) }),
+      'src/check.sh': 'test -z "$CI_COMMIT_SHA$CI_JOB_ID"',
+      'src/a': 'built',
+      'a.sh': 'true',
+      parts: '1',
+    });
+    commit();
+    expect((await pipeline(path)).ran).toHaveLength(6);
+    write({ README: 'new' });
+    commit();
+    const { jobs, ran } = await pipeline(path);
+    expect(ran).toEqual(['plain']);
+    const log = await cluster()
+      .node(1)
+      .api.logs(jobs.find(({ name }) => name === 'plain')!.id!);
+    expect(log).toContain('yes built\n');
+    expect((await client.jobs.get(jobs[0]!.id!)).reuse?.state).toBe('hit');
+  });
+
+  it('gives a job of a pipeline no way to its group, and notices the files of the key of its cache', async () => {
+    const { pipeline } = await team();
+    const script = [
+      'group=$(quorate status $QUORATE_JOB_ID --json | sed \'s/.*"group":"\\([^"]*\\)".*/\\1/\')',
+      '{ quorate group show $group 2>&1 || true; } | grep forbidden',
+    ];
+    const cache = { key: { files: ['lock'] }, paths: ['packages'] };
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script, cache } });
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1', lock: '1' });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual([]);
+    write({ lock: '2' });
+    expect((await pipeline(path)).ran).toEqual(['job']);
+  });
+
+  it('gives the results of the child of an unprotected job to no user', async () => {
+    const { run, quorate } = await team();
+    const args = ['run', '--reuse', '--isolation', 'sandbox', '--', ...CHANCE.split(' ')];
+    const child = () => run(`quorate ${args.join(' ')}`, { reuse: undefined, commandLine: true });
+    const { stdout } = await child();
+    expect((await child()).stdout).toBe(stdout);
+    const own = await quorate(...args);
+    expect(own.stdout).not.toBe(stdout);
+    expect((await child()).stdout).toBe(own.stdout);
+  });
+
+  it('lets a branch use the results of the default branch, but not the other way round', async () => {
+    const { pipeline } = await team();
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } });
+    const { path, write, commit, git } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    expect((await pipeline(path)).ran).toEqual(['job']);
+    git('switch', '--create', 'topic');
+    expect((await pipeline(path)).ran).toEqual([]);
+    write({ a: '2' });
+    commit();
+    expect((await pipeline(path)).ran).toEqual(['job']);
+    git('switch', 'main');
+    git('merge', 'topic');
+    expect((await pipeline(path)).ran).toEqual(['job']);
+  });
+});
