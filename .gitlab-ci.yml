@@ -10,6 +10,8 @@ workflow:
 variables:
   # Some tests need a short path that other users can enter.
   TMPDIR: /tmp
+  # What the compilers and linters read. A job that lists its inputs is reused until they change (docs/guides/reuse.md).
+  CODE: '** !**/*.md !docs'
 
 default:
   interruptible: true
@@ -27,7 +29,11 @@ sources:
   stage: check
   parallel:
     matrix:
-      - STEP: [format, lint, types, unused, sim]
+      - STEP: [format, lint]
+      - STEP: [types, unused]
+        QUORATE_INPUTS: $CODE
+      - STEP: sim
+        QUORATE_INPUTS: package*.json scripts src node raft layers test/{sim,src,raft,support,run}
   script: scripts/test "$STEP"
 
 unit:
