@@ -12,6 +12,7 @@ import { unprivilegedWarning, withPrivilegedDaemons } from './job/docker-service
 import { ATTRIBUTES_SUFFIX } from '../../../src/content/file-attributes.ts';
 import { projectFolderOf } from './job/project-folder.ts';
 import { withRunnerVariables } from './job/runner-variables.ts';
+import { listsModes } from './job/script/file-stages.ts';
 import { helperOf } from './job/script/helper-stages.ts';
 import { jobScript } from './job/script/job-script.ts';
 import { SHELL } from './job/script/shell.ts';
@@ -87,7 +88,13 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
     ...(project.isMounted && { buildsFolder: true }),
     stdin: jobScript(job, { variables, names, settings, project, containers, caches, warnings, level }),
     secrets: [...new Set([...(template.secrets ?? []), ...secrets])],
-    outputs: [FOLDERS.artifacts, FOLDERS.artifacts + ATTRIBUTES_SUFFIX, FOLDERS.reports, ...(template.outputs ?? [])],
+    outputs: [
+      FOLDERS.artifacts,
+      FOLDERS.artifacts + ATTRIBUTES_SUFFIX,
+      FOLDERS.reports,
+      ...(listsModes(job, level) ? [FOLDERS.modes] : []),
+      ...(template.outputs ?? []),
+    ],
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
     constraints: [...(template.constraints ?? []), ...containers.constraints],
     timeout: `${job.timeoutMs}ms`,

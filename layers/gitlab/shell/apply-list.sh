@@ -1,17 +1,20 @@
 # This script applies the list `$0`. Another job has written the list, so only permission bits are set, and a line is
 # ignored if it is malformed, leaves the project or leads through a link. Sorting lets one process serve many files.
-# In a path, `//n` stands for a newline.
+# In a path, `//n` stands for a newline. The time `any` leaves the time of a file as it is.
 
 # A number of paths that fits into the arguments of a program on every system.
 _files_per_call=200
 
 _apply() {
   _time=${_key%% *} _mode=${_key#* }
-  case ${_time#-} in '' | *[!0-9]*) return ;; esac
+  case ${_time#-} in any) ;; '' | *[!0-9]*) return ;; esac
   case $_mode in '' | *[!0-7]* | ?????*) return ;; ????) _mode=${_mode#?} ;; esac
   [ $# != 0 ] || return
-  if [ "$_system" = darwin/ ]; then _time=$(/bin/date -r "$_time" +%FT%TZ); else _time=@$_time; fi
-  touch -c -d "$_time" "$@" && { [ "$_mode" = 644 ] || chmod "$_mode" "$@"; } || exit
+  if [ "$_time" != any ]; then
+    if [ "$_system" = darwin/ ]; then _time=$(/bin/date -r "$_time" +%FT%TZ); else _time=@$_time; fi
+    touch -c -d "$_time" "$@" || exit
+  fi
+  [ "$_mode" = 644 ] || chmod "$_mode" "$@" || exit
 }
 _is_inside() {
   case $1 in . | "$_checked") ;; */.. | */. | */) return 1 ;; *) [ ! -L "$1" ] && _is_inside "${1%/*}" ;; esac

@@ -17,9 +17,16 @@ _list_attributes() {
   [ -d "$1" ] || return 0
   rm -f "$2" || return
   _has_programs || return 0
-  case $_system in darwin/) _stat='/usr/bin/stat -L -f "%m %Lp %N"' ;; *) _stat='stat -L -c "%Y %a %n"' ;; esac
+  case $_system in
+    darwin/) _stat="/usr/bin/stat -L -f '${3:-%m} %Lp %N'" ;;
+    *) _stat="stat -L -c '${3:-%Y} %a %n'" ;;
+  esac
   _for_tree "$1" "$_print_lines" "$_project" >"$_files/.list" &&
     LC_ALL=C sort "$_files/.list" >"$2"
+}
+# `_list_modes FOLDER TARGET` records only the modes, as `TARGET/list`, so that an equal rebuild gives an equal list.
+_list_modes() {
+  [ ! -d "$1" ] || { mkdir -p "$2" && _list_attributes "$1" "$2/list" any; }
 }
 _set_attributes() {
   [ ! -f "$1" ] || ! _has_programs || (

@@ -42,7 +42,8 @@ async function changesSince(
   const { facts } = run.key;
   const changed = spec.inputs?.outputsOf?.filter((_, at) => facts.outputs[at] !== earlier.key.facts.outputs[at]) ?? [];
   const nameOf = async (id: JobId): Promise<string> => (await dependencies.jobs.find(id))?.spec.name ?? id;
-  const names = await Promise.all(changed.slice(0, LIMITS.reuseChanges + 1).map(({ job }) => nameOf(job)));
+  const ids = [...new Set(changed.map(({ job }) => job))];
+  const names = await Promise.all(ids.slice(0, LIMITS.reuseChanges + 1).map(nameOf));
   return [
     ...changedParts({ spec: earlier.job.spec, facts: earlier.key.facts }, { spec, facts }),
     ...names.map((name) => ({ kind: 'dependency', name }) as const),

@@ -52,8 +52,8 @@ export class AttemptLifecycle {
   readonly #unreported = new Set<string>();
   /** The jobs of ended attempts whose outputs are being stored, by attempt name. Storing may take any time. */
   readonly #storing = new Map<string, JobId>();
-  /** The attempts that ran while this node was away for longer than the usual lease, and since when that held. */
-  #doubted = { names: new Set<string>(), since: Infinity };
+  /** The attempts that ran while this node was away for longer than the usual lease. */
+  #doubted: ReadonlySet<string> = new Set();
   /** Whether the node is stopping. No attempt starts any more, but ends may still be reported. */
   #isStopping = false;
 
@@ -214,16 +214,15 @@ export class AttemptLifecycle {
   }
 
   /**
-   * Lets these attempts count as lost if they fail after this time. They could not reach the API for longer than clients
+   * Lets these attempts count as lost if they fail. They could not reach the API for longer than clients
    * wait, and without an extended lease they would have been stopped and retried.
    */
-  doubtFailures(held: readonly AttemptKey[], since: number): void {
-    this.#doubted = { names: new Set(held.map(attemptName)), since };
+  doubtFailures(held: readonly AttemptKey[]): void {
+    this.#doubted = new Set(held.map(attemptName));
   }
 
   #lostIfDoubted(event: EndedEvent): EndedEvent {
-    const { names, since } = this.#doubted;
-    if (!hasFailed(event.end) || event.endedAt <= since || !names.has(attemptName(event))) return event;
+    if (!hasFailed(event.end) || !this.#doubted.has(attemptName(event))) return event;
     return { ...event, end: { ...event.end, outcome: 'lost', reason: FAILED_WITHOUT_NODE } };
   }
 

@@ -384,7 +384,7 @@ export class RunnerHost {
       (err) => logger.info({ err }, 'the state has not caught up yet'),
     );
     const usualLeaseEnd = (assignments.stoppedSince?.() ?? Infinity) + this.#options.leaseMs;
-    if (Date.now() > usualLeaseEnd) this.#attempts.doubtFailures(held, usualLeaseEnd);
+    if (Date.now() > usualLeaseEnd) this.#attempts.doubtFailures(held);
   }
 
   async #retryUntilStopped(step: () => Promise<void>, log: (error: unknown) => void): Promise<void> {

@@ -111,21 +111,30 @@ describe('reuse', needs('sandboxes'), () => {
 
   it('passes on artifacts and variables, and reaches parallel jobs, child pipelines and test runs', async () => {
     const { pipeline, client } = await team();
-    const listing = (inputs: string, job: object) => ({ ...job, variables: { QUORATE_INPUTS: inputs } });
+    const listing = (inputs: string, job: object) => ({
+      ...job,
+      variables: { QUORATE_INPUTS: inputs, CI_PIPELINE_MODE: 'strict' },
+    });
     const { path, write, commit } = await projectFolder({
       '.gitlab-ci.yml': JSON.stringify({
         build: listing('src', {
           stage: 'build',
-          script: ['test "$(ls -A)" = src', 'sh src/check.sh', 'cp src/a made', 'echo MADE=yes > made.env'],
+          script: [
+            'test "$(ls -A)" = src',
+            'sh src/check.sh',
+            'cp src/a made',
+            'chmod 664 made',
+            'echo MADE=yes > made.env',
+          ],
           artifacts: { paths: ['made'], reports: { dotenv: 'made.env' } },
         }),
-        part: listing('parts', { parallel: 2, script: 'cat made parts' }),
+        part: listing('parts', { parallel: 2, script: 'test $(stat -c %a made) = 664 && cat made parts' }),
         suite: listing('a.sh', { script: "quorate test --list 'echo a.sh' -- sh {test}" }),
         plain: { script: 'echo $MADE $(cat made)' },
         nested: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
       'child.yml': JSON.stringify({ inner: listing('parts', { script: 'cat parts' }) }),
-      'src/check.sh': 'test -z "$CI_COMMIT_SHA$CI_JOB_ID"',
+      'src/check.sh': 'test -z "$CI_COMMIT_SHA$CI_JOB_ID" && test "$CI_PIPELINE_MODE" = strict',
       'src/a': 'built',
       'a.sh': 'true',
       parts: '1',
@@ -156,6 +165,17 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual([]);
     write({ lock: '2' });
     expect((await pipeline(path)).ran).toEqual(['job']);
+  });
+
+  it('gives all files to a job that lists none, and `.git` to one that keeps untracked files', async () => {
+    const { pipeline } = await team();
+    const config = JSON.stringify({
+      all: { variables: { QUORATE_INPUTS: '!env:BUILD' }, script: 'test -e a && test ! -e .git' },
+      kept: { variables: { QUORATE_INPUTS: 'a' }, script: 'test -e .git', cache: { untracked: true } },
+    });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    expect((await pipeline(path)).ran).toEqual(['all', 'kept']);
   });
 
   it('gives the results of the child of an unprotected job to no user', async () => {

@@ -215,9 +215,9 @@ export class ReusingJobs {
   }
 
   #unfinished(): readonly Job[] {
-    return [
-      ...this.#simulation.invariants.reference.state.jobs.values().filter(({ spec }) => spec.reuse !== undefined),
-    ];
+    return [...this.#simulation.invariants.reference.state.jobs.values()].filter(
+      ({ spec }) => spec.reuse !== undefined,
+    );
   }
 
   /** @returns whether the command is known to have succeeded */

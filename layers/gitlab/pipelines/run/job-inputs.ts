@@ -1,9 +1,10 @@
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { CiJob } from '../../rules/job/ci-job.ts';
-import type { CiVariable, Variables } from '../../rules/job/variables.ts';
+import type { CiVariable, GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { ScriptJob } from '../plan/plan.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
@@ -27,44 +28,58 @@ export interface DeclaredInputs {
   /** The value for `inputs.only`. */
   readonly only: readonly string[];
   readonly reuse: NonNullable<JobSpec['reuse']>;
+  /** The variables that the list names, and those that somebody has defined for the job. */
   readonly listedVariables: readonly string[];
   readonly withheldVariables: ReadonlySet<string>;
 }
 
+/** The parts of a due job that decide about its inputs. */
+interface DueJob {
+  readonly job: ScriptJob;
+  readonly given: GivenVariables;
+  readonly dotenv: readonly CiVariable[];
+  readonly artifactsFrom: readonly string[];
+  /** How often a user has retried the job. */
+  readonly generation?: number;
+}
+
 /**
- * Returns the inputs that a job lists, or null if it lists none. A job that deploys, waits to be played or has an
- * identity acts on other systems, and one that only pushes a cache runs for that, so their lists are ignored.
- * @param retries how often a user has asked for the job to run again
+ * Returns the inputs that a job lists, or null if it lists none or must run in any case.
  * @throws Rejection `invalidRequest`
  */
-export function declaredInputsOf(job: ScriptJob, variables: Variables, retries: number): DeclaredInputs | null {
+export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInputs | null {
+  const { job, given, dotenv, generation = 0 } = due;
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
-  const hasEffects = job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0;
-  const fillsCache = job.caches.some(({ policy }) => variables.expand(policy) === 'push');
-  if (entries === null || hasEffects || fillsCache) return null;
+  if (entries === null || mustRun(due, variables)) return null;
+  const isPublic = (variable: CiVariable): boolean => !variable.private;
+  const defined = [...job.variables, ...dotenv, ...given.project.filter(isPublic), ...given.pipeline.filter(isPublic)];
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
-    only: patternsOf(
-      job,
-      entries.filter((entry) => !VARIABLE_ENTRY.test(entry)),
-    ),
+    only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
     reuse: {
       ...(read(MAX_AGE) !== '' && { maxAge: read(MAX_AGE) }),
       ...(read(SYSTEM) !== '' && { system: read(SYSTEM) }),
-      ...((retries > 0 || parseFresh(read(FRESH))) && { fresh: true }),
+      ...((generation > 0 || parseFresh(read(FRESH))) && { fresh: true }),
     },
-    listedVariables: namesWith(''),
+    listedVariables: [...namesWith(''), ...defined.map(({ key }) => key)],
     withheldVariables: new Set(namesWith('!')),
   };
 }
 
+function mustRun({ job, artifactsFrom }: DueJob, variables: Variables): boolean {
+  const hasEffects = job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0;
+  const fillsCache = job.caches.some(({ policy }) => variables.expand(policy) === 'push');
+  // Only git can say which files are untracked, and `.git` differs in every pipeline.
+  const needsGit = job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked);
+  // The artifacts of a job take two entries of `inputs.outputsOf`.
+  return hasEffects || fillsCache || needsGit || 2 * artifactsFrom.length > LIMITS.dependencies;
+}
+
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
-function patternsOf({ artifacts }: ScriptJob, written: readonly string[]): readonly string[] {
-  const patterns = written.length === 0 ? ['!**'] : written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
-  // Only git can say which files are untracked.
-  if (artifacts?.untracked === true) return [...patterns, '.git'];
+function patternsOf(written: readonly string[]): readonly string[] {
+  const patterns = written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
   return patterns.some((pattern) => namesOfPath(pattern)[0] === '.git') ? patterns : [...patterns, '!.git'];
 }
 

@@ -7,7 +7,7 @@ import { levelHas } from '../../../../src/base/features.ts';
 import { identifier } from '../../../../src/base/fields.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
-import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT } from '../../rules/job/ci-job.ts';
+import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT, MODES_SUFFIX } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
@@ -65,10 +65,10 @@ export interface SubmissionChoices {
  * @throws Rejection when the cluster cannot run such a job
  */
 export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: SubmissionChoices): JobSpec {
-  const { run, job, artifactsFrom, generation = 0 } = start;
+  const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const variables = variablesOf(start);
-  const declared = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(job, variables, generation) : null;
+  const declared = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(start, variables) : null;
   const whole = ciJobOf(start);
   const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
@@ -100,7 +100,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     inputs: {
       ...(settings.needsSources && { rootDigest: run.sources, ...selectionOf(declared) }),
       ...(subtree && { subtree }),
-      outputsOf: artifactsFrom.map((id, index) => artifactsOf(id, index, declared)),
+      outputsOf: artifactsFrom.flatMap((id, index) => artifactsOf(id, index, declared)),
       writable: true,
     },
     ...(declared !== null && !isPlainProcess && { reuse: declared.reuse }),
@@ -115,16 +115,16 @@ function selectionOf(declared: DeclaredInputs | null): JobInputs {
 }
 
 /**
- * Returns the entry of `outputsOf` for the artifacts of another job. A job that lists its inputs gets only the files,
- * without the reports and the list of their times, which differ even if the other job has built the same again.
+ * Returns the entries of `outputsOf` for the artifacts of another job. A job that lists its inputs gets only the files
+ * and their modes, without the reports and the times, which differ even if the other job has built the same again.
  */
-function artifactsOf(
-  job: string,
-  index: number,
-  declared: DeclaredInputs | null,
-): NonNullable<JobInputs['outputsOf']>[0] {
+function artifactsOf(job: string, index: number, declared: DeclaredInputs | null): NonNullable<JobInputs['outputsOf']> {
   const at = `${FOLDERS.dependencies}/${index}`;
-  return declared === null ? { job, at } : { job, path: FOLDERS.artifacts, at: `${at}/${FOLDERS.artifacts}` };
+  if (declared === null) return [{ job, at }];
+  return [
+    { job, path: FOLDERS.artifacts, at: `${at}/${FOLDERS.artifacts}` },
+    { job, path: FOLDERS.modes, at: `${at}/${FOLDERS.artifacts}${MODES_SUFFIX}` },
+  ];
 }
 
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {

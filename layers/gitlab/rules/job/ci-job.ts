@@ -103,8 +103,11 @@ export const FOLDERS = {
   dependencies: 'dependencies',
   artifacts: 'artifacts',
   reports: 'reports',
+  modes: 'modes',
 } as const;
 
+/** The suffix of the folder in which a job gets the `modes` of a folder of artifacts, if it does not get their times. */
+export const MODES_SUFFIX = '.modes';
 /** The name of the file variable with the password for fetching the git repository. */
 export const GIT_PASSWORD_VARIABLE = 'QUORATE_GIT_PASSWORD_FILE';
 /** The variable with the certificates that the server is checked with, if they are not those of the system. */

@@ -676,7 +676,10 @@ describe('the lease for a restart', () => {
   const { lostAfterMs } = DEFAULT_TIMING;
 
   /** A registered host of three members, with one job unless `hasJob` is false. */
-  async function startHost({ level = FEATURES.restartLease as number, hasJob = true } = {}) {
+  async function startHost({
+    level = FEATURES.restartLease,
+    hasJob = true,
+  }: { level?: number; hasJob?: boolean } = {}) {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const cluster = new TestReplica();
@@ -753,7 +756,7 @@ describe('the lease for a restart', () => {
 
   it.each([
     { awayMs: LEASE_MS / 2, endsAfterMs: 5 * LEASE_MS, own: 'failed', outcome: 'failed' },
-    { awayMs: 3 * LEASE_MS, endsAfterMs: LEASE_MS / 2, own: 'failed', outcome: 'failed' },
+    { awayMs: 3 * LEASE_MS, endsAfterMs: LEASE_MS / 2, own: 'failed', outcome: 'lost' },
     { awayMs: 3 * LEASE_MS, endsAfterMs: 2 * LEASE_MS, own: 'failed', outcome: 'lost' },
     { awayMs: 3 * LEASE_MS, endsAfterMs: 5 * LEASE_MS, own: 'failed', outcome: 'lost' },
     { awayMs: 3 * LEASE_MS, endsAfterMs: 2 * LEASE_MS, own: 'succeeded', outcome: 'succeeded' },

@@ -3,7 +3,7 @@ import { levelHas } from '../../../../../src/base/features.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/file-attributes.ts';
 import type { PlannedCache } from '../caches.ts';
-import { type CiJob, FOLDERS, type KeptFiles } from '../ci-job.ts';
+import { type CiJob, FOLDERS, type KeptFiles, MODES_SUFFIX } from '../ci-job.ts';
 import { checkoutFolder } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
 
@@ -46,8 +46,19 @@ export function openCheckout({ settings, containers }: ScriptContents): readonly
  * Returns the commands that add caches and artifacts to the sources. Artifacts replace the files of caches, and these
  * replace those of the repository.
  */
-export function restoreAll(job: CiJob, { caches }: ScriptContents): readonly string[] {
-  return [...caches.flatMap(restoreCache), ...job.dependencies.map((folder) => `${restoreFiles(folder)} || _fail 1`)];
+export function restoreAll(job: CiJob, { caches, level }: ScriptContents): readonly string[] {
+  const restoreArtifacts = (folder: string): readonly string[] => [
+    `${restoreFiles(folder)} || _fail 1`,
+    ...(listsModes(job, level)
+      ? [`! _continues || _set_attributes ${quote(`${folder}${MODES_SUFFIX}/list`)} || _fail 1`]
+      : []),
+  ];
+  return [...caches.flatMap(restoreCache), ...job.dependencies.flatMap(restoreArtifacts)];
+}
+
+/** Returns whether a job passes on the modes of its artifacts without their times too, for jobs that ask for reuse. */
+export function listsModes({ sources }: CiJob, level: number): boolean {
+  return sources.kind === 'uploaded' && levelHas(level, 'spec.reuse');
 }
 
 /**
@@ -68,6 +79,9 @@ export function archiveAll(job: CiJob, { caches, level }: ScriptContents): reado
     ...[...archived, ...stored.map(({ spec }) => spec.path)].map((folder) => `_redirect_links ${quote(folder)}`),
     ...stored.map(({ spec }) => listCache(spec.path, level)),
     ...archived.map((folder) => `_list_attributes ${quote(folder)} ${quote(folder + ATTRIBUTES_SUFFIX)} || _fail 1`),
+    ...(listsModes(job, level) && archived.length > 0
+      ? [`_list_modes ${FOLDERS.artifacts} ${FOLDERS.modes} || _fail 1`]
+      : []),
     ...moved.map(({ spec }) => `_complete_cache ${spec.path} || rm -rf ${spec.path}`),
   ];
 }

@@ -62,8 +62,10 @@ async function startCluster() {
     const handler = services.find(({ service }) => service === method.parent)?.handlers[method.localName];
     return (handler as (...args: unknown[]) => never)(request, { ...call, signal: new AbortController().signal });
   };
-  const unary = (method: Parameters<typeof invoke>[0] & { input: Parameters<typeof create>[0] }, request: Record<string, unknown>) =>
-    invoke(method, create(method.input, request));
+  const unary = (
+    method: Parameters<typeof invoke>[0] & { input: Parameters<typeof create>[0] },
+    request: Record<string, unknown>,
+  ) => invoke(method, create(method.input, request));
 
   /** Makes the calls of Bazel for an action with one source file. */
   async function build(source: string): Promise<void> {
@@ -79,12 +81,14 @@ async function startCluster() {
     const hit = await Promise.resolve(unary(ActionCache.method.getActionResult, { actionDigest })).catch(() => null);
     if (hit !== null) return;
     const blobs = [file, root, command, action];
-    await unary(ContentAddressableStorage.method.findMissingBlobs, { blobDigests: blobs.map(messageOf) });
+    await Promise.resolve(
+      unary(ContentAddressableStorage.method.findMissingBlobs, { blobDigests: blobs.map(messageOf) }),
+    );
     await Promise.all(
       blobs.map((data) => {
         const resourceName = `uploads/1/blobs/${digestOf(data).hash}/${data.length}`;
         const request = create(ByteStream.method.write.input, { resourceName, data, finishWrite: true });
-        return invoke(ByteStream.method.write, ReadableStream.from([request]));
+        return Promise.resolve(invoke(ByteStream.method.write, ReadableStream.from([request])));
       }),
     );
     const { result } = await responseIn(unary(Execution.method.execute, { actionDigest }));
