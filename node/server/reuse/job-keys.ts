@@ -34,7 +34,12 @@ export class JobKeys {
   /** @throws Rejection or Fault, whose message says what is unknown. The job can still run */
   async keyOf(job: Job): Promise<ResultKey> {
     const { state, applier } = this.#dependencies.replica;
-    const { spec, plan } = job;
+    const { spec, plan, schedule } = job;
+    if (schedule !== undefined)
+      throw new Rejection(
+        'notSupported',
+        'the job of a schedule gets the time at which it is due, so no other is equal',
+      );
     // These values are read before the first await, so that they belong to one state.
     const moment = { readAt: applier.applied, secretsVersion: secretsVersionOf(state, job) };
     const secrets = Object.fromEntries(

@@ -113,9 +113,9 @@ export function needsNoFiles({ inputs, caches, image, commandLine }: JobSpec): b
   return inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
 }
 
-/** Returns the environment variables that describe the schedule that submitted the job. No key of `reuse` covers them. */
-function scheduleVariables({ schedule, spec }: LiveJob): Readonly<Record<string, string>> {
-  if (schedule === undefined || spec.reuse !== undefined) return {};
+/** Returns the environment variables that describe the schedule that submitted the job. */
+function scheduleVariables({ schedule }: LiveJob): Readonly<Record<string, string>> {
+  if (schedule === undefined) return {};
   const { name, due } = schedule;
   return { QUORATE_SCHEDULE: name, ...(due === null ? {} : { QUORATE_SCHEDULE_DUE: new Date(due).toISOString() }) };
 }

@@ -178,6 +178,47 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['all', 'kept']);
   });
 
+  it('runs a job that fills a cache for a later one', async () => {
+    const { pipeline } = await team();
+    const job = (stage: string, key: string, policy: string) => ({
+      stage,
+      variables: { QUORATE_INPUTS: 'a' },
+      script: 'mkdir -p packages && echo $CI_JOB_NAME > packages/by',
+      cache: { key, policy, paths: ['packages'] },
+    });
+    const config = JSON.stringify({
+      install: job('build', '$CI_COMMIT_REF_SLUG', 'pull-push'),
+      alone: job('build', '$CI_JOB_NAME', 'pull-push'),
+      check: job('test', '$CI_COMMIT_REF_SLUG', 'pull'),
+      again: job('test', '$CI_JOB_NAME', 'pull-push'),
+    });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['install']);
+  });
+
+  it('passes a request for fresh results to a child pipeline, but not the list of its parent', async () => {
+    const { pipeline } = await team();
+    const nested = { trigger: { include: 'child.yml', strategy: 'depend' } };
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ variables: { QUORATE_INPUTS: 'a' }, nested }),
+      'child.yml': JSON.stringify({ inner: { variables: { QUORATE_INPUTS: 'b' }, script: 'cat b' } }),
+      a: '1',
+      b: '1',
+    });
+    await pipeline(path);
+    expect((await pipeline(path, '--variable', 'QUORATE_REUSE_FRESH=true')).ran).toEqual(['nested > inner']);
+  });
+
+  it('gives a job with a protected cache no result of one with another cache', async () => {
+    const { run } = await team();
+    const withCache = async (key: string) => (await run(CHANCE, { caches: [{ key, path: 'c' }] })).stdout;
+    const first = await withCache('open');
+    expect(await withCache('other')).toBe(first);
+    expect(await withCache('closed (protected)')).not.toBe(first);
+  });
+
   it('gives the results of the child of an unprotected job to no user', async () => {
     const { run, quorate } = await team();
     const args = ['run', '--reuse', '--isolation', 'sandbox', '--', ...CHANCE.split(' ')];

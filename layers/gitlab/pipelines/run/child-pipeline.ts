@@ -6,6 +6,7 @@ import type { PipelinePlan, PlanningResult, PlanRequest, TriggerJob } from '../p
 import { revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
 import { rawOnlyIfNeeded, Variables, type GivenVariables, type CiVariable } from '../../rules/job/variables.ts';
+import { withReuseSettings } from './job-inputs.ts';
 import { derivedNumericId, type PipelineJobStart } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
@@ -52,7 +53,8 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
     { key: 'CI_PIPELINE_ID', value: derivedNumericId(given, job.name) },
     { key: 'CI_UPSTREAM_PIPELINE_ID', value: own.expand('$CI_PIPELINE_ID') },
   ];
-  return { predefined, project: given.project, pipeline: forwarded.flatMap((variable) => forward(variable, own)) };
+  const pipeline = withReuseSettings(forwarded, own).flatMap((variable) => forward(variable, own));
+  return { predefined, project: given.project, pipeline };
 }
 
 /**

@@ -3,9 +3,9 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
-import type { CiJob } from '../../rules/job/ci-job.ts';
-import type { CiVariable, GivenVariables, Variables } from '../../rules/job/variables.ts';
-import type { ScriptJob } from '../plan/plan.ts';
+import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
+import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
+import type { PipelinePlan, ScriptJob } from '../plan/plan.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
 // differs between pipelines unless it names that variable, so that the jobs of two pipelines can be equal.
@@ -25,6 +25,7 @@ const VARIABLE_ENTRY = /^(!?)env:(\w+)$/;
 
 /** What the variables of a job say about its inputs. */
 export interface DeclaredInputs {
+  readonly kind: 'declared';
   /** The value for `inputs.only`. */
   readonly only: readonly string[];
   readonly reuse: NonNullable<JobSpec['reuse']>;
@@ -33,9 +34,15 @@ export interface DeclaredInputs {
   readonly withheldVariables: ReadonlySet<string>;
 }
 
+interface IgnoredInputs {
+  readonly kind: 'ignored';
+  readonly warning: string;
+}
+
 /** The parts of a due job that decide about its inputs. */
 interface DueJob {
   readonly job: ScriptJob;
+  readonly plan: Pick<PipelinePlan, 'stages' | 'jobs'>;
   readonly given: GivenVariables;
   readonly dotenv: readonly CiVariable[];
   readonly artifactsFrom: readonly string[];
@@ -44,19 +51,22 @@ interface DueJob {
 }
 
 /**
- * Returns the inputs that a job lists, or null if it lists none or must run in any case.
+ * Returns the inputs that a job lists, a warning if it must run in any case, or null if it lists none.
  * @throws Rejection `invalidRequest`
  */
-export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInputs | null {
+export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInputs | IgnoredInputs | null {
   const { job, given, dotenv, generation = 0 } = due;
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
-  if (entries === null || mustRun(due, variables)) return null;
+  if (entries === null) return null;
+  const why = whyMustRun(due, variables);
+  if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   const isPublic = (variable: CiVariable): boolean => !variable.private;
   const defined = [...job.variables, ...dotenv, ...given.project.filter(isPublic), ...given.pipeline.filter(isPublic)];
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
+    kind: 'declared',
     only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
     reuse: {
       ...(read(MAX_AGE) !== '' && { maxAge: read(MAX_AGE) }),
@@ -68,13 +78,42 @@ export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInp
   };
 }
 
-function mustRun({ job, artifactsFrom }: DueJob, variables: Variables): boolean {
-  const hasEffects = job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0;
-  const fillsCache = job.caches.some(({ policy }) => variables.expand(policy) === 'push');
-  // Only git can say which files are untracked, and `.git` differs in every pipeline.
-  const needsGit = job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked);
+/** Returns why a job must run with all files although it lists its inputs, or null if it need not. */
+function whyMustRun(due: DueJob, variables: Variables): string | null {
+  const { job, artifactsFrom } = due;
+  if (job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0)
+    return 'it is manual, or has an environment or id_tokens';
+  if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
+    return 'it keeps untracked files, which needs .git';
   // The artifacts of a job take two entries of `inputs.outputsOf`.
-  return hasEffects || fillsCache || needsGit || 2 * artifactsFrom.length > LIMITS.dependencies;
+  if (2 * artifactsFrom.length > LIMITS.dependencies)
+    return `it gets the artifacts of more than ${LIMITS.dependencies / 2} jobs`;
+  if (job.caches.some((cache) => isFilledForOthers(cache, due, variables)))
+    return 'later jobs may need the cache that it stores; use policy: pull, or a key of its own';
+  return null;
+}
+
+/** A reused job stores no cache, so a later job would find none, or that of other inputs. */
+function isFilledForOthers({ key, policy }: Cache, { job, given, plan }: DueJob, variables: Variables): boolean {
+  const mode = variables.expand(policy);
+  if (mode !== 'pull-push') return mode === 'push';
+  const stored = variables.expand(key);
+  const stage = plan.stages.indexOf(job.stage);
+  return plan.jobs.some((other) => {
+    const mayFollow = plan.stages.indexOf(other.stage) > stage || (other.stage === job.stage && other.needs?.length);
+    if (other.name === job.name || other.kind !== 'script' || !mayFollow) return false;
+    const keys = other.caches.flatMap((cache) => [cache.key, ...cache.fallbackKeys]);
+    return keys.some((one) => (one.includes('$') ? Variables.ofJob(given, other).expand(one) : one) === stored);
+  });
+}
+
+/**
+ * Returns the variables that a child pipeline gets, given those that GitLab would forward. The parent's list of inputs
+ * would replace those of the child's jobs, whereas a request for fresh results applies to all jobs.
+ */
+export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
+  const fresh = parent.get(FRESH);
+  return [...forwarded.filter(({ key }) => key !== INPUTS), ...(fresh === undefined || fresh.private ? [] : [fresh])];
 }
 
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */

@@ -12,7 +12,7 @@ import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { translateJob } from '../../rules/translate-job.ts';
-import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
+import type { PipelinePlan, PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
@@ -37,6 +37,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly artifactsFrom: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
+  /** The plan of the job's own pipeline, which may be a child. Default: that of the run. */
+  readonly plan?: PipelinePlan;
   /** How often a user has retried the job. */
   readonly generation?: number;
 }
@@ -68,7 +70,10 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const variables = variablesOf(start);
-  const declared = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(start, variables) : null;
+  const listed = levelHas(placement.level, 'spec.reuse')
+    ? declaredInputsOf({ plan: run.plan, ...start }, variables)
+    : null;
+  const declared = listed?.kind === 'declared' ? listed : null;
   const whole = ciJobOf(start);
   const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
@@ -78,6 +83,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     isOnMachine && (run.settings.template.isolation === 'process' || placement.lacksSandbox === true);
   const warnings = [
     ...(isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : []),
+    ...(listed?.kind === 'ignored' ? [listed.warning] : []),
     ...(declared !== null && isPlainProcess ? [NOT_REUSED] : []),
   ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;

@@ -74,7 +74,7 @@ export class JobStarter {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
-    const common = { run: this.#run.record, job, path, generation, given };
+    const common = { run: this.#run.record, plan: pipeline.plan, job, path, generation, given };
     try {
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
