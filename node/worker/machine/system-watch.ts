@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { RunnerConfig } from './machine.ts';
@@ -18,6 +18,19 @@ const PACKAGE_PATHS = [
   '/lib/apk/db/installed',
   '/nix/store',
   '/gnu/store',
+];
+/** The settings that programs commonly read. Much else in `/etc` differs between machines, and changes by itself. */
+const SETTING_PATHS = [
+  '/etc/localtime',
+  '/etc/environment',
+  '/etc/profile',
+  '/etc/profile.d',
+  '/etc/ssl/certs',
+  '/etc/pki/ca-trust/extracted/pem',
+  '/etc/gitconfig',
+  '/etc/pip.conf',
+  '/etc/npmrc',
+  '/etc/maven/settings.xml',
 ];
 /** The folders in which programs are installed without a package manager. */
 const LOCAL_FOLDERS = ['/usr/local', '/opt'];
@@ -73,7 +86,7 @@ export class SystemWatch {
     if (this.#paths.length === 0 || (await this.#identify()) !== this.#identity) {
       const { sandboxPaths, dataDir } = this.#options;
       const below = await Promise.all([...LOCAL_FOLDERS, ...sandboxPaths].map((root) => upperPaths(root, dataDir)));
-      this.#paths = [...PACKAGE_PATHS, ...below.flat()];
+      this.#paths = [...PACKAGE_PATHS, ...SETTING_PATHS, ...below.flat()];
       this.#identity = await this.#identify();
       this.#listener();
     }
@@ -87,7 +100,10 @@ export class SystemWatch {
     for (const path of this.#paths) {
       // A path that cannot be read is absent for sandboxes too.
       const found = await stat(path).catch(() => null);
-      if (found !== null) lines.push(`${path} ${found.mode} ${found.mtimeMs} ${found.isFile() ? found.size : ''}`);
+      if (found === null) continue;
+      // The path may have been removed meanwhile, which the next check notices.
+      const target = await realpath(path).catch(() => path);
+      lines.push(`${path} ${target} ${found.mode} ${found.mtimeMs} ${found.isFile() ? found.size : ''}`);
     }
     return hash('sha256', lines.join('\n')).slice(0, IDENTITY_DIGITS);
   }

@@ -124,13 +124,14 @@ describe('reuse', needs('sandboxes'), () => {
             'sh src/check.sh',
             'cp src/a made',
             'chmod 664 made',
+            'touch -d @1000 made',
             'echo MADE=yes > made.env',
           ],
           artifacts: { paths: ['made'], reports: { dotenv: 'made.env' } },
         }),
         part: listing('parts', { parallel: 2, script: 'test $(stat -c %a made) = 664 && cat made parts' }),
         suite: listing('a.sh', { script: "quorate test --list 'echo a.sh' -- sh {test}" }),
-        plain: { script: 'echo $MADE $(cat made)' },
+        plain: { script: 'echo $MADE $(cat made) $(stat -c "%a at %Y" made)' },
         nested: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
       'child.yml': JSON.stringify({ inner: listing('parts', { script: 'cat parts' }) }),
@@ -148,7 +149,7 @@ describe('reuse', needs('sandboxes'), () => {
     const log = await cluster()
       .node(1)
       .api.logs(jobs.find(({ name }) => name === 'plain')!.id!);
-    expect(log).toContain('yes built\n');
+    expect(log).toMatch(/^yes built 664 at \d{10}$/m);
     expect((await client.jobs.get(jobs[0]!.id!)).reuse?.state).toBe('hit');
   });
 

@@ -37,6 +37,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly artifactsFrom: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
+  /** The ids of those of `artifactsFrom` that did not run, because they have reused a result. */
+  readonly reused?: ReadonlySet<string>;
   /** The plan of the job's own pipeline, which may be a child. Default: that of the run. */
   readonly plan?: PipelinePlan;
   /** How often a user has retried the job. */
@@ -145,6 +147,7 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
   const hasImage = job.image !== null && variables.expand(job.image.name) !== '';
   const fallback = defaultImage === null ? null : { entrypoint: null, user: null, ...job.image, name: defaultImage };
   const image = hasImage ? job.image : fallback;
+  const dependencies = artifactsFrom.map((_, index) => `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`);
   const report = { exclude: [], untracked: false, when: 'always' } as const;
   return {
     variables: new Variables([...variables, ...variablesOfScript(Object.keys(job.idTokens))]).forRunner(),
@@ -159,7 +162,8 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
     postGetSourcesScript: [],
     steps: [job.script.map(withRegistryLogin)],
     afterScript: job.afterScript.map(withRegistryLogin),
-    dependencies: artifactsFrom.map((_, index) => `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`),
+    dependencies,
+    reusedDependencies: dependencies.filter((_, index) => start.reused?.has(artifactsFrom[index] ?? '')),
     artifacts: new Map([
       ...Object.entries(job.reports).map(
         ([kind, paths]) => [`${FOLDERS.reports}/${kind}`, { ...report, paths }] as const,

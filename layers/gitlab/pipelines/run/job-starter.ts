@@ -188,7 +188,7 @@ export class JobStarter {
 
   async #inputsFrom(
     dependencies: readonly PipelineJobState[],
-  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'dotenv'>> {
+  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'reused' | 'dotenv'>> {
     const artifactsFrom = new Set<string>();
     const dotenv: CiVariable[] = [];
     for (const { planned, view } of dependencies) {
@@ -201,7 +201,8 @@ export class JobStarter {
       this.#dotenv.set(key, reported);
       dotenv.push(...reported);
     }
-    return { artifactsFrom: [...artifactsFrom], dotenv };
+    const reused = dependencies.flatMap(({ view }) => (view?.reuse?.state === 'hit' ? view.id : []));
+    return { artifactsFrom: [...artifactsFrom], reused: new Set(reused), dotenv };
   }
 }
 

@@ -23,6 +23,8 @@ export interface CiJob {
   readonly afterScript: readonly string[];
   /** Folders of the job's inputs with the artifacts of other jobs. Later ones override. */
   readonly dependencies: readonly string[];
+  /** Those of `dependencies` that a reused job has left, and whose times are therefore those of an earlier pipeline. */
+  readonly reusedDependencies?: readonly string[];
   /** The files to keep, by the folder of the job's outputs that gets them. */
   readonly artifacts: ReadonlyMap<string, KeptFiles>;
   readonly caches: readonly Cache[];

@@ -29,6 +29,7 @@ export function touchInputs(job: CiJob, { project }: ScriptContents): readonly s
   const touchCheckout = `${sharesFiles(job) ? '_make_recent' : '_date_files'} ${quote(checkoutFolder(project))} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
+    ...(job.reusedDependencies ?? []).map((folder) => `_forget_times ${quote(folder)} || _fail 1`),
     // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
     ...job.dependencies.map(
       (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
