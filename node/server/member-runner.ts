@@ -1,6 +1,4 @@
-import { withTimeout } from '../../src/async/with-timeout.ts';
 import type { Incarnation } from '../../src/base/ids.ts';
-import type { ChangeEvent } from '../../src/state/index.ts';
 import {
   type Control,
   hasRootJobs,
@@ -16,14 +14,11 @@ import type { LogArchiver } from './logs/log-archiver.ts';
 import type { Duty } from './member/duty.ts';
 import { assignmentsOf, cacheNamesIn, imageNamesIn, leaseAtLeader, reportsTo } from './replica-control.ts';
 import { NameUses } from './replica/name-uses.ts';
-import { extraLeaseMs } from './restart-lease.ts';
 import { revealSecret } from './secrets/sealer.ts';
 import type { Services } from './services.ts';
 
 /** How long a machine that goes away waits until the logs of its jobs are archived. */
 const ARCHIVE_MS = 3_000;
-/** How long a node that stops waits for the cluster to extend its lease. */
-const EXTENSION_MS = 3_000;
 
 /** The worker of this member, with its runner process. It does nothing if the configuration has no runner. */
 export class MemberRunner {
@@ -45,7 +40,7 @@ export class MemberRunner {
   duty(services: Services, api: JobApi): Duty {
     return {
       start: () => this.#start(services, api),
-      changed: (changes) => this.#changed(changes),
+      changed: (changes) => this.#follower?.changed(changes),
       restored: () => this.#follower?.restored(),
       stop: () => this.#parts.disposeAsync(),
     };
@@ -56,30 +51,10 @@ export class MemberRunner {
     return this.#started === null ? null : await whyJobsCannotStay(this.#started.host);
   }
 
-  /** Lets the jobs outlast the next start of this node, even if it loads a large state. It never fails. */
-  async prepareRestart(): Promise<void> {
-    const { replica, logger } = this.#member;
-    const extraMs = extraLeaseMs(replica.state);
-    if (this.host === null || extraMs === 0) return;
-    try {
-      const isExtended = (await withTimeout(this.host.extendLease(extraMs), EXTENSION_MS)) === true;
-      logger.info({ extraMs, isExtended }, 'asked to extend the lease of the jobs for the next start');
-    } catch (err) {
-      logger.warn({ err }, 'the lease of the jobs could not be extended for the next start');
-    }
-  }
-
   /** Ends the jobs as planned, reports them, and archives their logs. It waits for a limited time. */
   async endJobs(): Promise<void> {
     await this.#started?.host.endJobs();
     if (this.#member.replica.leader !== null) await this.#started?.archiver.flush(ARCHIVE_MS);
-  }
-
-  #changed(changes: readonly ChangeEvent[]): void {
-    const { self, replica, config } = this.#member;
-    this.#follower?.changed(changes);
-    const { stopped, lostAfterMs = 0 } = replica.state.runners.get(self) ?? {};
-    if (stopped !== undefined && lostAfterMs > config.timing.lostAfterMs) this.#follower?.endExtension();
   }
 
   async #start(services: Services, api: JobApi): Promise<void> {

@@ -231,7 +231,7 @@ function prepareStop(
   return async (mode) => {
     const [why] = await Promise.all([mode === 'keepJobs' ? runner.whyJobsEnd() : null, handOverLeadership(replica)]);
     if (why !== null) logger.info({ why }, 'the jobs of this machine cannot outlive the node, so they are ended');
-    await (why !== null || mode === 'killJobs' ? runner.endJobs() : runner.prepareRestart());
+    if (why !== null || mode === 'killJobs') await runner.endJobs();
     await stop(mode);
     ended.resolve();
   };

@@ -42,7 +42,6 @@ export function assignmentsOf(replica: Pick<Replica, 'state' | 'barrier'>, runne
     job: (id) => replica.state.jobs.get(id),
     successorOf: (id) => replica.state.successors.get(id),
     pauseReason: () => replica.state.runners.get(runner)?.paused?.reason ?? null,
-    stoppedSince: () => replica.state.runners.get(runner)?.stopped?.since,
     memoryRule: (queue) => memoryRuleOf(replica.state, queue),
     level: () => levelOf(replica.state),
     catchUp: () => replica.barrier(),
@@ -58,28 +57,15 @@ export function reportsTo(
   const propose = proposeDirectly(replica);
   const attempts = new AttemptReports({ replica, propose, ends: logs });
   return {
-    async register({ ended, ...offer }, processLease) {
+    async register({ ended, ...offer }) {
       // A member that still fetches a snapshot would be assigned jobs that it cannot see, and would lose them.
       await replica.barrier();
-      const known = replica.state.runners.get(runner);
-      const mayHoldEarlier = processLease === 'unknown' && known?.incarnation === offer.incarnation;
-      const honouredMs = Math.max(lostAfterMs, (mayHoldEarlier ? known.lostAfterMs : undefined) ?? 0);
-      const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs: honouredMs };
+      const lease = clusterHas(replica.state, 'leasePerMember') && { lostAfterMs };
       const [result] = await propose([
         { kind: 'registerRunner', runner, ...offer, ...lease, ...(ended.length > 0 && { ended }) },
       ]);
       assert(result !== undefined, 'each command has a result');
-      return result.ok && honouredMs > lostAfterMs ? { ok: true, isProvisional: true } : result;
-    },
-    async extendLease(incarnation, extraMs) {
-      const known = replica.state.runners.get(runner);
-      if (!clusterHas(replica.state, 'restartLease') || known?.incarnation !== incarnation) return false;
-      const { total, labels } = known;
-      const results = await propose([
-        { kind: 'registerRunner', runner, incarnation, total, labels, lostAfterMs: lostAfterMs + extraMs },
-        { kind: 'stopRunner', runner, incarnation },
-      ]);
-      return results.every(({ ok }) => ok);
+      return result;
     },
     async stop(incarnation, what) {
       const known = replica.state.runners.get(runner);

@@ -320,8 +320,6 @@ export const FEATURES = {
   conditionalChanges: 4,
   /** The index of a schedule stays valid for a conditional change while the schedule is planned and fired. */
   scheduleIndexOutlastsFirings: 5,
-  /** A renewal never shortens the lease that a runner has registered, so a member can extend it for a restart. */
-  restartLease: 6,
   /** Records of the state and results of actions are stored with a checksum. */
   valueChecksums: 5,
 } as const;

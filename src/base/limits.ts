@@ -174,8 +174,6 @@ export const LIMITS = {
   finalJobs: 5_000_000,
   /** The largest `maxRunning` of a group. */
   groupRunningMax: 1_000_000,
-  /** The most by which a member with a large state extends the lease of its jobs for a restart. */
-  restartLeaseMs: 10 * 60 * 1000,
   /** The shortest `lease` of a group. */
   groupLeaseMinMs: 5000,
   /** The longest `lease` of a group. */

@@ -93,8 +93,7 @@ export class Leases {
     if (record === undefined || record.incarnation !== incarnation || record.state === 'lost') return 'unknown';
     // The answer is not `unknown` yet, because the runner would register again, possibly before its loss is committed.
     if (this.#losses.get(runner)?.incarnation === incarnation) return 'notLeader';
-    // A renewal may arrive after the registration with which the member has extended its lease for a restart.
-    this.#grant(record, Math.max(lostAfterMs ?? this.#lostAfterOf(record), record.lostAfterMs ?? 0));
+    this.#grant(record, lostAfterMs ?? this.#lostAfterOf(record));
     this.#attempts.renew(jobs, now);
     return 'renewed';
   }
@@ -160,9 +159,8 @@ export class Leases {
       this.#forget(id);
     } else if (lease?.incarnation !== record.incarnation) {
       this.#grant(record, this.#lostAfterOf(record));
-    } else if (lease.registeredAt !== record.registeredAt || lease.lostAfterMs < (record.lostAfterMs ?? 0)) {
-      // A registration begins a lease too, and the runner process may still have the previous, longer one. Two
-      // registrations can have the same time, because the time of the log may stand still.
+    } else if (lease.registeredAt !== record.registeredAt) {
+      // A registration begins a lease too, and the runner process may still have the previous, longer one.
       this.#grant(record, Math.max(lease.lostAfterMs, this.#lostAfterOf(record)));
     }
   }

@@ -13,8 +13,6 @@ import { Reports } from './reports.ts';
 import { StartQueue } from './start-queue.ts';
 import { shouldStopAttempt, Starter, type StarterDependencies, type StarterOptions } from './starter.ts';
 
-const FAILED_WITHOUT_NODE = 'it failed, possibly because it could not reach its node during a long restart';
-
 export interface LifecycleDependencies
   extends
     Pick<Control, 'self' | 'assignments' | 'reports' | 'secrets' | 'logs'>,
@@ -52,8 +50,6 @@ export class AttemptLifecycle {
   readonly #unreported = new Set<string>();
   /** The jobs of ended attempts whose outputs are being stored, by attempt name. Storing may take any time. */
   readonly #storing = new Map<string, JobId>();
-  /** The attempts that ran while this node was away for longer than the usual lease. */
-  #doubted: ReadonlySet<string> = new Set();
   /** Whether the node is stopping. No attempt starts any more, but ends may still be reported. */
   #isStopping = false;
 
@@ -128,8 +124,7 @@ export class AttemptLifecycle {
     // A registration need not wait for the outputs, because `uncommittedEnds` keeps it from declaring the attempt lost.
     this.#unreported.delete(name);
     const job = assignments.job(event.job);
-    const judged = this.#lostIfDoubted(event);
-    const end = job !== undefined && mayHaveOutputs(judged, job) ? await this.#withOutputs(judged, job) : judged.end;
+    const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
     if (delivery !== undefined) await delivery;
     this.#storing.delete(name);
     // A new runner process may have listed the attempt again meanwhile.
@@ -213,19 +208,6 @@ export class AttemptLifecycle {
     for (const attempt of held) this.#unreported.add(attemptName(attempt));
   }
 
-  /**
-   * Lets these attempts count as lost if they fail. They could not reach the API for longer than clients
-   * wait, and without an extended lease they would have been stopped and retried.
-   */
-  doubtFailures(held: readonly AttemptKey[]): void {
-    this.#doubted = new Set(held.map(attemptName));
-  }
-
-  #lostIfDoubted(event: EndedEvent): EndedEvent {
-    if (!hasFailed(event.end) || !this.#doubted.has(attemptName(event))) return event;
-    return { ...event, end: { ...event.end, outcome: 'lost', reason: FAILED_WITHOUT_NODE } };
-  }
-
   /** Resumes the attempts that were held back, which the runner process may now be able to run. */
   abilitiesChanged(): void {
     this.#starter.resume();
@@ -275,9 +257,7 @@ export class AttemptLifecycle {
     // The cluster must know that the runner process has stopped, or it would assign the job to it again.
     if (end.causedBy === 'stoppedRunner') pending.push(this.plannedEnd.announce(incarnation));
     // After a restart, the state may not have the job and its list of outputs yet, so it must catch up first.
-    // Only then is it known, too, whether a failure is doubted.
-    const needsState = assignments.job(job) === undefined || hasFailed(end);
-    if (needsState && !runner.isRegistered()) pending.push(runner.caughtUp());
+    if (assignments.job(job) === undefined && !runner.isRegistered()) pending.push(runner.caughtUp());
     return pending;
   }
 
@@ -305,10 +285,6 @@ export class AttemptLifecycle {
     this.#reports.stop();
     this.#startQueue.stop();
   }
-}
-
-function hasFailed({ outcome }: AttemptEnd): boolean {
-  return outcome === 'failed' || outcome === 'timedOut';
 }
 
 /**

@@ -52,8 +52,6 @@ interface Session {
   registered: 'no' | 'pending' | 'yes';
   /** The level of the cluster when the last registration was sent. */
   level: number;
-  /** Whether this run of the node has given the process a lease, which replaces any that it had before. */
-  lease: 'unknown' | 'granted';
 }
 
 const RETRY_PAUSE_MS = 500;
@@ -99,8 +97,6 @@ export class RunnerHost {
   #stopped = false;
   /** When the lease of the runner process ends, as far as this run of the node knows. */
   #leaseEnd = Infinity;
-  /** The number of registrations that have no result yet. */
-  #registrations = 0;
 
   constructor(dependencies: RunnerHostDependencies, options: RunnerHostOptions) {
     const { supervisor } = dependencies;
@@ -235,30 +231,6 @@ export class RunnerHost {
     await this.#attempts.endAll();
   }
 
-  /**
-   * Lets the jobs of this machine outlast a restart that takes longer than the lease. `stop` must follow.
-   * @returns whether the lease was extended
-   * @throws Fault if the cluster does not answer. The runner process then keeps its short lease
-   */
-  async extendLease(extraMs: number): Promise<boolean> {
-    const { assignments, reports, lease } = this.#dependencies;
-    const session = this.#session;
-    // A registration that took effect afterwards would shorten the lease in the cluster, but not in the process.
-    if (session?.registered !== 'yes' || this.#registrations > 0) return false;
-    if (assignments.count() === 0 || !lease.canExpire()) return false;
-    this.#stopped = true;
-    const sentAt = performance.now();
-    if ((await reports.extendLease?.(session.incarnation, extraMs)) !== true || session !== this.#session) return false;
-    this.#renewal.stop();
-    this.#grantLease(this.#options.leaseMs + extraMs - (performance.now() - sentAt));
-    return true;
-  }
-
-  /** Undoes an extension of the lease that an earlier run of this node has asked for, and that has arrived late. */
-  endExtension(): void {
-    if (this.#session?.registered === 'yes' && !this.#session.isTerminated) void this.#register();
-  }
-
   async stop(mode: 'keep' | 'killJobs'): Promise<void> {
     this.#stopped = true;
     this.#attempts.stop();
@@ -271,11 +243,10 @@ export class RunnerHost {
     const { supervisor, lease } = this.#dependencies;
     const connected = await supervisor.connect();
     const { incarnation, pid } = connected;
-    const abilities = this.#reviewOffer(connected);
-    this.#session = { incarnation, pid, abilities, registered: 'no', level: 0, lease: 'unknown' };
+    this.#session = { incarnation, pid, abilities: this.#reviewOffer(connected), registered: 'no', level: 0 };
     this.#attempts.connected(connected.held);
     if (!lease.canExpire()) this.#grantLease(null);
-    if (connected.held.length > 0) this.#caughtUp = this.#catchUp(connected.held);
+    if (connected.held.length > 0) this.#caughtUp = this.#catchUp();
     void this.#register(connected.held);
   }
 
@@ -377,14 +348,12 @@ export class RunnerHost {
     return JSON.stringify([this.obstacle?.kind, isolations, android, privileged, system]);
   }
 
-  async #catchUp(held: readonly AttemptKey[]): Promise<void> {
+  async #catchUp(): Promise<void> {
     const { assignments, logger } = this.#dependencies;
     await this.#retryUntilStopped(
       () => assignments.catchUp(),
       (err) => logger.info({ err }, 'the state has not caught up yet'),
     );
-    const usualLeaseEnd = (assignments.stoppedSince?.() ?? Infinity) + this.#options.leaseMs;
-    if (Date.now() > usualLeaseEnd) this.#attempts.doubtFailures(held);
   }
 
   async #retryUntilStopped(step: () => Promise<void>, log: (error: unknown) => void): Promise<void> {
@@ -435,25 +404,18 @@ export class RunnerHost {
       ...this.#problemLabel(),
     };
     const sentAt = performance.now();
-    this.#registrations += 1;
     try {
-      const ended = this.#attempts.uncommittedEnds;
-      const result = await reports.register({ incarnation, total, labels, ended }, session.lease);
+      const result = await reports.register({ incarnation, total, labels, ended: this.#attempts.uncommittedEnds });
       if (!result.ok) {
         logger.error({ code: result.code, detail: result.message }, 'the runner was refused');
         return false;
       }
-      // After a slow answer, little is left of the new lease. The process keeps its longer one until the next try.
-      if (result.isProvisional === true && performance.now() - sentAt > this.#options.leaseMs / 2) return false;
       this.#grantFirstLease(sentAt);
-      session.lease = 'granted';
-      return result.isProvisional === true ? await this.#tryToRegister(incarnation) : true;
+      return true;
     } catch (error) {
       logger.info({ err: error }, 'the runner is not registered yet');
       session.level = 0;
       return false;
-    } finally {
-      this.#registrations -= 1;
     }
   }
 

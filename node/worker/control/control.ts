@@ -41,8 +41,6 @@ export interface Assignments {
   successorOf(id: JobId): JobId | undefined;
   /** Returns why the cluster assigns no jobs to this machine until it registers again, or null if it is not paused. */
   pauseReason(): string | null;
-  /** Returns when this machine told the cluster of its stop, unless it has registered since. Only members know that. */
-  stoppedSince?(): number | undefined;
   memoryRule(queue: string): NonNullable<QueueSettings['memory']>;
   /** Returns the level of the cluster. */
   level(): number;
@@ -81,24 +79,12 @@ export interface Registration {
  */
 export type ReportResult = { readonly ok: true; readonly keepMs?: number } | Refusal;
 
-export type RegistrationResult = { readonly ok: true; readonly isProvisional?: true } | Refusal;
-
 /**
  * Each method resolves once a quorum has stored the reports, with a result for each of them. It throws a `Fault` if
  * the outcome is unknown; all reports are safe to repeat.
  */
 export interface ReportSink {
-  /**
-   * Registers the runner process.
-   * @param lease `unknown` if the process may still have a longer lease from before this start. The cluster must honour
-   *   that lease until the process has a new one, so the registration may be provisional, and must then be repeated.
-   */
-  register(registration: Registration, lease?: 'unknown' | 'granted'): Promise<RegistrationResult>;
-  /**
-   * Asks the cluster to assign no further jobs, and to wait longer for this runner until it registers again. Returns
-   * whether the cluster will. Only members have this method.
-   */
-  extendLease?(incarnation: Incarnation, extraMs: number): Promise<boolean>;
+  register(registration: Registration): Promise<ReportResult>;
   /**
    * Asks the cluster to assign no further jobs to this runner process.
    * @param what `process` if only the process stops, so that another one may be registered at the same time

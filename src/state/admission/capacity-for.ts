@@ -81,7 +81,7 @@ export function capacityFor(
   const platforms = new Map<string, PlatformCapacity>();
   const kinds = Object.keys(plan.demand.custom);
   const rivals = kinds.length === 0 ? [] : rivalsOf(state, plan, kinds);
-  for (const runner of state.runners.values().map((record) => afterRestart(state, record))) {
+  for (const runner of state.runners.values()) {
     if (runner.hosted !== undefined || !accepts(runner, plan) || !hasTimeFor(runner, plan, now)) continue;
     const fitting = demands.map(({ of, wanted }) => Math.floor(of(runner.total) / wanted));
     const held = Math.min(attemptLimit(runner), ...fitting, ...jobsOnDevices(runner, plan));
@@ -108,16 +108,6 @@ export function capacityFor(
     restarting: restarting.filter((worker) => couldHold(worker, plan)),
     needsRestart: restarting.length > 0 && whyInfeasible(state.runners.values(), plan, state.pools.values()) !== null,
   };
-}
-
-/**
- * Returns a member that has stopped and kept its jobs as it will be after its restart. A test run that left out its
- * devices meanwhile would pass without having tested them.
- */
-function afterRestart({ allocations }: ClusterState, record: RunnerRecord): RunnerRecord {
-  const { stopped, ...restarted } = record;
-  const hasJobs = (allocations.get(record.id)?.jobs.size ?? 0) > 0;
-  return stopped !== undefined && record.worker === undefined && hasJobs ? restarted : record;
 }
 
 /** Returns, for each requested kind of device, how many jobs with this plan the runner's devices can serve at once. */

@@ -109,24 +109,13 @@ export function putRegistration(changes: ChangeSet, registration: Registration, 
     ...own,
     ...(labels[EXPOSED_LABEL] === 'yes' && clusterHas(state, 'exposedDevices') && { exposesDevices: true }),
     ...(devices.length > 0 && { devices }),
-    ...(lostAfterMs !== undefined && {
-      lostAfterMs: Math.max(lostAfterMs, extendedLeaseMs(state, known, incarnation)),
-    }),
+    ...(lostAfterMs !== undefined && { lostAfterMs }),
   });
   if (known !== undefined && known.incarnation !== incarnation) {
     expectProbes(state, known, labels, now.at);
     if (known.stopped !== undefined) releaseStaleAttempts(changes, id);
     loseAttempts(changes, id, storedText(changes.state, 'the runner process was restarted'));
   }
-}
-
-/**
- * Returns the lease that a stopped runner may still have, or 0. A registration from before the stop can arrive late,
- * and must not shorten it.
- */
-function extendedLeaseMs(state: ClusterState, known: RunnerRecord | undefined, incarnation: Incarnation): number {
-  const isStopped = known?.stopped !== undefined && known.incarnation === incarnation;
-  return isStopped && clusterHas(state, 'restartLease') ? (known.lostAfterMs ?? 0) : 0;
 }
 
 function refuseMemberRunner(state: ClusterState, known: RunnerRecord | undefined): Refusal | null {
@@ -205,10 +194,7 @@ export const drainRunner = defineLogCommand({
   },
 });
 
-/**
- * Records that a member's runner process, or only its node, stops as planned. The runner gets no jobs until it is
- * registered again, and attempts that are lost meanwhile do not count against their jobs.
- */
+/** Records that a member's runner process ends as planned. The runner gets no jobs until it is registered again. */
 export const stopRunner = defineLogCommand({
   kind: 'stopRunner',
   fields: { runner: isNodeId, incarnation: isIncarnation },

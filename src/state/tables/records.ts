@@ -34,7 +34,9 @@ export interface RunnerRecord {
    * it can start them, and registers it again.
    */
   readonly paused?: { readonly since: Timestamp; readonly reason: string };
-  /** Present after a planned stop of the runner process or its node. It gets no jobs until it is registered again. */
+  /**
+   * Present if the runner process ends or has ended as planned. The runner gets no jobs until it is registered again.
+   */
   readonly stopped?: { readonly since: Timestamp };
   /**
    * The time without contact after which the runner has stopped its jobs, as its node or worker is configured. It is

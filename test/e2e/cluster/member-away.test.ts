@@ -3,7 +3,7 @@ import { expectStatus } from '../../support/nodes/node-api.ts';
 import type { NodeProcess } from '../../support/nodes/node-process.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { LONG_LEASE, STEADY_LEADER } from '../../support/nodes/cluster.ts';
+import { STEADY_LEADER } from '../../support/nodes/cluster.ts';
 
 describe('a voter that was down while the membership changed', () => {
   const cluster = useCluster({ size: 3, flags: STEADY_LEADER });
@@ -51,25 +51,4 @@ describe('a voter that was down while the membership changed', () => {
       return null;
     });
   }
-});
-
-describe('a member with a large state that restarts', () => {
-  const cluster = useCluster({ size: 3, flags: [...STEADY_LEADER, ...LONG_LEASE] });
-
-  it('is marked as stopped until it is back, and keeps its job', async () => {
-    const { api } = cluster().node(0);
-    const member = cluster().node(1);
-    const runner = async () => (await api.runners()).find(({ labels }) => labels['host'] === member.name);
-    const waiting = Array.from({ length: 5000 }, () => ({ command: ['true'], notBefore: '2099-01-01T00:00:00Z' }));
-    for (let batch = 0; batch < 4; batch += 1) await api.submitBatch(waiting);
-    const { id } = await api.submit({ command: ['sleep', '3600'], constraints: [`host == ${member.name}`] });
-    await waitUntil('the job to run', async () => ((await member.api.job(id)).state === 'running' ? true : null));
-
-    await member.stop();
-    expect(await runner()).toMatchObject({ stopped: {} });
-    await cluster().restart(member);
-    await waitUntil('the runner to return', async () => ((await runner())?.stopped === undefined ? true : null));
-    expect(await api.job(id)).toMatchObject({ state: 'running', attempts: [{ attempt: 1 }] });
-    await api.cancel(id);
-  });
 });

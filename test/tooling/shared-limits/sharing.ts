@@ -63,7 +63,7 @@ const SEPARATE = [
   'patternAlternatives', 'labels', 'constraints', 'customResources', 'devices', 'deviceLength', 'androidSerialLength', 'androidLabelLength', 'nameLength',
   'idempotencyKeyLength', 'idempotencyTtlMs', 'dependencies', 'childDepth', 'liveChildren', 'groupTtlMs',
   'idleGroupTtlMs', 'retentionMs', 'retentionMaxMs', 'groupRunningMax', 'cronLength', 'catchUpMaxMs',
-  'restartLeaseMs', 'reuseMaxAgeMs', 'reuseChanges',
+  'reuseMaxAgeMs', 'reuseChanges',
   'groupLeaseMinMs', 'groupLeaseMaxMs', 'groupLeaseGraceMs', 'groupKeepAliveMs', 'archiveBytes', 'archiveHeaderBytes',
   'archiveHeadersTotalBytes', 'cacheDiscardMs',
   'invocationTtlMs', 'invocationBytes', 'gitlabTokenLength', 'gitlabJobs', 'gitlabJobBytes', 'gitlabVariablesBytes',

@@ -67,29 +67,6 @@ describe('Leases', () => {
     expect(warnings.length).toEqual(count);
   });
 
-  it('notices an extension that has the time of the previous registration', async () => {
-    const { leases, register, proposed, pass } = setUp();
-    register(FIRST, { registeredAt: 1 });
-    leases.start();
-    await pass(0);
-    register(FIRST, { registeredAt: 1, lostAfterMs: 3 * LOST_AFTER_MS, stopped: { since: 1 } });
-    for (let i = 0; i < 5; i += 1) await pass(LOST_AFTER_MS / 2);
-    expect(proposed).toEqual([]);
-  });
-
-  it('keeps a lease that was extended for a restart, even if an earlier renewal arrives late', async () => {
-    const { leases, register, proposed, pass } = setUp();
-    leases.start();
-    await pass(0);
-    register(FIRST, { registeredAt: 1, lostAfterMs: 3 * LOST_AFTER_MS, stopped: { since: 1 } });
-    await pass(0);
-    expect(leases.renew(RUNNER, FIRST, [], LOST_AFTER_MS)).toBe('renewed');
-    for (let i = 0; i < 5; i += 1) await pass(LOST_AFTER_MS / 2);
-    expect(proposed).toEqual([]);
-    await pass(LOST_AFTER_MS / 2 + 1);
-    expect(proposed).toMatchObject([{ kind: 'loseRunner' }]);
-  });
-
   it('keeps a runner that renews', async () => {
     const { leases, proposed, pass } = setUp();
     leases.start();

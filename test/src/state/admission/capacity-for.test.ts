@@ -1,21 +1,8 @@
 import { expect, it } from 'vitest';
-import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Caller } from '../../../../src/state/access/permissions.ts';
 import { capacityFor } from '../../../../src/state/admission/capacity-for.ts';
-import {
-  amounts,
-  assign,
-  createGroup,
-  groupId,
-  I1,
-  I2,
-  R1,
-  R2,
-  register,
-  submit,
-  TestReplica,
-} from '../../builders.ts';
+import { amounts, createGroup, groupId, I1, I2, R1, R2, register, submit, TestReplica } from '../../builders.ts';
 
 const grants = [{ projects: ['team'], scopes: ['jobs:write' as const] }];
 const TEAM: Caller = { kind: 'token', id: 'token:team', token: null, scopes: [], grants, until: null };
@@ -52,14 +39,4 @@ it('reports the devices, and whether others wait who could use them', () => {
   });
   replica.local(submit(5, { spec: wanted }));
   expect(capacityFor(replica.state, TEAM, own)).toMatchObject({ platforms: [{ contended: true }] });
-});
-
-it('counts a stopped member only if it has kept jobs for its restart', () => {
-  const replica = TestReplica.founded();
-  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
-  for (const runner of [R1, R2]) replica.system(register(runner, I1, amounts(), { 'isolation.sandbox': 'yes' }));
-  replica.local(submit(1));
-  replica.system(assign(1, 1, R1));
-  for (const runner of [R1, R2]) replica.system({ kind: 'stopRunner', runner, incarnation: I1 });
-  expect(capacityFor(replica.state, TEAM, WORKER)).toMatchObject({ platforms: [{ runners: 1 }] });
 });
