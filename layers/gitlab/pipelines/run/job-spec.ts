@@ -39,8 +39,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly now: number;
   /** The ids of those of `artifactsFrom` that did not run, because they have reused a result. */
   readonly reused?: ReadonlySet<string>;
-  /** The plan of the job's own pipeline, which may be a child. Default: that of the run. */
-  readonly plan?: PipelinePlan;
+  /** The plan of the job's own pipeline, which may be a child. */
+  readonly plan: Pick<PipelinePlan, 'stages' | 'jobs'>;
   /** How often a user has retried the job. */
   readonly generation?: number;
 }
@@ -72,9 +72,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const variables = variablesOf(start);
-  const listed = levelHas(placement.level, 'spec.reuse')
-    ? declaredInputsOf({ plan: run.plan, ...start }, variables)
-    : null;
+  const listed = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(start, variables) : null;
   const declared = listed?.kind === 'declared' ? listed : null;
   const whole = ciJobOf(start);
   const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);
