@@ -159,7 +159,7 @@ describe('reuse', needs('sandboxes'), () => {
       'group=$(quorate status $QUORATE_JOB_ID --json | sed \'s/.*"group":"\\([^"]*\\)".*/\\1/\')',
       '{ quorate group show $group 2>&1 || true; } | grep forbidden',
     ];
-    const cache = { key: { files: ['lock'] }, paths: ['packages'] };
+    const cache = { key: { files: ['lock'], prefix: '$CI_JOB_NAME' }, paths: ['packages'] };
     const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script, cache } });
     const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1', lock: '1' });
     await pipeline(path);
@@ -197,6 +197,24 @@ describe('reuse', needs('sandboxes'), () => {
     commit();
     await pipeline(path);
     expect((await pipeline(path)).ran).toEqual(['install']);
+  });
+
+  it('masks a secret that arrives in an artifact, and withholds it from other jobs', async () => {
+    const { pipeline, client } = await team();
+    await client.secrets.set({ name: 'TOKEN' }, 'the-private-value');
+    const variables = { QUORATE_INPUTS: 'a' };
+    const config = JSON.stringify({
+      write: { stage: 'build', script: 'echo "is $TOKEN" > settings', artifacts: { paths: ['settings'] } },
+      read: { variables, script: 'cat settings' },
+      apart: { variables, needs: [], script: 'sh a' },
+    });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, a: 'test -z "$TOKEN"' });
+    const { jobs } = await pipeline(path, '--secret', 'TOKEN');
+    expect(
+      await cluster()
+        .node(0)
+        .api.logs(jobs.find(({ name }) => name === 'read')!.id!),
+    ).toContain('is ***');
   });
 
   it('passes a request for fresh results to a child pipeline, but not the list of its parent', async () => {

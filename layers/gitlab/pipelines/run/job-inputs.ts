@@ -4,8 +4,9 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
-import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
-import type { PipelinePlan, ScriptJob } from '../plan/plan.ts';
+import { secretLocationOf } from '../../rules/job/stored-values.ts';
+import type { CiVariable, GivenVariables, Variables } from '../../rules/job/variables.ts';
+import type { ScriptJob } from '../plan/plan.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
 // differs between pipelines unless it names that variable, so that the jobs of two pipelines can be equal.
@@ -42,10 +43,11 @@ interface IgnoredInputs {
 /** The parts of a due job that decide about its inputs. */
 interface DueJob {
   readonly job: ScriptJob;
-  readonly plan: Pick<PipelinePlan, 'stages' | 'jobs'>;
   readonly given: GivenVariables;
   readonly dotenv: readonly CiVariable[];
   readonly artifactsFrom: readonly string[];
+  /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
+  readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
   readonly generation?: number;
 }
@@ -55,14 +57,16 @@ interface DueJob {
  * @throws Rejection `invalidRequest`
  */
 export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInputs | IgnoredInputs | null {
-  const { job, given, dotenv, generation = 0 } = due;
+  const { job, given, dotenv, earlierSecrets, generation = 0 } = due;
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
   if (entries === null) return null;
   const why = whyMustRun(due, variables);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
-  const isPublic = (variable: CiVariable): boolean => !variable.private;
-  const defined = [...job.variables, ...dotenv, ...given.project.filter(isPublic), ...given.pipeline.filter(isPublic)];
+  // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
+  const isGiven = (variable: CiVariable): boolean =>
+    !variable.private || earlierSecrets?.has(secretLocationOf(variable).secret) === true;
+  const defined = [...job.variables, ...dotenv, ...given.project.filter(isGiven), ...given.pipeline.filter(isGiven)];
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
@@ -79,8 +83,7 @@ export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInp
 }
 
 /** Returns why a job must run with all files although it lists its inputs, or null if it need not. */
-function whyMustRun(due: DueJob, variables: Variables): string | null {
-  const { job, artifactsFrom } = due;
+function whyMustRun({ job, artifactsFrom }: DueJob, variables: Variables): string | null {
   if (job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0)
     return 'it is manual, or has an environment or id_tokens';
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
@@ -88,23 +91,18 @@ function whyMustRun(due: DueJob, variables: Variables): string | null {
   // The artifacts of a job take two entries of `inputs.outputsOf`.
   if (2 * artifactsFrom.length > LIMITS.dependencies)
     return `it gets the artifacts of more than ${LIMITS.dependencies / 2} jobs`;
-  if (job.caches.some((cache) => isFilledForOthers(cache, due, variables)))
-    return 'later jobs may need the cache that it stores; use policy: pull, or a key of its own';
+  if (job.caches.some((cache) => isFilledForOthers(cache, variables)))
+    return 'other jobs may need the cache that it stores; use policy: pull, or put $CI_JOB_NAME into the key';
   return null;
 }
 
-/** A reused job stores no cache, so a later job would find none, or that of other inputs. */
-function isFilledForOthers({ key, policy }: Cache, { job, given, plan }: DueJob, variables: Variables): boolean {
+/**
+ * A reused job stores no cache, so another job would find none, or that of other inputs. Which jobs use a key cannot be
+ * known in advance, so every cache counts as shared unless it is named after its job.
+ */
+function isFilledForOthers({ key, policy }: Cache, variables: Variables): boolean {
   const mode = variables.expand(policy);
-  if (mode !== 'pull-push') return mode === 'push';
-  const stored = variables.expand(key);
-  const stage = plan.stages.indexOf(job.stage);
-  return plan.jobs.some((other) => {
-    const mayFollow = plan.stages.indexOf(other.stage) > stage || (other.stage === job.stage && other.needs?.length);
-    if (other.name === job.name || other.kind !== 'script' || !mayFollow) return false;
-    const keys = other.caches.flatMap((cache) => [cache.key, ...cache.fallbackKeys]);
-    return keys.some((one) => (one.includes('$') ? Variables.ofJob(given, other).expand(one) : one) === stored);
-  });
+  return mode === 'push' || (mode === 'pull-push' && !/\$\{?CI_JOB_NAME/.test(key));
 }
 
 /**

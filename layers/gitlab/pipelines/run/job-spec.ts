@@ -12,7 +12,7 @@ import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { translateJob } from '../../rules/translate-job.ts';
-import type { PipelinePlan, PlannedJob, ScriptJob } from '../plan/plan.ts';
+import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
@@ -39,8 +39,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly now: number;
   /** The ids of those of `artifactsFrom` that did not run, because they have reused a result. */
   readonly reused?: ReadonlySet<string>;
-  /** The plan of the job's own pipeline, which may be a child. */
-  readonly plan: Pick<PipelinePlan, 'stages' | 'jobs'>;
+  /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
+  readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
   readonly generation?: number;
 }

@@ -74,7 +74,7 @@ export class JobStarter {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
-    const common = { run: this.#run.record, plan: pipeline.plan, job, path, generation, given };
+    const common = { run: this.#run.record, job, path, generation, given };
     try {
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
@@ -188,13 +188,16 @@ export class JobStarter {
 
   async #inputsFrom(
     dependencies: readonly PipelineJobState[],
-  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'reused' | 'dotenv'>> {
+  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'reused' | 'earlierSecrets' | 'dotenv'>> {
     const artifactsFrom = new Set<string>();
     const dotenv: CiVariable[] = [];
+    const earlierSecrets = new Set<string>();
     for (const { planned, view } of dependencies) {
       if (planned.kind !== 'script' || view === null || !isFinalView(view)) continue;
       if (planned.artifacts !== null) artifactsFrom.add(view.id);
-      if (planned.reports['dotenv'] === undefined) continue;
+      const hasDotenv = planned.reports['dotenv'] !== undefined;
+      if (planned.artifacts !== null || hasDotenv) for (const name of view.spec.secrets ?? []) earlierSecrets.add(name);
+      if (!hasDotenv) continue;
       const key = `${view.id} ${view.attempts.length}`;
       const reported =
         this.#dotenv.get(key) ?? (await readDotenv(this.#run.client, view).catch(throwIfArtifactsGone(view)));
@@ -202,7 +205,7 @@ export class JobStarter {
       dotenv.push(...reported);
     }
     const reused = dependencies.flatMap(({ view }) => (view?.reuse?.state === 'hit' ? view.id : []));
-    return { artifactsFrom: [...artifactsFrom], reused: new Set(reused), dotenv };
+    return { artifactsFrom: [...artifactsFrom], reused: new Set(reused), earlierSecrets, dotenv };
   }
 }
 

@@ -30,7 +30,7 @@ async function specOf(job: object, project: readonly CiVariable[] = [], tags: Su
   const artifactsFrom = ['019b0000-0000-7000-8000-000000000000'];
   return checkJobSpec(
     scriptSpec(
-      { run, plan: plan!, job: plan!.jobs[0] as ScriptJob, path: ['a'], given, artifactsFrom, dotenv: [], now: 0 },
+      { run, job: plan!.jobs[0] as ScriptJob, path: ['a'], given, artifactsFrom, dotenv: [], now: 0 },
       { tags, level: 3 },
     ),
   );
