@@ -28,7 +28,7 @@ _list_attributes() {
 _list_modes() {
   [ ! -d "$1" ] || { mkdir -p "$2" && _list_attributes "$1" "$2/list" any; }
 }
-# `_forget_times FOLDER` leaves artifacts with only that list. With old times, `make` would take a cached object for newer.
+# `_forget_times FOLDER` leaves artifacts with only that list.
 _forget_times() {
   rm -f "$1.attributes" && { [ ! -d "${1%/*}/modes" ] || mv "${1%/*}/modes" "$1.modes"; }
 }

@@ -179,6 +179,30 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['all', 'kept']);
   });
 
+  it('keeps the order of the times of artifacts and of the checkout', async () => {
+    const { pipeline } = await team();
+    const producer = (stage: string, name: string) => ({
+      stage,
+      script: `cat a > ${name}`,
+      artifacts: { paths: [name] },
+    });
+    const consumer = {
+      stage: 'deploy',
+      needs: ['late', 'early'],
+      script: 'test "$(ls -t early late b | xargs)" = "b late early"',
+    };
+    const config = JSON.stringify({
+      listing: { ...consumer, variables: { QUORATE_INPUTS: 'b' } },
+      plain: consumer,
+      late: producer('test', 'late'),
+      early: { ...producer('build', 'early'), variables: { QUORATE_INPUTS: 'a' } },
+    });
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1', b: '1' });
+    await pipeline(path);
+    write({ b: '2' });
+    expect((await pipeline(path)).ran).toEqual(['late', 'listing', 'plain']);
+  });
+
   it('runs a job that fills a cache for a later one', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

@@ -143,8 +143,6 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
   const keys = new Set(given.values().map(({ key }) => key));
   return {
     ...job,
-    // The job gets no times of artifacts in any case, and its script must not depend on which jobs were reused.
-    reusedDependencies: [],
     variables: [...job.variables.filter((variable) => given.has(variable)), ...cacheKeysOf(job)],
     publicKeys: job.publicKeys.filter((key) => keys.has(key)),
     // The names of caches may still use the other variables, because no key covers these names.

@@ -7,7 +7,7 @@ import { levelHas } from '../../../../src/base/features.ts';
 import { identifier } from '../../../../src/base/fields.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
-import { type CiJob, FOLDERS, SCRIPT_TIMED_OUT, MODES_SUFFIX } from '../../rules/job/ci-job.ts';
+import { type ArtifactTime, type CiJob, FOLDERS, SCRIPT_TIMED_OUT, MODES_SUFFIX } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
@@ -27,6 +27,14 @@ const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 const NOT_REUSED =
   'the job is not reused, because it runs as a plain process: use an image or a sandbox, or set QUORATE_REUSE_SYSTEM';
 
+/** A job whose artifacts another one gets. */
+export interface ArtifactProducer {
+  /** Its position among the jobs of the pipeline, which are sorted by stage. It is -1 if it is of another pipeline. */
+  readonly position: number;
+  /** When it has reused a result, or null if it has run. */
+  readonly reusedAt: number | null;
+}
+
 /** Everything that the spec of a due job is built from. */
 export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly run: Pick<RunRecord, 'settings' | 'sources'>;
@@ -37,8 +45,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly artifactsFrom: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
-  /** The ids of those of `artifactsFrom` that did not run, because they have reused a result. */
-  readonly reused?: ReadonlySet<string>;
+  /** More about the jobs of `artifactsFrom`, by their ids. */
+  readonly producers?: ReadonlyMap<string, ArtifactProducer>;
   /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
   readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
@@ -74,7 +82,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const variables = variablesOf(start);
   const listed = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(start, variables) : null;
   const declared = listed?.kind === 'declared' ? listed : null;
-  const whole = ciJobOf(start);
+  const whole = { ...ciJobOf(start), dependencyTimes: artifactTimes(start, declared) };
   const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);
   const tags = job.tags.map((tag) => variables.expand(tag)).filter((tag) => tag !== '');
   const isIgnored = placement.tags === 'ignore';
@@ -133,6 +141,32 @@ function artifactsOf(job: string, index: number, declared: DeclaredInputs | null
   ];
 }
 
+function artifactsFolder(index: number): string {
+  return `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`;
+}
+
+/**
+ * Returns times for artifacts, with which `make` does what it would do without reuse. Those of a reused job get the time
+ * of the hit. The script of a job that lists its inputs must contain no time, so it keeps only the order of the jobs.
+ */
+function artifactTimes(
+  { artifactsFrom, producers }: PipelineJobStart<ScriptJob>,
+  declared: DeclaredInputs | null,
+): ReadonlyMap<string, ArtifactTime> {
+  const all = artifactsFrom.map((id, index) => ({
+    folder: artifactsFolder(index),
+    position: -1,
+    ...producers?.get(id),
+  }));
+  const times = new Map<string, ArtifactTime>();
+  for (const [rank, { folder, reusedAt }] of all.toSorted((a, b) => a.position - b.position).entries()) {
+    if (declared !== null) times.set(folder, { nanoseconds: rank });
+    else if (reusedAt)
+      times.set(folder, { seconds: Math.floor(reusedAt / 1000), nanoseconds: (reusedAt % 1000) * 1e6 });
+  }
+  return times;
+}
+
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {
   return artifactsTtlMs < LIMITS.pipelineTtlMs ? { outputsRetention: `${Math.ceil(artifactsTtlMs / 1000)}s` } : {};
 }
@@ -145,7 +179,6 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
   const hasImage = job.image !== null && variables.expand(job.image.name) !== '';
   const fallback = defaultImage === null ? null : { entrypoint: null, user: null, ...job.image, name: defaultImage };
   const image = hasImage ? job.image : fallback;
-  const dependencies = artifactsFrom.map((_, index) => `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`);
   const report = { exclude: [], untracked: false, when: 'always' } as const;
   return {
     variables: new Variables([...variables, ...variablesOfScript(Object.keys(job.idTokens))]).forRunner(),
@@ -160,8 +193,7 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
     postGetSourcesScript: [],
     steps: [job.script.map(withRegistryLogin)],
     afterScript: job.afterScript.map(withRegistryLogin),
-    dependencies,
-    reusedDependencies: dependencies.filter((_, index) => start.reused?.has(artifactsFrom[index] ?? '')),
+    dependencies: artifactsFrom.map((_, index) => artifactsFolder(index)),
     artifacts: new Map([
       ...Object.entries(job.reports).map(
         ([kind, paths]) => [`${FOLDERS.reports}/${kind}`, { ...report, paths }] as const,

@@ -16,7 +16,14 @@ import { withRegistry } from '../variables/registry-variables.ts';
 import { planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
-import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
+import {
+  type ArtifactProducer,
+  failureSpec,
+  type SubmissionChoices,
+  scriptSpec,
+  type PipelineJobStart,
+  triggerSpec,
+} from './job-spec.ts';
 import { allPipelines, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -78,8 +85,9 @@ export class JobStarter {
     try {
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
-      const inputs = await this.#inputsFrom([...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign]);
-      const start = { ...common, ...inputs, now: Date.now() };
+      const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
+      const inputs = await this.#inputsFrom(dependencies);
+      const start = { ...common, ...inputs, producers: producersAmong(dependencies, pipeline), now: Date.now() };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
       await this.#startScript({
         ...start,
@@ -188,7 +196,7 @@ export class JobStarter {
 
   async #inputsFrom(
     dependencies: readonly PipelineJobState[],
-  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'reused' | 'earlierSecrets' | 'dotenv'>> {
+  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'earlierSecrets' | 'dotenv'>> {
     const artifactsFrom = new Set<string>();
     const dotenv: CiVariable[] = [];
     const earlierSecrets = new Set<string>();
@@ -204,9 +212,21 @@ export class JobStarter {
       this.#dotenv.set(key, reported);
       dotenv.push(...reported);
     }
-    const reused = dependencies.flatMap(({ view }) => (view?.reuse?.state === 'hit' ? view.id : []));
-    return { artifactsFrom: [...artifactsFrom], reused: new Set(reused), earlierSecrets, dotenv };
+    return { artifactsFrom: [...artifactsFrom], earlierSecrets, dotenv };
   }
+}
+
+function producersAmong(
+  dependencies: readonly PipelineJobState[],
+  { jobs }: PipelineState,
+): ReadonlyMap<string, ArtifactProducer> {
+  const producers = new Map<string, ArtifactProducer>();
+  for (const { planned, view } of dependencies) {
+    if (view === null || view.finalAt === null) continue;
+    const position = jobs.findIndex((job) => job.planned === planned);
+    producers.set(view.id, { position, reusedAt: view.reuse?.state === 'hit' ? Date.parse(view.finalAt) : null });
+  }
+  return producers;
 }
 
 /** Returns the files of the project as they were uploaded. The working copy may have changed since. */

@@ -23,8 +23,8 @@ export interface CiJob {
   readonly afterScript: readonly string[];
   /** Folders of the job's inputs with the artifacts of other jobs. Later ones override. */
   readonly dependencies: readonly string[];
-  /** Those of `dependencies` that a reused job has left, and whose times are therefore those of an earlier pipeline. */
-  readonly reusedDependencies?: readonly string[];
+  /** The time for the artifacts in some folders of `dependencies`, which replaces their own times. */
+  readonly dependencyTimes?: ReadonlyMap<string, ArtifactTime>;
   /** The files to keep, by the folder of the job's outputs that gets them. */
   readonly artifacts: ReadonlyMap<string, KeptFiles>;
   readonly caches: readonly Cache[];
@@ -92,6 +92,12 @@ export interface Cache extends KeptFiles {
   /** `pull`, `push` or `pull-push`, once its variables are expanded. */
   readonly policy: string;
   readonly unprotect: boolean;
+}
+
+/** A time before the checkout's. Without `seconds`, it is in the second of the job's start. */
+export interface ArtifactTime {
+  readonly seconds?: number;
+  readonly nanoseconds: number;
 }
 
 /**

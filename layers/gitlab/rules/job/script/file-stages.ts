@@ -3,7 +3,7 @@ import { levelHas } from '../../../../../src/base/features.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/file-attributes.ts';
 import type { PlannedCache } from '../caches.ts';
-import { type CiJob, FOLDERS, type KeptFiles, MODES_SUFFIX } from '../ci-job.ts';
+import { type ArtifactTime, type CiJob, FOLDERS, type KeptFiles, MODES_SUFFIX } from '../ci-job.ts';
 import { checkoutFolder } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
 
@@ -29,12 +29,16 @@ export function touchInputs(job: CiJob, { project }: ScriptContents): readonly s
   const touchCheckout = `${sharesFiles(job) ? '_make_recent' : '_date_files'} ${quote(checkoutFolder(project))} || _fail 1`;
   return [
     ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
-    ...(job.reusedDependencies ?? []).map((folder) => `_forget_times ${quote(folder)} || _fail 1`),
-    // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
-    ...job.dependencies.map(
-      (folder) => `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`,
-    ),
+    ...job.dependencies.map((folder) => dateArtifacts(folder, job.dependencyTimes?.get(folder))),
   ];
+}
+
+function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
+  // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
+  if (time === undefined)
+    return `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`;
+  const fraction = String(time.nanoseconds).padStart(9, '0');
+  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds ?? ''} || _fail 1`;
 }
 
 /** Returns the command that lets every user of an image change the checkout, if the job asks for that. */
