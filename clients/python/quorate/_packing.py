@@ -79,6 +79,8 @@ class Packer:
         """`runtime` is uploaded at once, which shows whether the token may upload. `sharing` applies to warm jobs."""
         pythons = [python] if python else [sys.executable, "python{}.{}".format(*sys.version_info), "python3"]
         self._spec: JobSpec = {"retention": "1d", **spec, "command": ["sh", "-c", SCRIPT, "sh", *pythons]}
+        if only := spec.get("inputs", {}).get("only"):
+            self._spec["inputs"] = {**spec["inputs"], "only": [*only, RUNTIME_FILE, CALL_FOLDER]}
         self._threads = _threads_for(spec)
         self._sharing = sharing
         self._inherits_runtime = self._inherit(client)

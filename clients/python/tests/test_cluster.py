@@ -211,6 +211,20 @@ def test_nested_calls_get_the_files_of_their_parent(client: Client, tmp_path: Pa
     assert '"access": "project"' in message
 
 
+def test_a_call_gets_selected_files_and_is_reused(client: Client, tmp_path: Path) -> None:
+    for name in ("wanted", "other"):
+        (tmp_path / name).write_text(name)
+    inputs: Any = {"rootDigest": client.files.upload(tmp_path), "only": ["wanted"]}
+
+    def look(_: bytes) -> tuple[bool, bool, bytes]:
+        return os.path.exists("wanted"), os.path.exists("other"), os.urandom(8)
+
+    with Executor(spec={**SMALL, "inputs": inputs, "reuse": {"system": "test"}}) as executor:
+        first = executor.submit(look, bytes(10_000)).result()
+        assert first[:2] == (True, False)
+        assert executor.submit(look, bytes(10_000)).result() == first
+
+
 def token_without_uploads(client: Client) -> str:
     request = {
         "name": os.urandom(8).hex(),
