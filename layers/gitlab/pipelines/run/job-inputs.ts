@@ -46,6 +46,7 @@ interface DueJob {
   readonly given: GivenVariables;
   readonly dotenv: readonly CiVariable[];
   readonly artifactsFrom: readonly string[];
+  readonly producers?: ReadonlyMap<string, { readonly listsModes: boolean }>;
   /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
   readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
@@ -83,11 +84,13 @@ export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInp
 }
 
 /** Returns why a job must run with all files although it lists its inputs, or null if it need not. */
-function whyMustRun({ job, artifactsFrom }: DueJob, variables: Variables): string | null {
+function whyMustRun({ job, artifactsFrom, producers }: DueJob, variables: Variables): string | null {
   if (job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0)
     return 'it is manual, or has an environment or id_tokens';
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
     return 'it keeps untracked files, which needs .git';
+  if (artifactsFrom.some((id) => producers?.get(id)?.listsModes === false))
+    return 'it gets artifacts from before the upgrade of the cluster';
   // The artifacts of a job take two entries of `inputs.outputsOf`.
   if (2 * artifactsFrom.length > LIMITS.dependencies)
     return `it gets the artifacts of more than ${LIMITS.dependencies / 2} jobs`;

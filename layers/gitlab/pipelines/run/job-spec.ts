@@ -33,6 +33,8 @@ export interface ArtifactProducer {
   readonly position: number;
   /** When it has reused a result, or null if it has run. */
   readonly reusedAt: number | null;
+  /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
+  readonly listsModes: boolean;
 }
 
 /** Everything that the spec of a due job is built from. */

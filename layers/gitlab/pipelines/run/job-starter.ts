@@ -224,7 +224,8 @@ function producersAmong(
   for (const { planned, view } of dependencies) {
     if (view === null || view.finalAt === null) continue;
     const position = jobs.findIndex((job) => job.planned === planned);
-    producers.set(view.id, { position, reusedAt: view.reuse?.state === 'hit' ? Date.parse(view.finalAt) : null });
+    const reusedAt = view.reuse?.state === 'hit' ? Date.parse(view.finalAt) : null;
+    producers.set(view.id, { position, reusedAt, listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true });
   }
   return producers;
 }
