@@ -29,7 +29,7 @@ const NOT_REUSED =
 
 /** A job whose artifacts another one gets. */
 export interface ArtifactProducer {
-  /** Its position among the jobs of the pipeline, which are sorted by stage. It is -1 if it is of another pipeline. */
+  /** The position among the jobs of the pipeline, which are sorted by stage, or -1 for a job of another pipeline. */
   readonly position: number;
   /** When it has reused a result, or null if it has run. */
   readonly reusedAt: number | null;
