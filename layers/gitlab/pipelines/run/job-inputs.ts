@@ -21,6 +21,10 @@ const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, SYSTEM, FRESH]);
 
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT = /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_ID$)|GITLAB_USER_)/;
+/** Matches the key of a cache that is named after its job. */
+const OF_JOB = /\$\{?CI_JOB_NAME/;
+/** Matches the end of a key from `key:files`. */
+const HASH_OF_FILES = /\b[\da-f]{64}$/;
 /** Matches an entry of the list that names a variable. With `!`, the job does not get it. */
 const VARIABLE_ENTRY = /^(!?)env:(\w+)$/;
 
@@ -94,27 +98,29 @@ function whyMustRun({ job, artifactsFrom, producers }: DueJob, variables: Variab
   // The artifacts of a job take two entries of `inputs.outputsOf`.
   if (2 * artifactsFrom.length > LIMITS.dependencies)
     return `it gets the artifacts of more than ${LIMITS.dependencies / 2} jobs`;
-  if (job.caches.some((cache) => isFilledForOthers(cache, variables)))
-    return 'other jobs may need the cache that it stores; use policy: pull, or put $CI_JOB_NAME into the key';
+  if (job.caches.some((cache) => mayPassFiles(cache, variables)))
+    return 'it shares a cache with other jobs; put $CI_JOB_NAME into the key, or use key:files with policy: pull';
   return null;
 }
 
 /**
- * A reused job stores no cache, so another job would find none, or that of other inputs. Which jobs use a key cannot be
- * known in advance, so every cache counts as shared unless it is named after its job.
+ * Returns whether a cache may pass files between jobs. A reused job would neither store nor see such files. Which jobs
+ * use a key cannot be known in advance, so only two kinds are exempt: a cache that is named after its job, and one that
+ * is only read and is determined by `key:files`.
  */
-function isFilledForOthers({ key, policy }: Cache, variables: Variables): boolean {
+function mayPassFiles({ key, policy }: Cache, variables: Variables): boolean {
   const mode = variables.expand(policy);
-  return mode === 'push' || (mode === 'pull-push' && !/\$\{?CI_JOB_NAME/.test(key));
+  if (mode === 'push') return true;
+  return !OF_JOB.test(key) && !(mode === 'pull' && HASH_OF_FILES.test(key));
 }
 
 /**
  * Returns the variables that a child pipeline gets, given those that GitLab would forward. The parent's list of inputs
- * would replace those of the child's jobs, whereas a request for fresh results applies to all jobs.
+ * would replace those of the child's jobs, whereas a request for newer results applies to all jobs.
  */
 export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
-  const fresh = parent.get(FRESH);
-  return [...forwarded.filter(({ key }) => key !== INPUTS), ...(fresh === undefined || fresh.private ? [] : [fresh])];
+  const inherited = [FRESH, MAX_AGE].flatMap((key) => parent.get(key) ?? []).filter((variable) => !variable.private);
+  return [...forwarded.filter(({ key }) => key !== INPUTS), ...inherited];
 }
 
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
@@ -154,7 +160,7 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
 }
 
 function cacheKeysOf({ caches }: CiJob): readonly CiVariable[] {
-  const hashes = caches.flatMap(({ key }) => /\b[\da-f]{64}$/.exec(key) ?? []);
+  const hashes = caches.flatMap(({ key }) => HASH_OF_FILES.exec(key) ?? []);
   return hashes.length === 0 ? [] : [{ key: CACHE_KEYS, value: hashes.join(' ') }];
 }
 
