@@ -98,6 +98,7 @@ describe('quorate test on three nodes', () => {
     expect(verdicts()).toEqual({ a: 'passed', b: 'passed' });
     expect(await testsOfTry({})).toBe('ab');
     expect(await testsOfTry({ CI_JOB_ID: '3', CI_JOB_NAME: 'other' })).toBe('ab');
+    expect(await testsOfTry({ CI_JOB_ID: '5', CI_DATABASE: 'other' })).toBe('ab');
     project.write({ source: '' });
     expect(await testsOfTry({ CI_JOB_ID: '4' })).toBe('ab');
   });

@@ -19,8 +19,16 @@ import { cacheSuffix } from '../workers/tool-caches.ts';
 /** The results that need no repetition, by the ids of their tests. */
 export type PassedTests = ReadonlyMap<string, TestResult>;
 
-/** Matches the variables of a CI system. Several of them differ between the tries of a job. */
-const OF_CI_SYSTEM = /^(?:CI|GITLAB|RUNNER)_/;
+/** Matches the variables that GitLab and its runners set anew for each try. A user's `CI_DATABASE` is not among them. */
+const OF_ONE_TRY = new RegExp(
+  [
+    '^CI_(?:JOB|BUILD)_(?:ID|URL|TOKEN|JWT(?:_V[12])?|STARTED_AT|STATUS|MANUAL|RETRY_COUNT)$',
+    '^CI_RUNNER_(?:ID|DESCRIPTION|TAGS|SHORT_TOKEN|VERSION|REVISION)$',
+    '^CI_(?:CONCURRENT(?:_PROJECT)?_ID|BUILDS_DIR|PROJECT_DIR|REPOSITORY_URL|(?:SHARED|DISPOSABLE)_ENVIRONMENT)$',
+    '^CI_(?:REGISTRY(?:_IMAGE|_PASSWORD)?|DEPENDENCY_PROXY_PASSWORD|SERVER_TLS_(?:CA|CERT|KEY)_FILE)$',
+    '^(?:GITLAB_(?:ENV|USER_(?:ID|EMAIL|LOGIN|NAME))|RUNNER_TEMP_PROJECT_DIR)$',
+  ].join('|'),
+);
 const REUSED_UNIT = 'passed earlier';
 
 const StoredCase = z.object({
@@ -47,7 +55,7 @@ export class EarlierTry {
   constructor(client: QuorateClient, request: SiteRequest, inputs: unknown) {
     const { env, files, workers, suite, project } = request;
     const job = [env['CI_SERVER_URL'], env['CI_PIPELINE_ID'], env['CI_JOB_NAME']];
-    const variables = files.unlisted.names.filter((name) => !OF_CI_SYSTEM.test(name)).map((name) => [name, env[name]]);
+    const variables = files.unlisted.names.filter((name) => !OF_ONE_TRY.test(name)).map((name) => [name, env[name]]);
     const key = hash('sha256', JSON.stringify([suite, job, inputs, workers, files.cwd, files.env, variables]));
     this.#client = client;
     this.#name = { space: CACHE_SPACE, project, name: `test-passed-${key}${cacheSuffix(request)}` };
