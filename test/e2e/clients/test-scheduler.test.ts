@@ -86,7 +86,7 @@ describe('quorate test on three nodes', () => {
     const variables = { ...env, ...job };
     const scripts = { a: 'printf a >>"$SHARED/runs"', b: 'printf b >>"$SHARED/runs"; [ -e "$SHARED/repaired" ]' };
     const { run, project, shared, verdicts } = await shellSuite(scripts, variables);
-    const testsOfTry = async (changes: Partial<typeof job>): Promise<string> => {
+    const testsOfTry = async (changes: Readonly<Record<string, string>>): Promise<string> => {
       Object.assign(variables, changes);
       shared.write({ runs: '' });
       await run('--reuse', '--no-history', '--workers', '1', '--batch-size', '1', '--retries', '0');

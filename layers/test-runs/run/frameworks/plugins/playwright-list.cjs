@@ -151,8 +151,8 @@ async function list(config, root) {
   if (hasUnlisted) {
     if (tests.length === 0) batch.runWhole('it lists no tests before its global setup and its servers have run');
     // They join the batch of another test, which saves a start.
-    const { id, group, unit = id } = tests.find((test) => test.unit === batch.SERIAL) ?? tests.at(-1);
-    tests.push({ id: UNLISTED, group, suite: UNLISTED, name: null, unit });
+    const { id, unit = id } = tests.find((test) => test.unit === batch.SERIAL) ?? tests.at(-1);
+    tests.push({ id: UNLISTED, group: UNLISTED, suite: UNLISTED, name: null, unit });
   }
 
   const asShards = `each batch has its own ${limits.join(' and ')}, as a shard does; if files depend on each other, add --workers 1`;
