@@ -288,6 +288,14 @@ describe('without a number of workers', () => {
     expect(run.log, run.printed).toEqual(['after']);
   });
 
+  test('later steps find what a quarantined test has left', needs('pytest'), async () => {
+    const tests = "def test_a(): open('a.left', 'w').close()\ndef test_b(): open('b.left', 'w').close(); assert 0\n";
+    const known = join((await projectFolder({ known: 'test_a.py::test_b' })).path, 'known');
+    const files = { 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('*.left')}` };
+    const run = await runUnasked(files, 'sh run', ['--quarantine', known]);
+    expect(run.log, run.printed).toEqual(['a.left b.left']);
+  });
+
   test('the script gets the exit code of its framework', needs('pytest'), async () => {
     const files = { 'test_a.py': 'import missing', run: `${PYTHON} -m pytest; ${note('$?')}` };
     expect((await runUnasked(files, 'sh run', ['--retries', '0'])).log).toEqual(['2']);

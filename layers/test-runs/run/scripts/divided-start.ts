@@ -38,6 +38,8 @@ export interface DividedStartOptions {
   readonly placement: 'divided' | 'inPlace';
   /** Whether the script ends with this start. */
   readonly isLast: boolean;
+  /** Set if the tests have a verdict already, and run again only for the sake of what they leave. */
+  readonly isRepeated?: true;
   readonly label: Label;
   /** The folder of the start, relative to that of the script. */
   readonly folder: string;
@@ -69,6 +71,8 @@ export class DividedStart {
   /** How many workers can have a share of the tests. */
   units = 1;
   hasFailure = false;
+  /** Whether the latest batch has left out tests or cases, as a recheck does. It matters only for tests in place. */
+  endsInPart = false;
   /** Whether no worker except the first may run these tests. */
   needsFirstWorker: boolean;
   readonly #options: DividedStartOptions;
@@ -90,7 +94,7 @@ export class DividedStart {
 
   /** Returns the same tests, to be run again in their place. */
   inPlace(start: FrameworkStart): DividedStart {
-    return new DividedStart({ ...this.#options, start, placement: 'inPlace' });
+    return new DividedStart({ ...this.#options, start, placement: 'inPlace', isRepeated: true });
   }
 
   /**
@@ -121,7 +125,7 @@ export class DividedStart {
     };
     for (const text of this.framework.notices ?? []) context.onEvent({ kind: 'notice', text });
     const chosen = expectingTests(this.framework, settings.allowEmpty === true);
-    const framework = labelled(this.isInPlace ? asOneUnit(chosen) : chosen, label, folder);
+    const framework = labelled(this.isInPlace ? this.#watchingParts(asOneUnit(chosen)) : chosen, label, folder);
     try {
       return await dispatchTests(own, framework, site, signal);
     } catch (error) {
@@ -129,6 +133,22 @@ export class DividedStart {
       if (error instanceof StepFailed || error instanceof WorkerLost) throw new NotDivided('it did not list its tests');
       throw error;
     }
+  }
+
+  /** Keeps `endsInPart` up to date. A repetition gets no recheck, so that its last batch has all tests. */
+  #watchingParts(framework: Framework): Framework {
+    let all = 0;
+    return {
+      ...framework,
+      readResults: async (tests, result) => {
+        all = Math.max(all, tests.length);
+        this.endsInPart = tests.length < all || tests.some(({ omits = [] }) => omits.length > 0);
+        const read = await framework.readResults(tests, result);
+        if (!this.#options.isRepeated) return read;
+        const results = read.results.entries().map(([id, one]) => [id, { ...one, mayHideError: false }] as const);
+        return { ...read, results: new Map(results), mayHideError: false };
+      },
+    };
   }
 
   /** Wraps the workspace of a script, so that the files that its steps change are recorded. */

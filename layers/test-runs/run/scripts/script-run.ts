@@ -313,7 +313,7 @@ export class ScriptRun implements AsyncDisposable {
   /** Returns whether the later steps of this script would lack something that the tests have left. */
   #mustRepeat(divided: DividedStart, script: HeldScript): boolean {
     if (!this.#options.script.hasOtherSteps || divided.isLast) return false;
-    if (divided.isInPlace) return divided.lastScript !== script;
+    if (divided.isInPlace) return divided.lastScript !== script || divided.endsInPart;
     // The effects of the tests may be what has failed the earlier attempt.
     if (this.#hasFailedItself) return true;
     const partial = divided.findPartialFile(script);
