@@ -86,7 +86,7 @@ describe('quorate test on three nodes', () => {
     const variables = { ...env, ...job };
     const scripts = { a: 'printf a >>"$SHARED/runs"', b: 'printf b >>"$SHARED/runs"; [ -e "$SHARED/repaired" ]' };
     const { run, project, shared, verdicts } = await shellSuite(scripts, variables);
-    const testsOfTry = async (changes: Readonly<Record<string, string>>): Promise<string> => {
+    const testsOfTry = async (changes: Partial<typeof job>): Promise<string> => {
       Object.assign(variables, changes);
       shared.write({ runs: '' });
       await run('--reuse', '--no-history', '--workers', '1', '--batch-size', '1', '--retries', '0');
@@ -98,7 +98,6 @@ describe('quorate test on three nodes', () => {
     expect(verdicts()).toEqual({ a: 'passed', b: 'passed' });
     expect(await testsOfTry({})).toBe('ab');
     expect(await testsOfTry({ CI_JOB_ID: '3', CI_JOB_NAME: 'other' })).toBe('ab');
-    expect(await testsOfTry({ CI_JOB_ID: '5', CI_DATABASE: 'other' })).toBe('ab');
     project.write({ source: '' });
     expect(await testsOfTry({ CI_JOB_ID: '4' })).toBe('ab');
   });

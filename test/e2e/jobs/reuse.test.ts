@@ -194,7 +194,8 @@ describe('reuse', needs('sandboxes'), () => {
     const config = JSON.stringify({
       listing: { ...consumer, variables: { QUORATE_INPUTS: 'b' } },
       plain: consumer,
-      late: producer('test', 'late'),
+      // Artifacts keep their times in whole seconds.
+      late: { ...producer('test', 'late'), before_script: 'sleep 1' },
       early: { ...producer('build', 'early'), variables: { QUORATE_INPUTS: 'a' } },
     });
     const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1', b: '1' });
@@ -239,6 +240,17 @@ describe('reuse', needs('sandboxes'), () => {
         .node(0)
         .api.logs(jobs.find(({ name }) => name === 'read')!.id!),
     ).toContain('is ***');
+  });
+
+  it('gives the retry of a test run only the passed tests of one with the same variables', async () => {
+    const { quorate } = await team();
+    const tests = "quorate test --reuse --retries 0 --list 'echo a.sh' -- sh {test}";
+    const script = [`CI_DATABASE=broken ${tests} || failed=yes`, `CI_DATABASE=other ${tests}`, 'test -z "$failed"'];
+    const config = JSON.stringify({ job: { retry: 1, script } });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, 'a.sh': 'test $CI_DATABASE != broken' });
+    const { code, stdout } = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1');
+    expect(stdout.match(/reusing the results of 1 test/g), stdout).toHaveLength(1);
+    expect(code).toBe(1);
   });
 
   it('passes a request for fresh results to a child pipeline, but not the list of its parent', async () => {

@@ -149,7 +149,8 @@ function artifactsFolder(index: number): string {
 
 /**
  * Returns times for artifacts, with which `make` does what it would do without reuse. Those of a reused job get the time
- * of the hit. The script of a job that lists its inputs must contain no time, so it keeps only the order of the jobs.
+ * of the hit, in whole seconds like the times of other artifacts. The script of a job that lists its inputs must
+ * contain no time, so it keeps only the order of the jobs.
  */
 function artifactTimes(
   { artifactsFrom, producers }: PipelineJobStart<ScriptJob>,
@@ -163,8 +164,7 @@ function artifactTimes(
   const times = new Map<string, ArtifactTime>();
   for (const [rank, { folder, reusedAt }] of all.toSorted((a, b) => a.position - b.position).entries()) {
     if (declared !== null) times.set(folder, { nanoseconds: rank });
-    else if (reusedAt)
-      times.set(folder, { seconds: Math.floor(reusedAt / 1000), nanoseconds: (reusedAt % 1000) * 1e6 });
+    else if (reusedAt) times.set(folder, { seconds: Math.floor(reusedAt / 1000), nanoseconds: 0 });
   }
   return times;
 }
