@@ -84,7 +84,7 @@ describe('reuse', needs('sandboxes'), () => {
     expect(await outputs({})).not.toEqual(fresh);
   });
 
-  it('keeps no result of a job that somebody has entered', async () => {
+  it('keeps no result of a job in which a user has run a command', async () => {
     const { client, specOf, quorate } = await team();
     const spec = specOf('until [ -e done ]; do sleep 0.05; done');
     const { id } = await client.jobs.submit(spec);

@@ -15,7 +15,7 @@ const INPUTS = 'QUORATE_INPUTS';
 const MAX_AGE = 'QUORATE_REUSE_MAX_AGE';
 const SYSTEM = 'QUORATE_REUSE_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
-/** Brings the hashes of `cache:key:files` into the job's key, even if the job does not list those files. */
+/** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
 const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, SYSTEM, FRESH]);
 
@@ -34,7 +34,7 @@ export interface DeclaredInputs {
   /** The value for `inputs.only`. */
   readonly only: readonly string[];
   readonly reuse: NonNullable<JobSpec['reuse']>;
-  /** The variables that the list names, and those that somebody has defined for the job. */
+  /** The variables that the list names, and those that are defined explicitly for the job. */
   readonly listedVariables: readonly string[];
   readonly withheldVariables: ReadonlySet<string>;
 }

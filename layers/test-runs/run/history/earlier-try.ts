@@ -19,7 +19,7 @@ import { cacheSuffix } from '../workers/tool-caches.ts';
 /** The results that need no repetition, by the ids of their tests. */
 export type PassedTests = ReadonlyMap<string, TestResult>;
 
-/** Matches the variables that GitLab and its runners set anew for each try. A user's `CI_DATABASE` is not among them. */
+/** Matches the variables of GitLab and its runners that can differ between the tries of a job. */
 const OF_ONE_TRY = new RegExp(
   [
     '^CI_(?:JOB|BUILD)_(?:ID|URL|TOKEN|JWT(?:_V[12])?|STARTED_AT|STATUS|MANUAL|RETRY_COUNT)$',
