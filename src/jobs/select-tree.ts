@@ -21,18 +21,16 @@ export interface TreeSelection {
 /**
  * Builds the tree of the entries that `inputs.only` selects, and returns its root. A folder whose contents are all
  * selected is neither read nor written again. A second selection with the same patterns changes nothing.
- * @throws Rejection `invalidRequest` if the patterns ask for files and select none; as `TreeFolders.get`; `tooLarge`
+ * @throws Rejection `invalidRequest` if a pattern asks for files and selects none; as `TreeFolders.get`; `tooLarge`
  */
 export async function selectTree(
   { folders, write }: SelectedFolders,
   { root, base, patterns }: TreeSelection,
 ): Promise<Digest> {
-  let visited = 0;
+  const written = new Map<string, Directory>();
+  const count = entryCounter();
   async function select(folder: BlobName, selection: FileSelection, depth: number): Promise<Directory> {
-    const { files, symlinks, directories } = await folders.get(folder);
-    visited += files.length + symlinks.length + directories.length;
-    expectWithinTreeLimit('treeEntries', visited);
-    expectWithinTreeLimit('treeDepth', depth);
+    const { files, symlinks, directories } = count(await folders.get(folder), depth);
     const kept: DirectoryNode[] = [];
     for (const { name, digest } of directories) {
       const inner = selection.enter(name);
@@ -40,7 +38,10 @@ export async function selectTree(
         if (inner.isSelected) kept.push({ name, digest });
       } else {
         const contents = await select(digest, inner, depth + 1);
-        if (inner.isSelected || !isEmpty(contents)) kept.push({ name, digest: write(contents) });
+        if (!inner.isSelected && entriesOf(contents).length === 0) continue;
+        const child = { name, digest: write(contents) };
+        written.set(child.digest.hash, contents);
+        kept.push(child);
       }
     }
     const isSelected = ({ name }: { readonly name: string }): boolean => selection.enter(name).isSelected;
@@ -51,10 +52,12 @@ export async function selectTree(
   const start = await folders.find(root, names);
   if (start === null) throw invalidTreeError(`the inputs have no folder ${base}`);
   const selected = await select(start, FileSelection.of(patterns), 0);
-  const wanted = patterns.filter((pattern) => !isExclusion(pattern));
-  if (isEmpty(selected) && wanted.length > 0) {
+  const read = async (folder: BlobName): Promise<Directory> => written.get(folder.hash) ?? folders.get(folder);
+  const unmatched = await findUnmatched(patterns, selected, read);
+  // A command that searches for its files, such as a test runner, would pass without those of a mistyped pattern.
+  if (unmatched.length > 0) {
     const field = 'inputs.only';
-    throw new Rejection('invalidRequest', `${field}: no file is selected by ${wanted.join(' ')}`, { field });
+    throw new Rejection('invalidRequest', `${field}: no file is selected by ${unmatched.join(' ')}`, { field });
   }
   return names.reduceRight(
     (digest, name) => write({ ...EMPTY_DIRECTORY, directories: [{ name, digest }] }),
@@ -62,6 +65,43 @@ export async function selectTree(
   );
 }
 
-function isEmpty({ files, symlinks, directories }: Directory): boolean {
-  return files.length + symlinks.length + directories.length === 0;
+/** Returns the patterns that ask for files, but match nothing in a tree. */
+async function findUnmatched(
+  patterns: readonly string[],
+  root: Directory,
+  read: (folder: BlobName) => Promise<Directory>,
+): Promise<readonly string[]> {
+  const unmatched = new Set(patterns.filter((pattern) => !isExclusion(pattern)));
+  const count = entryCounter();
+  async function search(folder: Directory, open: ReadonlyMap<string, FileSelection>, depth: number): Promise<void> {
+    const entries = entriesOf(count(folder, depth));
+    for (const [pattern, selection] of open)
+      if (entries.some(({ name }) => selection.enter(name).isSelected)) unmatched.delete(pattern);
+    for (const { name, digest } of folder.directories) {
+      const inner = new Map<string, FileSelection>();
+      for (const [pattern, selection] of open) {
+        const entered = selection.enter(name);
+        if (unmatched.has(pattern) && !entered.isSettled) inner.set(pattern, entered);
+      }
+      if (inner.size > 0) await search(await read(digest), inner, depth + 1);
+    }
+  }
+
+  await search(root, new Map(unmatched.values().map((pattern) => [pattern, FileSelection.of([pattern])])), 0);
+  return [...unmatched];
+}
+
+/** Returns a function that checks each folder of one walk against the limits of a tree. */
+function entryCounter(): (folder: Directory, depth: number) => Directory {
+  let visited = 0;
+  return (folder, depth) => {
+    visited += entriesOf(folder).length;
+    expectWithinTreeLimit('treeEntries', visited);
+    expectWithinTreeLimit('treeDepth', depth);
+    return folder;
+  };
+}
+
+function entriesOf({ files, symlinks, directories }: Directory): readonly { readonly name: string }[] {
+  return [...files, ...symlinks, ...directories];
 }

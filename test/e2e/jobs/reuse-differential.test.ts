@@ -46,7 +46,8 @@ interface Node {
 function randomGraph(chance: Chance): readonly Node[] {
   const uses = chance.shuffled(['variable', 'secret', 'image', 'files', 'files', 'files'] as const);
   return Array.from({ length: JOBS }, (_, at) => ({
-    only: [...chance.pick(SELECTIONS), 'always'],
+    // Each pattern must select something, also after the removal of a file.
+    only: chance.pick(SELECTIONS).map((pattern) => (pattern.startsWith('!') ? pattern : `{${pattern},always}`)),
     needs: [...Array(at).keys()].filter(() => chance.happens(0.25)),
     uses: uses[at]!,
     keeps: chance.pick(['all', 'names'] as const),

@@ -179,6 +179,18 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['all', 'kept']);
   });
 
+  it('gives all files to a job with a mistyped pattern, and says so', async () => {
+    const { pipeline, quorate } = await team();
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'src tsets' }, script: 'test -e tests/a' } });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, 'src/a': '1', 'tests/a': '1' });
+    commit();
+    await pipeline(path);
+    const { jobs, ran } = await pipeline(path);
+    expect(ran).toEqual(['job']);
+    const { stdout } = await quorate('logs', jobs[0]!.id!);
+    expect(stdout).toContain('the job ignores QUORATE_INPUTS, because no file is selected by tsets');
+  });
+
   it('keeps the order of the times of artifacts and of the checkout', async () => {
     const { pipeline } = await team();
     const producer = (stage: string, name: string) => ({

@@ -65,8 +65,19 @@ describe('selectTree', () => {
     expect(await filesIn(await select(['link'], tree))).toBe('link');
   });
 
-  it('refuses patterns that select nothing', async () => {
-    await expect(select(['scr'])).rejects.toThrow('no file is selected by scr');
+  it.each([
+    ['scr', 'scr'],
+    ['docs scr', 'scr'],
+    ['src src/gen/*.c **/*.rs **/*.ts', 'src/gen/*.c **/*.rs'],
+    ['docs a.go !*.go', 'a.go'],
+  ])('refuses `%s`, because `%s` selects nothing', async (written, unmatched) => {
+    await expect(select(written.split(' '))).rejects.toMatchObject({
+      message: `inputs.only: no file is selected by ${unmatched}`,
+    });
+  });
+
+  it('accepts a pattern if one of its alternatives selects a file', async () => {
+    expect(await filesIn(await select(['{docs,*.lock}']))).toBe('docs/a.md');
   });
 });
 

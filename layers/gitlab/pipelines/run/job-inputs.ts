@@ -59,14 +59,19 @@ interface DueJob {
 
 /**
  * Returns the inputs that a job lists, a warning if it must run in any case, or null if it lists none.
+ * @param refusal why the cluster has refused the patterns
  * @throws Rejection `invalidRequest`
  */
-export function declaredInputsOf(due: DueJob, variables: Variables): DeclaredInputs | IgnoredInputs | null {
+export function declaredInputsOf(
+  due: DueJob,
+  variables: Variables,
+  refusal?: string,
+): DeclaredInputs | IgnoredInputs | null {
   const { job, given, dotenv, earlierSecrets, generation = 0 } = due;
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
   if (entries === null) return null;
-  const why = whyMustRun(due, variables);
+  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
   const isGiven = (variable: CiVariable): boolean =>

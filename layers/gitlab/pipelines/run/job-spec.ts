@@ -72,6 +72,8 @@ export interface SubmissionChoices {
   readonly whyUnprivileged?: string;
   /** Set if the cluster has refused the sandbox that the job needs to be reused. */
   readonly lacksSandbox?: boolean;
+  /** The reason why the cluster has refused the patterns of the job's inputs. */
+  readonly whyAllFiles?: string;
 }
 
 /**
@@ -82,7 +84,9 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const { run, job, artifactsFrom } = start;
   if (job.unsupported !== null) throw new Rejection('invalidRequest', job.unsupported);
   const variables = variablesOf(start);
-  const listed = levelHas(placement.level, 'spec.reuse') ? declaredInputsOf(start, variables) : null;
+  const listed = levelHas(placement.level, 'spec.reuse')
+    ? declaredInputsOf(start, variables, placement.whyAllFiles)
+    : null;
   const declared = listed?.kind === 'declared' ? listed : null;
   const whole = { ...ciJobOf(start), dependencyTimes: artifactTimes(start, declared) };
   const ciJob = declared === null ? whole : withDeclaredVariables(whole, declared);

@@ -125,6 +125,8 @@ export class JobStarter {
         this.#level = FEATURES.pipelines;
         return await this.#startScript(start, { ...placement, level: this.#level });
       }
+      if (refusesPatterns(error) && spec.inputs?.only !== undefined)
+        return await this.#startScript(start, { ...placement, whyAllFiles: error.message });
       const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
       if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
         return await this.#startScript(start, { ...placement, lacksSandbox: true });
@@ -258,6 +260,10 @@ function needsUpgrade(error: unknown): error is Error {
 
 function forbids(error: unknown, field: keyof JobSpec): error is ApiError {
   return error instanceof ApiError && error.code === 'forbidden' && error.problem.field === field;
+}
+
+function refusesPatterns(error: unknown): error is ApiError {
+  return error instanceof ApiError && error.code === 'invalidRequest' && error.problem.field === 'inputs.only';
 }
 
 function isInfeasible(error: unknown): error is ApiError {
