@@ -79,8 +79,6 @@ class Packer:
         """`runtime` is uploaded at once, which shows whether the token may upload. `sharing` applies to warm jobs."""
         pythons = [python] if python else [sys.executable, "python{}.{}".format(*sys.version_info), "python3"]
         self._spec: JobSpec = {"retention": "1d", **spec, "command": ["sh", "-c", SCRIPT, "sh", *pythons]}
-        if only := spec.get("inputs", {}).get("only"):
-            self._spec["inputs"] = {**spec["inputs"], "only": [*only, RUNTIME_FILE, CALL_FOLDER]}
         self._threads = _threads_for(spec)
         self._sharing = sharing
         self._inherits_runtime = self._inherit(client)
@@ -97,6 +95,10 @@ class Packer:
         else:
             self._inputs = inputs
             self._spec["inputs"] = {**self._spec.get("inputs", {}), "rootDigest": blobs[-1].name}
+        has_runtime = self._inputs is not None or self._inherits_runtime
+        if has_runtime and (only := spec.get("inputs", {}).get("only")):
+            # These are alternatives of one pattern, because each pattern must select something.
+            self._spec["inputs"] = {**self._spec["inputs"], "only": [*only, f"{{{RUNTIME_FILE},{CALL_FOLDER}}}"]}
 
     def _inherit(self, client: Client) -> bool:
         """Gives child jobs the files and image of their parent. Returns whether these files contain the runtime."""

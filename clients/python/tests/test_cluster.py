@@ -223,6 +223,7 @@ def test_a_call_gets_selected_files_and_is_reused(client: Client, tmp_path: Path
         first = executor.submit(look, bytes(10_000)).result()
         assert first[:2] == (True, False)
         assert executor.submit(look, bytes(10_000)).result() == first
+        assert executor.submit(look, b"small").result()[:2] == (True, False)
 
 
 def token_without_uploads(client: Client) -> str:

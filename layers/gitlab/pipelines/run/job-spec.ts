@@ -14,6 +14,7 @@ import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../r
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
+import { type ArtifactProducer, timesByPosition, timesOfHits } from './artifact-times.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
@@ -26,16 +27,6 @@ const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
 const NOT_REUSED =
   'the job is not reused, because it runs as a plain process: use an image or a sandbox, or set QUORATE_REUSE_SYSTEM';
-
-/** A job whose artifacts another one gets. */
-export interface ArtifactProducer {
-  /** The position among the jobs of the pipeline, which are sorted by stage, or -1 for a job of another pipeline. */
-  readonly position: number;
-  /** When it has reused a result, or null if it has run. */
-  readonly reusedAt: number | null;
-  /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
-  readonly listsModes: boolean;
-}
 
 /** Everything that the spec of a due job is built from. */
 export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
@@ -151,26 +142,20 @@ function artifactsFolder(index: number): string {
   return `${FOLDERS.dependencies}/${index}/${FOLDERS.artifacts}`;
 }
 
-/**
- * Returns times for artifacts, with which `make` does what it would do without reuse. Those of a reused job get the time
- * of the hit, in whole seconds like the times of other artifacts. The script of a job that lists its inputs must
- * contain no time, so it keeps only the order of the jobs.
- */
+/** Returns the times of the artifacts that do not keep their own, by their folders. */
 function artifactTimes(
-  { artifactsFrom, producers }: PipelineJobStart<ScriptJob>,
+  { artifactsFrom, producers = new Map<string, ArtifactProducer>() }: PipelineJobStart<ScriptJob>,
   declared: DeclaredInputs | null,
 ): ReadonlyMap<string, ArtifactTime> {
-  const all = artifactsFrom.map((id, index) => ({
-    folder: artifactsFolder(index),
-    position: -1,
-    ...producers?.get(id),
-  }));
-  const times = new Map<string, ArtifactTime>();
-  for (const [rank, { folder, reusedAt }] of all.toSorted((a, b) => a.position - b.position).entries()) {
-    if (declared !== null) times.set(folder, { nanoseconds: rank });
-    else if (reusedAt) times.set(folder, { seconds: Math.floor(reusedAt / 1000), nanoseconds: 0 });
-  }
-  return times;
+  const all = artifactsFrom.flatMap((id) => producers.get(id) ?? []);
+  const times = declared === null ? timesOfHits(all) : timesByPosition(all);
+  return new Map(
+    artifactsFrom.flatMap((id, index) => {
+      const producer = producers.get(id);
+      const time = producer && times.get(producer);
+      return time === undefined ? [] : [[artifactsFolder(index), time] as const];
+    }),
+  );
 }
 
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {

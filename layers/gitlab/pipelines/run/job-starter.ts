@@ -13,17 +13,11 @@ import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
+import type { ArtifactProducer } from './artifact-times.ts';
 import { planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
-import {
-  type ArtifactProducer,
-  failureSpec,
-  type SubmissionChoices,
-  scriptSpec,
-  type PipelineJobStart,
-  triggerSpec,
-} from './job-spec.ts';
+import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
 import { allPipelines, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -225,9 +219,13 @@ function producersAmong(
   const producers = new Map<string, ArtifactProducer>();
   for (const { planned, view } of dependencies) {
     if (view === null || view.finalAt === null) continue;
-    const position = jobs.findIndex((job) => job.planned === planned);
-    const reusedAt = view.reuse?.state === 'hit' ? Date.parse(view.finalAt) : null;
-    producers.set(view.id, { position, reusedAt, listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true });
+    producers.set(view.id, {
+      position: jobs.findIndex((job) => job.planned === planned),
+      submittedAt: Date.parse(view.submittedAt),
+      endedAt: Date.parse(view.finalAt),
+      isReused: view.reuse?.state === 'hit',
+      listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true,
+    });
   }
   return producers;
 }

@@ -1,0 +1,50 @@
+import type { ArtifactTime } from '../../rules/job/ci-job.ts';
+
+// This module dates artifacts so that `make` does what it would do without reuse. Artifacts normally keep the whole
+// seconds of their times. A reused job "has run" at the moment of its hit.
+
+/** A job whose artifacts another one gets. Its times are in milliseconds. */
+export interface ArtifactProducer {
+  /** The position among the jobs of the pipeline, which are sorted by stage, or -1 for a job of another pipeline. */
+  readonly position: number;
+  readonly submittedAt: number;
+  readonly endedAt: number;
+  readonly isReused: boolean;
+  /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
+  readonly listsModes: boolean;
+}
+
+/** Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. */
+export function timesByPosition(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
+  const sorted = producers.toSorted((a, b) => a.position - b.position);
+  return new Map(sorted.map((producer, rank) => [producer, { nanoseconds: rank }]));
+}
+
+/**
+ * Returns the times of the artifacts that do not keep their own. A job that runs after a hit can write its artifacts in
+ * the same second, and their times are rounded down. All jobs that have ended in that second before it are therefore
+ * dated at the end of the previous second, in their order.
+ */
+export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
+  const hits = producers.filter(({ isReused }) => isReused);
+  const followers = producers.filter((one) => !one.isReused && hits.some((hit) => endsJustBefore(hit, one)));
+  const times = new Map<ArtifactProducer, ArtifactTime>();
+  for (const producer of producers) {
+    const seconds = secondOf(producer.endedAt);
+    const ms = producer.endedAt % 1000;
+    if (followers.some((follower) => endsJustBefore(producer, follower)))
+      times.set(producer, { seconds: seconds - 1, nanoseconds: 999_999_000 + ms });
+    else if (producer.isReused) times.set(producer, { seconds, nanoseconds: ms * 1_000_000 + 1 });
+  }
+  return times;
+}
+
+/** Returns whether a job has ended before the submission of another one, but in the same second. */
+function endsJustBefore(earlier: ArtifactProducer, later: ArtifactProducer): boolean {
+  if (earlier === later) return false;
+  return earlier.endedAt <= later.submittedAt && secondOf(earlier.endedAt) === secondOf(later.submittedAt);
+}
+
+function secondOf(ms: number): number {
+  return Math.floor(ms / 1000);
+}

@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { timesOfHits } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
+
+const hit = (at: number) => ({ position: 0, submittedAt: at - 5, endedAt: at, isReused: true, listsModes: true });
+const ran = (submittedAt: number, endedAt: number) => ({ ...hit(endedAt), submittedAt, isReused: false });
+
+it.each([
+  ['hits in one second', [hit(10_000), hit(10_020), hit(10_040)]],
+  ['a hit after a job that has run', [ran(8000, 10_000), hit(10_000)]],
+  ['a job that runs in the second of a hit', [hit(9999), hit(10_100), hit(10_120), ran(10_130, 10_400), hit(10_420)]],
+  ['a hit between two jobs in one second', [ran(8000, 10_050), hit(10_100), ran(10_130, 12_000)]],
+])('keeps the order of %s', (_, producers) => {
+  const times = timesOfHits(producers);
+  // The artifacts of a job that has run are from any whole second between its submission and its end.
+  const ranges = producers.map((producer) => {
+    const time = times.get(producer);
+    const given = time && time.seconds! * 1e9 + time.nanoseconds;
+    const [from, to] = [producer.submittedAt, producer.endedAt].map((ms) => given ?? Math.floor(ms / 1000) * 1e9);
+    return { from: from!, to: to! };
+  });
+  for (const [at, { from }] of ranges.entries()) if (at > 0) expect(from).toBeGreaterThan(ranges[at - 1]!.to);
+});
+
+it('leaves the times of a pipeline without hits', () => {
+  expect(timesOfHits([ran(8000, 10_050), ran(10_130, 12_000)]).size).toBe(0);
+});
