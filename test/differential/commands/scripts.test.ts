@@ -96,6 +96,19 @@ describe('the script decides what the verdict of its tests means', () => {
 });
 
 describe('other workers', () => {
+  test('stop the script if they start the same command in another order', async () => {
+    const order = 'if mkdir "$SHARED/first"; then set -- pg mysql; else set -- mysql pg; fi';
+    const script = `${order}; for DB; do DB=$DB node --test || exit; done; ${note('after')}`;
+    const { path } = await projectFolder({ ...MEETING, run: script });
+    const args = ['test', '-C', path, '--local', '--no-history', '--workers', '2', '--batch-size', '1'];
+    const shared = (await projectFolder({ log: '' })).path;
+    const env = { PATH: process.env['PATH']!, SHARED: shared };
+    const { code, stderr } = await startHere([...args, '--', 'sh', 'run'], env).ended;
+    expect(stderr).toContain('with the values of DB in different orders');
+    expect(readFileSync(join(shared, 'log'), 'utf8')).toBe('');
+    expect(code).toBe(4);
+  });
+
   test('repeat the steps before and between the tests, but not those after them', async () => {
     const check = `env.MODE === 'x y' && !env.HOME && fs.existsSync('../built')`;
     const files = {
@@ -294,6 +307,46 @@ describe('without a number of workers', () => {
     const files = { 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('*.left')}` };
     const run = await runUnasked(files, 'sh run', ['--quarantine', known]);
     expect(run.log, run.printed).toEqual(['a.left b.left']);
+  });
+
+  test('a test that can run only once passes beside a flaky one', needs('pytest'), async () => {
+    const tests = `import os
+def once(name):
+    path = os.environ['SHARED'] + '/' + name
+    return not os.path.exists(path) and open(path, 'w')
+def test_row(): assert once('row')
+def test_flaky(): assert not once('tried')`;
+    const run = await runUnasked({ 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('after')}` }, 'sh run');
+    expect(run.log, run.printed).toEqual(['after']);
+  });
+
+  test('later steps find all files although tests fail in the last run', needs('pytest'), async () => {
+    const tests = `import os
+def leave(name, failing):
+    with open(os.environ['SHARED'] + '/' + name, 'a') as runs:
+        runs.write('x')
+        assert runs.tell() != failing
+    open(name + '.left', 'w').close()
+def test_a(): leave('a', 3)
+def test_b(): leave('b', 4)
+def test_known(): assert 0`;
+    const known = join((await projectFolder({ known: 'test_a.py::test_known' })).path, 'known');
+    const files = { 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('*.left')}` };
+    const run = await runUnasked(files, 'sh run', ['--quarantine', known]);
+    expect(run.log, run.printed).toEqual(['a.left b.left']);
+  });
+
+  test('a retry repeats no step after a test has removed a repository', async () => {
+    const flaky = `const fs = require('node:fs'), tried = process.env.SHARED + '/tried', first = !fs.existsSync(tried);
+fs.writeFileSync(tried, ''); fs.rmSync('tmp', { recursive: true }); if (first) throw new Error('once');`;
+    const script = `${note('before')}; mkdir -p tmp/.git; node --test && ${note('after')}`;
+    const run = await runUnasked({ 'a.test.js': flaky, run: script }, 'sh run');
+    expect(run.log, run.printed).toEqual(['before', 'after']);
+  });
+
+  test('other steps get variables whose names a shell cannot have', async () => {
+    const script = `node --test; ${note(`$(env DRY-RUN=yes node -p 'process.env["DRY-RUN"]')`)}`;
+    expect((await runUnasked({ ...PASSING, run: script }, 'sh run')).log).toEqual(['yes']);
   });
 
   test('the script gets the exit code of its framework', needs('pytest'), async () => {

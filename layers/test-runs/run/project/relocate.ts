@@ -11,8 +11,6 @@ export const ORIGIN_FILE = 'origin';
 
 /** The file that holds the result of `timesScript`. */
 export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
-/** A shell command that restores the times of the sources, if the work folder has the script for that. */
-export const RESTORE_TIMES = `[ ! -f ${TIMES_SCRIPT_FILE} ] || sh ${TIMES_SCRIPT_FILE} || exit`;
 /** The modification time that all input files have in the jobs of a test run. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
@@ -21,19 +19,31 @@ const PATHS_PER_COMMAND = 500;
 const RELOCATE = shellCode(readFileSync(new URL('./relocate.sh', import.meta.url), 'utf8'));
 const SET_TIMES = shellCode(readFileSync(new URL('./set-times.sh', import.meta.url), 'utf8'));
 
+/** Returns a shell script that prepares a new copy of the project: it corrects its paths, and sets its times. */
+export function relocationScript(files: Pick<ProjectFiles, 'corrections'>): string {
+  return `${correctionScript(files)}\n${settingTimesIn('.')}`;
+}
+
+/**
+ * Returns a command that sets the times of the sources, if the work folder has the script for that.
+ * @param folder has some or all of the sources in `PROJECT`
+ */
+export function settingTimesIn(folder: string): string {
+  return `[ ! -f ${TIMES_SCRIPT_FILE} ] || (_times=$PWD/${TIMES_SCRIPT_FILE}; cd ${folder} && sh "$_times") || exit`;
+}
+
 /**
  * Returns a shell script that rewrites absolute paths in a worker's copy to point into that copy. The script runs in
  * the work folder after each copy or reset, and sets `$_work` to its real path. It replaces files, and never writes
  * into them. If it fails, it prints the reason and exits.
  */
-export function relocationScript({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
+export function correctionScript({ corrections }: Pick<ProjectFiles, 'corrections'>): string {
   const { places, files, environments } = corrections;
   return [
     RELOCATE,
     ...places.toSorted(longestFirst).map(({ source, path }) => `_rule ${literal(source)} ${literal(`/${path}`)}`),
     ...files.map((path) => `_correct ${quote(path)} || exit`),
     ...environments.map(({ path, source }) => `_interpreter ${quote(path)} ${quote(source)} || exit`),
-    RESTORE_TIMES,
     `rm -f ${ORIGIN_FILE} && printf '%s\\n' "$_work" >${ORIGIN_FILE}`,
   ].join('\n');
 }

@@ -75,6 +75,8 @@ export class DividedStart {
   endsInPart = false;
   /** Whether no worker except the first may run these tests. */
   needsFirstWorker: boolean;
+  /** The variables with which each worker has run these tests. */
+  readonly environments: FrameworkStart['env'][] = [];
   readonly #options: DividedStartOptions;
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
@@ -195,9 +197,13 @@ export class DividedStart {
 
   /** Returns a file that this script would find in another state if the framework had run by itself. */
   findPartialFile(script: HeldScript): string | undefined {
-    const matters = (path: string): boolean => !isToolCachePath(path) || RAW_COVERAGE.test(path);
     const isPartial = (path: string, { owner }: Change): boolean => owner !== script || IN_BATCH_OUTPUT.test(path);
-    return this.#changes.entries().find(([path, change]) => isPartial(path, change) && matters(path))?.[0];
+    return this.#changes.entries().find(([path, change]) => isPartial(path, change) && mayBeRead(path))?.[0];
+  }
+
+  /** Whether these tests have changed a file of the project that a later step may read. */
+  get hasChangedFiles(): boolean {
+    return this.#changes.keys().some(mayBeRead);
   }
 
   /** Returns a file that these tests have left in a folder. Later tests may need it, and not every worker has it. */
@@ -216,6 +222,10 @@ export class DividedStart {
 /** Returns the folder in which changed files are attributed to the tests of a start. */
 export function scopeOf(start: FrameworkStart): string {
   return mayRunBesideOthers(start) ? (start.folder ?? '.') : '.';
+}
+
+function mayBeRead(path: string): boolean {
+  return !isToolCachePath(path) || RAW_COVERAGE.test(path);
 }
 
 function expectingTests(framework: Framework, allowsEmpty: boolean): Framework {

@@ -2,7 +2,9 @@ import { addAbortListener } from 'node:events';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
+import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { DEFAULT_STRATEGIES } from '../../../../src/testing/strategies.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { type DispatchContext, warnOfUnsplitCommand, createSteps } from '../dispatch/dispatch-tests.ts';
 import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-command.ts';
@@ -17,7 +19,7 @@ import { HeldScript } from './held-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
 import { ScriptWorkers } from './script-workers.ts';
-import { type FrameworkStart, describeStart } from './start.ts';
+import { type FrameworkStart, describeStart, findSwappedVariable } from './start.ts';
 
 export interface ScriptRunOptions {
   readonly context: DispatchContext;
@@ -50,6 +52,8 @@ const NO_FRAMEWORK = 'it has started no known framework; --framework or --list c
 const TEARDOWN_MS = 4000;
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
+const FAILED_LAST_RUN =
+  'has passed, but failed when it ran again to leave complete files for the later steps; if its tests can run only once, move those steps out of the command';
 
 /**
  * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
@@ -254,6 +258,7 @@ export class ScriptRun implements AsyncDisposable {
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
     const { script } = this.#options;
     if (start.folder === null) return { answer: 'run' };
+    this.#expectSameOrder(start);
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
@@ -278,6 +283,17 @@ export class ScriptRun implements AsyncDisposable {
       if (!(error instanceof NotDivided)) throw error;
       this.#notify(`${this.#nameOf(start)} runs as one test on one worker, because ${error.message}`);
       return { answer: 'run', notDivided: error };
+    }
+  }
+
+  /** @throws Rejection if a worker has run the tests of an earlier start with the variables of this one */
+  #expectSameOrder(start: FrameworkStart): void {
+    for (const earlier of this.#divided.values()) {
+      if (earlier.start.key === start.key) continue;
+      const [name] = earlier.environments.flatMap((seen) => findSwappedVariable(earlier.start, start, seen) ?? []);
+      if (name === undefined) continue;
+      const cause = `the workers start ${this.#nameOf(start)} with the values of ${name} in different orders`;
+      throw new Rejection('invalidRequest', `${cause}, so its results are mixed; fix the order, or add --workers 1`);
     }
   }
 
@@ -325,8 +341,8 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /**
-   * Runs the tests of a start again in their place, for the sake of what they leave. The earlier results stand, unless
-   * they have passed and these fail.
+   * Runs all tests of a start again in their place, for the sake of what they leave. A retry repeats all of them too.
+   * The earlier results stand, unless they have passed and no such run does.
    */
   async #repeat(
     earlier: Decision & { readonly divided: DividedStart },
@@ -337,17 +353,30 @@ export class ScriptRun implements AsyncDisposable {
     const { repetition: _, ...strategies } = context.settings.strategies;
     const own: DispatchContext = {
       ...context,
-      // Tests that have failed have had their retries.
-      settings: { ...context.settings, strategies: { ...strategies, ...(earlier.answer !== 0 && { retries: 0 }) } },
+      settings: { ...context.settings, strategies: { ...strategies, retries: 0 } },
       coverage: { add: async () => undefined, replace: async () => undefined },
     };
-    const again = earlier.divided.inPlace(start);
-    const decision = await this.#unlessRefused(start, signal, async () => {
-      await earlier.divided.undo(script, signal);
-      return await this.#divide(again, own, signal);
-    });
-    await again.release();
-    if (earlier.answer === 0 && decision.answer !== 0) return decision;
+    // Tests that leave only something outside of the project may fail because they find that, as a row in a database.
+    const { isInPlace, lastScript, hasChangedFiles } = earlier.divided;
+    const mustPass = earlier.answer === 0 && (!isInPlace || lastScript !== script || hasChangedFiles);
+    let previous = earlier.divided;
+    let decision: Decision;
+    let retries = mustPass ? (strategies.retries ?? DEFAULT_STRATEGIES.retries) : 0;
+    do {
+      const again = previous.inPlace(start);
+      const undone = previous;
+      decision = await this.#unlessRefused(start, signal, async () => {
+        await undone.undo(script, signal);
+        return await this.#divide(again, own, signal);
+      });
+      await undone.release();
+      previous = again;
+    } while (typeof decision.answer === 'number' && decision.answer !== 0 && (retries -= 1) >= 0);
+    await previous.release();
+    if (mustPass && decision.answer !== 0) {
+      if (typeof decision.answer === 'number') this.#notify(`${this.#nameOf(start)} ${FAILED_LAST_RUN}`);
+      return decision;
+    }
     this.#divided.set(start.key, earlier.divided);
     return earlier;
   }

@@ -111,6 +111,20 @@ export function describeStart({ command, folder }: FrameworkStart, mask: (text: 
   return commandText(words.map((word) => mask(word).replaceAll(own, '').replaceAll(WORK_FOLDER, '…')));
 }
 
+/**
+ * Returns a variable that shows that a worker has reached two starts of the same command in the other order.
+ * @param seen the variables that the worker has had at what it took for the earlier start
+ */
+export function findSwappedVariable(
+  earlier: FrameworkStart,
+  later: FrameworkStart,
+  seen: FrameworkStart['env'],
+): string | undefined {
+  if (earlier.call !== later.call) return undefined;
+  const names = Object.keys({ ...earlier.env, ...later.env });
+  return names.find((name) => earlier.env[name] !== later.env[name] && seen[name] === later.env[name]);
+}
+
 /** Returns whether other parts of the script may change files while this start is held. */
 export function mayRunBesideOthers({ output, env }: FrameworkStart): boolean {
   return output === 'labelled' || /(^| )(-j|--jobserver)/.test(env['MAKEFLAGS'] ?? '');

@@ -10,7 +10,7 @@ import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT, type ProjectFiles } from '../project/project-files.ts';
-import { ORIGIN_FILE, relocationScript, RESTORE_TIMES } from '../project/relocate.ts';
+import { correctionScript, ORIGIN_FILE, relocationScript, settingTimesIn } from '../project/relocate.ts';
 import { ControlShell } from './control-shell.ts';
 import { BASE_FOLDER, SAVED_FOLDER, stepFolder } from './job-layout.ts';
 import {
@@ -245,10 +245,13 @@ export class CopyWorkspace implements Workspace {
     const surplus = differingPaths(current, start).filter(
       (path) => !(isFolder(start, path) && isFolder(current, path)),
     );
-    const lacking = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
-    if (surplus.length + lacking.length === 0) return;
-    const gone = lacking.find((path) => isOpaque(path, start) && !isFolder(current, path));
-    if (gone !== undefined) throw new WorkerLost(`a test has removed ${gone} from its copy of the project`);
+    const differing = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
+    if (surplus.length + differing.length === 0) return;
+    const gone = differing.filter((path) => isOpaque(path, start) && !isFolder(current, path));
+    // A branch goes on without such a folder, because a new worker would repeat the steps of its script.
+    if (gone.length > 0 && !this.#isBranch())
+      throw new WorkerLost(`a test has removed ${gone[0]} from its copy of the project`);
+    const lacking = differing.filter((path) => !gone.includes(path));
     const folders = lacking.filter((path) => isFolder(start, path));
     const closed = [...current]
       .filter(([, { kind, mode }]) => kind === 'directory' && (mode & 0o700) !== 0o700)
@@ -265,14 +268,14 @@ export class CopyWorkspace implements Workspace {
       ...commandsForPaths('chmod u+rwx', PROJECT, closed),
       ...commandsForPaths('rm -rf', PROJECT, surplus),
       ...commandsForPaths('mkdir -p', PROJECT, folders),
-      ...[...byOrigin].flatMap(([origin, paths]) => copyCommands(paths, origin, PROJECT)),
+      ...[...byOrigin].flatMap(([origin, paths]) => this.#copyingBack(paths, origin)),
       ...[...byMode].flatMap(([mode, paths]) => commandsForPaths(`chmod ${mode}`, PROJECT, paths)),
       ...(lacking.some((path) => start.get(path)?.kind === 'symlink' || RELOCATED.test(path))
         ? [
             `[ ! -f ${BASE_FOLDER}.${ORIGIN_FILE} ] || cp -f ${BASE_FOLDER}.${ORIGIN_FILE} ${ORIGIN_FILE}`,
-            relocationScript(this.#copy.files),
+            correctionScript(this.#copy.files),
           ]
-        : [RESTORE_TIMES]),
+        : []),
     ];
     const after = await this.#change('restoring the project', commands, signal);
     // A branch does not verify the result, because a server that the waiting step has started may go on writing.
@@ -293,6 +296,21 @@ export class CopyWorkspace implements Workspace {
     if (!this.#isBranch()) return this.#control.close();
     // An error is ignored, because the waiting step reports the loss of the worker.
     this.#control.run(`rm -rf ${this.#own} ${this.#step ?? ''}`).catch(() => undefined);
+  }
+
+  /**
+   * Returns commands that copy files into the project with the times that they have had there. Those of BASE get them
+   * in a folder of their own, because the other sources must keep the times that earlier steps have given them.
+   */
+  #copyingBack(paths: readonly string[], origin: string): readonly string[] {
+    if (origin !== BASE_FOLDER) return copyCommands(paths, origin, PROJECT);
+    const staged = `${this.#own}/staged`;
+    return [
+      ...copyCommands(paths, origin, `${staged}/${PROJECT}`),
+      settingTimesIn(staged),
+      ...copyCommands(paths, `${staged}/${PROJECT}`, PROJECT),
+      `rm -rf ${staged}`,
+    ];
   }
 
   #isBranch(): boolean {
