@@ -24,10 +24,11 @@ export function SubmitJob(): VNode | null {
 
 export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
   if (!can('jobs:write', job.project)) return null;
+  const { reuse } = job.spec;
   return (
     <Action label="Run again" command={commandOf} run={submit}>
       <p>Submits a copy with your changes. It belongs to no group, pipeline, build or parent.</p>
-      <Fields spec={{ ...withoutTies(job.spec), project: job.project }} />
+      <Fields spec={{ ...withoutTies(job.spec), project: job.project, ...(reuse && { reuse: { ...reuse, fresh: true } }) }} />
     </Action>
   );
 }

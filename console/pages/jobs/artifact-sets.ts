@@ -20,7 +20,7 @@ interface Layout {
 const LAYOUTS: Readonly<Record<Exclude<JobOrigin['kind'], 'submitted'>, Layout>> = {
   pipeline: {
     folder: /^(?:artifacts|reports\/[^/]+)(?=\/)/,
-    internal: /^(?:registry-address|artifacts(?:\.attributes)?|reports(?:\/[^/]+)?)$/,
+    internal: /^(?:registry-address|artifacts(?:\.attributes)?|modes(?:\/list)?|reports(?:\/[^/]+)?)$/,
   },
   server: { folder: /^artifacts\/\d+(?=\/)/, internal: /^artifacts(?:\/\d+(?:\.attributes)?)?$/ },
 };

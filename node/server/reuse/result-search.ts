@@ -13,6 +13,7 @@ import {
   whyNotReusable,
 } from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
+import { poolsFor } from '../../../src/matching/pool-fit.ts';
 import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldHold } from '../../../src/state/index.ts';
 import type { LogLocationRecord } from '../../../src/state/member.ts';
 import type { ReuseContent } from '../../blobs/index.ts';
@@ -81,14 +82,17 @@ export class ResultSearch {
 
   /**
    * Whether the job could run on this system now. While no runner suits the job, as when its pool is empty, the
-   * platform is taken to be the same, but nothing is known about the files of a future machine.
+   * platform is taken to be the same unless the pools declare another. The files of a future machine are not known.
    */
   #couldRunOn({ spec, plan }: Job, system: string | undefined): boolean {
     if (system === undefined) return false;
     const { state } = this.#dependencies.replica;
     const isPresent = (runner: RunnerRecord): boolean => runner.state !== 'lost';
     if (someRunnerCouldHold(state, plan, (one) => isPresent(one) && systemAt(one, spec) === system)) return true;
-    return !dependsOnMachine(spec) && !someRunnerCouldHold(state, plan, isPresent);
+    if (dependsOnMachine(spec) || someRunnerCouldHold(state, plan, isPresent)) return false;
+    const [os = '', arch = ''] = system.split('/');
+    const pools = poolsFor(state.pools.values(), plan).map(({ settings }) => settings.machine.labels);
+    return pools.length === 0 || pools.some((labels) => systemAt({ labels: { os, arch, ...labels } }, spec) === system);
   }
 
   async #findLog({ id, finalAt }: FinalJob, { attempt }: EndedAttempt): Promise<LogLocationRecord | null> {

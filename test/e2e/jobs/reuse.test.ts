@@ -254,6 +254,32 @@ describe('reuse', needs('sandboxes'), () => {
     ).toContain('is ***');
   });
 
+  it('masks a secret that a trigger job passes on from a dotenv variable', async () => {
+    const { pipeline, client } = await team();
+    await client.secrets.set({ name: 'TOKEN' }, 'the-private-value');
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        write: { stage: 'build', script: 'echo "URL=is $TOKEN" > v', artifacts: { reports: { dotenv: 'v' } } },
+        nested: { variables: { URL: '$URL' }, trigger: { include: 'child.yml', strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({ read: { variables: { QUORATE_INPUTS: 'child.yml' }, script: 'echo $URL' } }),
+    });
+    const { jobs } = await pipeline(path, '--secret', 'TOKEN');
+    const log = await cluster().node(0).api.logs(jobs.at(-1)!.id!);
+    expect(log).toContain('is ***');
+  });
+
+  it('dates artifacts in the order of `needs`', async () => {
+    const { pipeline } = await team();
+    const making = (name: string) => ({ script: `touch ${name}`, artifacts: { paths: [name] } });
+    const config = JSON.stringify({
+      second: { ...making('new'), needs: ['first'] },
+      first: making('old'),
+      check: { variables: { QUORATE_INPUTS: 'a' }, needs: ['first', 'second'], script: 'find new -newer old | grep .' },
+    });
+    await pipeline((await projectFolder({ '.gitlab-ci.yml': config, a: '' })).path);
+  });
+
   it('gives the retry of a test run only the passed tests of one with the same variables', async () => {
     const { quorate } = await team();
     const tests = "quorate test --reuse --retries 0 --list 'echo a.sh' -- sh {test}";

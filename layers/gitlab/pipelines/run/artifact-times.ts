@@ -1,17 +1,34 @@
 import type { ArtifactTime } from '../../rules/job/ci-job.ts';
+import type { PipelineJobState, PipelineState } from './pipeline-state.ts';
 
 // This module dates artifacts so that `make` does what it would do without reuse. Artifacts normally keep the whole
 // seconds of their times. A reused job "has run" at the moment of its hit.
 
 /** A job whose artifacts another one gets. Its times are in milliseconds. */
 export interface ArtifactProducer {
-  /** The position among the jobs of the pipeline, which are sorted by stage, or -1 for a job of another pipeline. */
+  /** The place in the order of `startOrder`. */
   readonly position: number;
   readonly submittedAt: number;
   readonly endedAt: number;
   readonly isReused: boolean;
   /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
   readonly listsModes: boolean;
+}
+
+/**
+ * Returns the jobs of a pipeline in an order in which they could run one by one. The jobs of a child pipeline follow
+ * their trigger job. The order does not depend on how long the jobs take.
+ */
+export function startOrder({ jobs }: PipelineState): readonly PipelineJobState[] {
+  const named = new Map(jobs.map((job) => [job.planned.name, job]));
+  const order = new Set<PipelineJobState>();
+  const add = (job: PipelineJobState | undefined): void => {
+    if (job === undefined || order.has(job)) return;
+    for (const name of job.planned.needs ?? []) add(named.get(name));
+    order.add(job);
+  };
+  for (const job of jobs) add(job);
+  return [...order].flatMap((job) => [job, ...(job.child === null ? [] : startOrder(job.child))]);
 }
 
 /** Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. */

@@ -13,12 +13,12 @@ import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
-import type { ArtifactProducer } from './artifact-times.ts';
+import { type ArtifactProducer, startOrder } from './artifact-times.ts';
 import { planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
-import { allPipelines, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
+import { allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -81,7 +81,15 @@ export class JobStarter {
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
       const inputs = await this.#inputsFrom(dependencies);
-      const start = { ...common, ...inputs, producers: producersAmong(dependencies, pipeline), now: Date.now() };
+      const root = this.#run.state();
+      const earlierSecrets = secretsOf([...dependencies, ...dependenciesOfTriggers(root, path)]);
+      const start = {
+        ...common,
+        ...inputs,
+        earlierSecrets,
+        producers: producersAmong(dependencies, root),
+        now: Date.now(),
+      };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
       await this.#startScript({
         ...start,
@@ -192,35 +200,48 @@ export class JobStarter {
 
   async #inputsFrom(
     dependencies: readonly PipelineJobState[],
-  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'earlierSecrets' | 'dotenv'>> {
+  ): Promise<Pick<PipelineJobStart, 'artifactsFrom' | 'dotenv'>> {
     const artifactsFrom = new Set<string>();
     const dotenv: CiVariable[] = [];
-    const earlierSecrets = new Set<string>();
     for (const { planned, view } of dependencies) {
       if (planned.kind !== 'script' || view === null || !isFinalView(view)) continue;
       if (planned.artifacts !== null) artifactsFrom.add(view.id);
-      const hasDotenv = planned.reports['dotenv'] !== undefined;
-      if (planned.artifacts !== null || hasDotenv) for (const name of view.spec.secrets ?? []) earlierSecrets.add(name);
-      if (!hasDotenv) continue;
+      if (planned.reports['dotenv'] === undefined) continue;
       const key = `${view.id} ${view.attempts.length}`;
       const reported =
         this.#dotenv.get(key) ?? (await readDotenv(this.#run.client, view).catch(throwIfArtifactsGone(view)));
       this.#dotenv.set(key, reported);
       dotenv.push(...reported);
     }
-    return { artifactsFrom: [...artifactsFrom], earlierSecrets, dotenv };
+    return { artifactsFrom: [...artifactsFrom], dotenv };
   }
+}
+
+/** Returns the secrets of those jobs that pass on artifacts or variables, and thereby perhaps their values. */
+function secretsOf(jobs: readonly PipelineJobState[]): ReadonlySet<string> {
+  const passesOn = ({ planned }: PipelineJobState): boolean =>
+    planned.kind === 'script' && (planned.artifacts !== null || planned.reports['dotenv'] !== undefined);
+  return new Set(jobs.filter(passesOn).flatMap(({ view }) => view?.spec.secrets ?? []));
+}
+
+/** Returns the jobs whose variables or generated configuration reach a job through the trigger jobs above it. */
+function dependenciesOfTriggers({ jobs }: PipelineState, [name, ...below]: readonly string[]): PipelineJobState[] {
+  const trigger = jobs.find(({ planned }) => planned.name === name);
+  if (!trigger?.child || below.length === 0) return [];
+  const own = jobs.filter(({ planned }) => trigger.planned.dependencies.includes(planned.name));
+  return [...own, ...dependenciesOfTriggers(trigger.child, below)];
 }
 
 function producersAmong(
   dependencies: readonly PipelineJobState[],
-  { jobs }: PipelineState,
+  root: PipelineState,
 ): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
-  for (const { planned, view } of dependencies) {
+  const order = dependencies.length === 0 ? [] : startOrder(root).map(fullName);
+  for (const { path, view } of dependencies) {
     if (view === null || view.finalAt === null) continue;
     producers.set(view.id, {
-      position: jobs.findIndex((job) => job.planned === planned),
+      position: order.indexOf(fullName({ path })),
       submittedAt: Date.parse(view.submittedAt),
       endedAt: Date.parse(view.finalAt),
       isReused: view.reuse?.state === 'hit',
