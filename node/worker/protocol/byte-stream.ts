@@ -5,8 +5,8 @@ import type { StreamFrame } from './frames.ts';
 
 /** How much may be sent on a stream before its reader has accepted it. It is part of the protocol. */
 export const WINDOW_BYTES = 256 * 1024;
-/** The most bytes in one frame. It is more than a socket delivers in one read, so that no read is split. */
-const PIECE_BYTES = 128 * 1024;
+/** Each busy stream queues one piece ahead of the renewals of the lease. With larger ones, slow links lose sessions. */
+const PIECE_BYTES = 32 * 1024;
 
 export interface StreamLink {
   /** Sends a frame, and calls `written` once it has left this process. */
