@@ -309,7 +309,7 @@ describe('without a number of workers', () => {
     expect(run.log, run.printed).toEqual(['a.left b.left']);
   });
 
-  test('a test that can run only once passes beside a flaky one', needs('pytest'), async () => {
+  test('no later step runs if a test that can run only once fails in the last run', needs('pytest'), async () => {
     const tests = `import os
 def once(name):
     path = os.environ['SHARED'] + '/' + name
@@ -317,7 +317,8 @@ def once(name):
 def test_row(): assert once('row')
 def test_flaky(): assert not once('tried')`;
     const run = await runUnasked({ 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('after')}` }, 'sh run');
-    expect(run.log, run.printed).toEqual(['after']);
+    expect(run.log, run.printed).toEqual([]);
+    expect(run.printed).toContain('if its tests can run only once');
   });
 
   test('later steps find all files although tests fail in the last run', needs('pytest'), async () => {
@@ -336,17 +337,18 @@ def test_known(): assert 0`;
     expect(run.log, run.printed).toEqual(['a.left b.left']);
   });
 
-  test('a retry repeats no step after a test has removed a repository', async () => {
-    const flaky = `const fs = require('node:fs'), tried = process.env.SHARED + '/tried', first = !fs.existsSync(tried);
-fs.writeFileSync(tried, ''); fs.rmSync('tmp', { recursive: true }); if (first) throw new Error('once');`;
-    const script = `${note('before')}; mkdir -p tmp/.git; node --test && ${note('after')}`;
-    const run = await runUnasked({ 'a.test.js': flaky, run: script }, 'sh run');
-    expect(run.log, run.printed).toEqual(['before', 'after']);
+  test('a test that removes a repository does not pass without it', async () => {
+    const removing = `const fs = require('node:fs'), found = fs.existsSync('tmp/.git');
+fs.rmSync('tmp', { recursive: true }); if (found) throw new Error('found');`;
+    const run = await runUnasked({ 'a.test.js': removing, run: 'mkdir -p tmp/.git; node --test' }, 'sh run');
+    expect(run.code).not.toBe(0);
   });
 
   test('other steps get variables whose names a shell cannot have', async () => {
-    const script = `node --test; ${note(`$(env DRY-RUN=yes node -p 'process.env["DRY-RUN"]')`)}`;
-    expect((await runUnasked({ ...PASSING, run: script }, 'sh run')).log).toEqual(['yes']);
+    const variables = `'DRY-RUN=it'\\''s $HOME\n' SHELLOPTS=errexit:pipefail`;
+    const show = `node -p 'JSON.stringify([process.env["DRY-RUN"], process.env.SHELLOPTS])' >>"$SHARED/log"`;
+    const run = await runUnasked({ ...PASSING, run: `node --test; env ${variables} ${show}` }, 'sh run');
+    expect(run.log.map((line) => JSON.parse(line))).toEqual([["it's $HOME\n", 'errexit:pipefail']]);
   });
 
   test('the script gets the exit code of its framework', needs('pytest'), async () => {

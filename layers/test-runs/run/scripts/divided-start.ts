@@ -15,6 +15,10 @@ import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 /** The raw data of coverage tools. Unlike other files for which `isToolCachePath` holds, later steps read it. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
 
+/** The folders that no report shows, but into which tests may write what a later step publishes. */
+const GENERATED_DOCUMENTS =
+  /(?:^|\/)(?:build\/docs|target\/(?:generated-(?!(?:test-)?sources\/)[\w-]+|(?:\w+\/)?apidocs))\//;
+
 /** The files from which pytest learns which tests to repeat. Without them, it runs all. */
 const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
 
@@ -75,8 +79,8 @@ export class DividedStart {
   endsInPart = false;
   /** Whether no worker except the first may run these tests. */
   needsFirstWorker: boolean;
-  /** The variables with which each worker has run these tests. */
-  readonly environments: FrameworkStart['env'][] = [];
+  /** The start as each worker that has run these tests has reported it. */
+  readonly reported: FrameworkStart[] = [];
   readonly #options: DividedStartOptions;
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
@@ -197,19 +201,15 @@ export class DividedStart {
 
   /** Returns a file that this script would find in another state if the framework had run by itself. */
   findPartialFile(script: HeldScript): string | undefined {
+    const matters = (path: string): boolean => isOutput(path) || RAW_COVERAGE.test(path);
     const isPartial = (path: string, { owner }: Change): boolean => owner !== script || IN_BATCH_OUTPUT.test(path);
-    return this.#changes.entries().find(([path, change]) => isPartial(path, change) && mayBeRead(path))?.[0];
-  }
-
-  /** Whether these tests have changed a file of the project that a later step may read. */
-  get hasChangedFiles(): boolean {
-    return this.#changes.keys().some(mayBeRead);
+    return this.#changes.entries().find(([path, change]) => isPartial(path, change) && matters(path))?.[0];
   }
 
   /** Returns a file that these tests have left in a folder. Later tests may need it, and not every worker has it. */
   findLeftFile(scope: string): string | undefined {
     const isLeft = ([path, { isReport }]: readonly [string, Change]): boolean =>
-      !isReport && !isToolCachePath(path) && isInScope(path, scope);
+      !isReport && isOutput(path) && isInScope(path, scope);
     return this.#changes.entries().find(isLeft)?.[0];
   }
 
@@ -224,8 +224,8 @@ export function scopeOf(start: FrameworkStart): string {
   return mayRunBesideOthers(start) ? (start.folder ?? '.') : '.';
 }
 
-function mayBeRead(path: string): boolean {
-  return !isToolCachePath(path) || RAW_COVERAGE.test(path);
+function isOutput(path: string): boolean {
+  return !isToolCachePath(path) || GENERATED_DOCUMENTS.test(path);
 }
 
 function expectingTests(framework: Framework, allowsEmpty: boolean): Framework {

@@ -17,8 +17,7 @@ quorate_add_shims() {
     quorate_create_starts "$1"
     cd "$1" || exit
     mkdir bin programs || exit
-    # dash drops exported functions, and variables with names like `INPUT_DRY-RUN`. With `-p`, bash only passes them on.
-    { [ ! -x /bin/bash ] || echo '#!/bin/bash -p'; cat "$QUORATE_TEST_IN/shim.sh"; } >shim.sh || exit
+    cp "$QUORATE_TEST_IN/shim.sh" . || exit
     chmod +x shim.sh || exit
     /bin/sh "$QUORATE_TEST_IN/context.sh" >context
     shift

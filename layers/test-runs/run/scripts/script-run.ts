@@ -53,7 +53,7 @@ const TEARDOWN_MS = 4000;
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 const FAILED_LAST_RUN =
-  'has passed, but failed when it ran again to leave complete files for the later steps; if its tests can run only once, move those steps out of the command';
+  'has passed, but failed when it ran again to leave complete results for the later steps; if its tests can run only once, move those steps out of the command';
 
 /**
  * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
@@ -290,7 +290,7 @@ export class ScriptRun implements AsyncDisposable {
   #expectSameOrder(start: FrameworkStart): void {
     for (const earlier of this.#divided.values()) {
       if (earlier.start.key === start.key) continue;
-      const [name] = earlier.environments.flatMap((seen) => findSwappedVariable(earlier.start, start, seen) ?? []);
+      const [name] = earlier.reported.flatMap((taken) => findSwappedVariable(earlier.start, start, taken) ?? []);
       if (name === undefined) continue;
       const cause = `the workers start ${this.#nameOf(start)} with the values of ${name} in different orders`;
       throw new Rejection('invalidRequest', `${cause}, so its results are mixed; fix the order, or add --workers 1`);
@@ -356,9 +356,7 @@ export class ScriptRun implements AsyncDisposable {
       settings: { ...context.settings, strategies: { ...strategies, retries: 0 } },
       coverage: { add: async () => undefined, replace: async () => undefined },
     };
-    // Tests that leave only something outside of the project may fail because they find that, as a row in a database.
-    const { isInPlace, lastScript, hasChangedFiles } = earlier.divided;
-    const mustPass = earlier.answer === 0 && (!isInPlace || lastScript !== script || hasChangedFiles);
+    const mustPass = earlier.answer === 0;
     let previous = earlier.divided;
     let decision: Decision;
     let retries = mustPass ? (strategies.retries ?? DEFAULT_STRATEGIES.retries) : 0;

@@ -171,7 +171,7 @@ export class ScriptWorkers implements AsyncDisposable {
       if (script && start && this.#nextFor(seat) === divided) {
         seat.worksOn = divided;
         this.haveHelped ||= seat.assistant !== null;
-        divided.environments.push(start.env);
+        divided.reported.push(start);
         const entered = await script.enter(start, divided.scope, signal).catch((error: unknown) => {
           seat.worksOn = null;
           throw error;

@@ -48,6 +48,8 @@ export interface FrameworkStart {
   readonly hasNeighbours: boolean;
   /** Replaces the placeholders in a text that contains words of `command` with the paths of this worker. */
   onWorker(text: string): string;
+  /** Returns the value of a variable with a placeholder for the work folder, so that workers can be compared. */
+  variable(name: string): string | undefined;
 }
 
 /**
@@ -83,18 +85,20 @@ function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 
   const first = name === program ? name : `${INTERPRETERS}/${name}`;
   const command = [first, ...args.map((word) => word.replaceAll(work, WORK_FOLDER))];
   const assignments = Array.from(variables.matchAll(/^(\w+)=(.*)$/gm), ([, key = '', value = '']) => [key, value]);
+  const env: FrameworkStart['env'] = Object.fromEntries(assignments);
   return {
     id,
     call: JSON.stringify([folder, command]),
     folder,
     command,
-    env: Object.fromEntries(assignments),
+    env,
     output: output === 'shown' || output === 'labelled' ? output : 'redirected',
     hasInput: input === 'given',
     engine: engine || null,
     wrapper: wrapper || null,
     hasNeighbours: company === 'neighbours' || Boolean(engine),
     onWorker: (text) => text.split(`${INTERPRETERS}/${name}`).join(program).split(WORK_FOLDER).join(work),
+    variable: (key) => env[key]?.replaceAll(work, WORK_FOLDER),
   };
 }
 
@@ -113,16 +117,20 @@ export function describeStart({ command, folder }: FrameworkStart, mask: (text: 
 
 /**
  * Returns a variable that shows that a worker has reached two starts of the same command in the other order.
- * @param seen the variables that the worker has had at what it took for the earlier start
+ * @param taken what the worker has taken for the earlier start
  */
 export function findSwappedVariable(
   earlier: FrameworkStart,
   later: FrameworkStart,
-  seen: FrameworkStart['env'],
+  taken: FrameworkStart,
 ): string | undefined {
   if (earlier.call !== later.call) return undefined;
-  const names = Object.keys({ ...earlier.env, ...later.env });
-  return names.find((name) => earlier.env[name] !== later.env[name] && seen[name] === later.env[name]);
+  const isEqual = (a: FrameworkStart, b: FrameworkStart, name: string): boolean =>
+    a.variable(name) === b.variable(name);
+  const differing = Object.keys({ ...earlier.env, ...later.env }).filter((name) => !isEqual(earlier, later, name));
+  // A value that depends on the worker, such as a port, can equal that of the later start by chance.
+  if (differing.some((name) => isEqual(taken, earlier, name))) return undefined;
+  return differing.find((name) => isEqual(taken, later, name));
 }
 
 /** Returns whether other parts of the script may change files while this start is held. */

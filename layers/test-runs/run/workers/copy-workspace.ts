@@ -245,13 +245,10 @@ export class CopyWorkspace implements Workspace {
     const surplus = differingPaths(current, start).filter(
       (path) => !(isFolder(start, path) && isFolder(current, path)),
     );
-    const differing = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
-    if (surplus.length + differing.length === 0) return;
-    const gone = differing.filter((path) => isOpaque(path, start) && !isFolder(current, path));
-    // A branch goes on without such a folder, because a new worker would repeat the steps of its script.
-    if (gone.length > 0 && !this.#isBranch())
-      throw new WorkerLost(`a test has removed ${gone[0]} from its copy of the project`);
-    const lacking = differing.filter((path) => !gone.includes(path));
+    const lacking = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
+    if (surplus.length + lacking.length === 0) return;
+    const gone = lacking.find((path) => isOpaque(path, start) && !isFolder(current, path));
+    if (gone !== undefined) throw new WorkerLost(`a test has removed ${gone} from its copy of the project`);
     const folders = lacking.filter((path) => isFolder(start, path));
     const closed = [...current]
       .filter(([, { kind, mode }]) => kind === 'directory' && (mode & 0o700) !== 0o700)

@@ -20,6 +20,20 @@ restore_hooks() {
   esac
 }
 
+# Prints as quoted words the variables that dash drops: exported functions, and those with names like `INPUT_DRY-RUN`.
+print_dropped_variables() {
+  select_dropped_variables | /bin/sed -z "s/'/'\\\\''/g; s/^/'/; s/\$/' /" | /usr/bin/tr -d '\0'
+}
+select_dropped_variables() { LC_ALL=C /bin/grep -azv '^[A-Za-z_][A-Za-z0-9_]*=' /proc/$$/environ; } 2>/dev/null
+
+# Replaces this process with the program.
+start_program() {
+  select_dropped_variables >/dev/null || exec "$_program" "$@"
+  # `env` would take a path with `=` for a variable.
+  case $_program in *=*) exec "$_program" "$@" ;; esac
+  eval "exec /usr/bin/env -- $(print_dropped_variables)"' "$_program" "$@"'
+}
+
 # Succeeds if the script has started this process with `&`, for which a shell ignores SIGINT.
 is_in_background() {
   grep -q '^SigIgn:.*[2367abef]$' /proc/$$/status 2>/dev/null
@@ -28,8 +42,8 @@ is_in_background() {
 # Runs a framework whose output may not show its cases, and records whether it has failed.
 run_and_record() {
   # The program may be a server. It must replace this process, so that the script can stop it by its process id.
-  ! is_in_background || exec "$_program" "$@"
-  "$_program" "$@"
+  ! is_in_background || start_program "$@"
+  (start_program "$@")
   _code=$?
   [ $_code = 0 ] || touch "$QUORATE_TEST_OUT/framework.failed" 2>/dev/null
   exit $_code
@@ -56,4 +70,4 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
     *) restore_hooks ;;
   esac
 fi
-exec "$_program" "$@"
+start_program "$@"
