@@ -28,7 +28,9 @@ export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
   return (
     <Action label="Run again" command={commandOf} run={submit}>
       <p>Submits a copy with your changes. It belongs to no group, pipeline, build or parent.</p>
-      <Fields spec={{ ...withoutTies(job.spec), project: job.project, ...(reuse && { reuse: { ...reuse, fresh: true } }) }} />
+      <Fields
+        spec={{ ...withoutTies(job.spec), project: job.project, ...(reuse && { reuse: { ...reuse, fresh: true } }) }}
+      />
     </Action>
   );
 }

@@ -44,6 +44,14 @@ export const AREAS: readonly Area[] = [
     detail: async () => (await import('../pages/pipelines/pipeline.tsx')).PipelinePage,
   },
   {
+    path: 'repositories',
+    title: 'Repositories',
+    heading: 'Work',
+    scope: 'jobs:read',
+    list: async () => (await import('../pages/repositories/repositories.tsx')).RepositoriesPage,
+    detail: async () => (await import('../pages/repositories/repository.tsx')).RepositoryPage,
+  },
+  {
     path: 'tests',
     title: 'Tests',
     heading: 'Work',

@@ -8,7 +8,7 @@ export type Tone = 'good' | 'bad' | 'warn' | 'active' | 'waiting' | 'off';
 const STATES: Readonly<Record<Tone, string>> = {
   good: 'succeeded success passed ready alive active allowed cached',
   bad: 'failed incomplete notRun timedOut lost expired unreachable refused error',
-  warn: 'flaky quarantined interrupted paused draining preempted manual blocked deleting stopping',
+  warn: 'allowedToFail flaky quarantined interrupted paused draining preempted manual blocked deleting stopping',
   active: 'running assigned starting open',
   waiting: 'queued waiting pending created scheduled requested',
   off: 'cancelled canceled skipped',

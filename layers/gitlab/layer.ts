@@ -1,6 +1,7 @@
 import { withAction } from '../../node/cli/flags/define-command.ts';
 import type { Layer } from '../../node/layer.ts';
 import { GITLAB, PIPELINE } from './cli/pipeline-commands.ts';
+import { REPO } from './cli/repo-commands.ts';
 
 const PIPELINE_ADVICE = {
   alreadyFinal: 'if it did not succeed, `quorate pipeline retry ID` runs its failed jobs again',
@@ -17,6 +18,7 @@ export const gitlab: Layer = {
   traces: () => import('./member/pipeline-traces.ts'),
   commands: [
     { section: 'Get started', command: withAction(PIPELINE, () => import('./cli/pipeline.ts'), PIPELINE_ADVICE) },
+    { section: 'Work', command: withAction(REPO, () => import('./cli/repo.ts')) },
     { section: 'Work', command: withAction(GITLAB, () => import('./cli/gitlab.ts')) },
   ],
   aliases: { 'pipeline status': 'pipeline show', 'gitlab set': 'gitlab connect', 'gitlab delete': 'gitlab disconnect' },

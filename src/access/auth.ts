@@ -61,8 +61,12 @@ export interface Identity {
    * to read a cache.
    */
   readonly isUnprotectedJob?: true;
+  /** Set for a job that runs on files or commits that were not pushed. What it builds is not stored as protected. */
+  readonly hasLocalChanges?: true;
   /** Set if the token belongs to a job that must not reach what the key of a reusable job does not cover. */
   readonly isWithinReusableJob?: true;
+  /** Set if a thread of this member makes the request, such as the one that advances pipelines. */
+  readonly isLent?: true;
 }
 
 export function jobPrincipal(job: JobAttempt): Principal {

@@ -74,3 +74,7 @@ function bytesOf(value: string): number {
 export function isSecretOfVariable(name: string): boolean {
   return /^PIPELINE_(?:PROTECTED|VARIABLE)_/.test(name);
 }
+
+export function isSecretOfProtectedVariable(name: string): boolean {
+  return name.startsWith('PIPELINE_PROTECTED_');
+}

@@ -264,6 +264,11 @@ export const FEATURES = {
   cacheAttributes: 4,
   /** A pipeline has a number in its project, and a title. */
   pipelineNumbers: 4,
+  /**
+   * Repositories of forges start pipelines, whose jobs have a `RefTrust`. Pipelines name their repository, and the
+   * cluster records deployments and reports failures.
+   */
+  repositories: 6,
   /** The script of a pipeline's job joins a git index that was uploaded in parts. */
   incrementalSources: 5,
   /** A pipeline keeps its plan and its sources while it runs, without a name for its plan. */

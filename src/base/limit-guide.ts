@@ -133,6 +133,10 @@ const GUIDE = {
     how: 'disconnect unused servers',
     command: 'quorate gitlab disconnect NAME',
   }),
+  repositories: refusing('connected repositories', {
+    how: 'disconnect unused repositories',
+    command: 'quorate repo disconnect NAME',
+  }),
   identityProviders: refusing('identity providers', {
     how: 'delete unused providers',
     command: 'quorate identity-provider delete NAME',

@@ -208,6 +208,46 @@ export const LIMITS = {
   gitlabArtifactBytes: 4 * 1024 ** 3,
   /** The list with the paths, modes and times of the artifacts of a GitLab job. */
   gitlabAttributesBytes: 96 * 1024 * 1024,
+  /** Connected repositories of forges. */
+  repositories: 1000,
+  /** Branches, tags and open pull requests of one connected repository. */
+  repositoryRefs: 20_000,
+  /** Branches, tags and open pull requests of all connected repositories. */
+  allRepositoryRefs: 400_000,
+  /** Events of one repository that the cluster has not yet compared with the forge. */
+  repositoryBacklog: 500,
+  /** Events of one repository that are kept although they have started no pipeline. */
+  repositoryEvents: 500,
+  /** Such events that are kept while their statuses cannot be posted. */
+  repositoryUnreported: 5000,
+  /** The variables of a manual run of a repository, in characters of JSON. */
+  repositoryVariablesLength: 16 * 1024,
+  /** Patterns for the protected tags of a repository. */
+  protectedTags: 16,
+  /** Tags that can appear between two checks of a repository, and still start pipelines without a delivery. */
+  forgeNewTags: 20,
+  /** The body of a webhook's request. The next check of the repository finds the change of a larger one. */
+  forgeDeliveryBytes: 2 * 1024 * 1024,
+  /** Signed requests of one repository's webhook that a member accepts in a minute. */
+  forgeDeliveriesPerMinute: 1200,
+  /** One answer of a forge, except for the objects of git. */
+  forgeAnswerBytes: 16 * 1024 * 1024,
+  /** The objects that one fetch from a forge transfers. */
+  forgeFetchBytes: 32 * 1024 ** 3,
+  /** Jobs of one pipeline that get a status of their own at the forge. */
+  forgeJobStatuses: 50,
+  /** A forge's token, a URL for notifications, or the secret that signs them. */
+  forgeSecretLength: 2048,
+  /** Environments of one project whose last deployment is known. The oldest give way. */
+  deployments: 200,
+  /** Environments of all projects whose last deployment is known. */
+  allDeployments: 50_000,
+  /** Refs and schedules of one project whose failure is remembered for notifications. The oldest give way. */
+  alerts: 500,
+  /** Refs and schedules of all projects whose failure is remembered for notifications. */
+  allAlerts: 50_000,
+  /** Notifications about one ref or schedule that wait to be sent. The oldest give way. */
+  unsentNotifications: 10,
   /** One configuration file or variables file of a pipeline. */
   pipelineFileBytes: 2 * 1024 * 1024,
   /** The file with the event of a workflow of GitHub, Gitea or Forgejo. */

@@ -6,6 +6,7 @@ import { type Refusal, refuse } from '../base/refusal.ts';
 import { formatDuration } from '../base/units.ts';
 import { type Job, JOB_STATES, type JobState } from './job.ts';
 import type { isolationOf } from './isolation.ts';
+import type { RefTrust } from './ref-trust.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The isolation, network and secrets of a job, which bound what its children may ask for. */
@@ -61,6 +62,8 @@ interface GroupBase extends GroupSpec {
   readonly rights?: Author;
   /** Set if the group belongs to the pipeline with the same id, and is kept as long as that pipeline. */
   readonly pipeline?: true;
+  /** The trust of its jobs. If this is set, only the cluster and these jobs may add to the group. */
+  readonly trust?: RefTrust;
   readonly createdAt: Timestamp;
   readonly counts: GroupCounts;
   /** The request that cancelled all its jobs; null: there was none. */

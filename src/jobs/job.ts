@@ -4,6 +4,7 @@ import type { Timestamp } from '../base/time.ts';
 import type { AssignedDevice } from '../resources/devices.ts';
 import type { JobPlan, Precaution } from './plan.ts';
 import type { JobReuse } from './reuse.ts';
+import type { RefTrust } from './ref-trust.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The firing of a schedule that submitted a job. */
@@ -237,6 +238,8 @@ export interface JobBase {
   readonly hasProtectedResults?: true;
   /** Set if the job that submitted it asked for reuse, or has this field itself. */
   readonly belowReusableJob?: true;
+  /** Set if the job belongs to the pipeline of a connected repository, or descends from a job that does. */
+  readonly trust?: RefTrust;
   /** The log index of the entry that last changed it. */
   readonly index: number;
 }

@@ -28,6 +28,7 @@ import {
 import { type PlannedDependency, type JobPlan, ownPriority } from './plan.ts';
 import { allowsAnotherAttempt, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobReuse } from './reuse.ts';
+import type { RefTrust } from './ref-trust.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -53,6 +54,7 @@ export interface Submission {
   readonly inCi?: true;
   readonly hasProtectedResults?: true;
   readonly belowReusableJob?: true;
+  readonly trust?: RefTrust;
   readonly priorityScope?: 'project';
   readonly traceparent?: string;
 }
@@ -422,6 +424,7 @@ function baseOf(job: Job, now: Moment) {
     ...(job.reuse && { reuse: job.reuse }),
     ...(job.hasProtectedResults && { hasProtectedResults: job.hasProtectedResults }),
     ...(job.belowReusableJob && { belowReusableJob: job.belowReusableJob }),
+    ...(job.trust && { trust: job.trust }),
   };
 }
 

@@ -2,6 +2,7 @@ import { type Feature, FEATURES, levelNeededFor, type UsedFeatures } from '../ba
 import { isClusterOnly } from '../content/images/image-name.ts';
 import { asksForStartTime } from './input-time.ts';
 import { imagesOf, isPrivileged, SHM_SIZE, wantsOwnAddress } from './isolation.ts';
+import { REPOSITORY_EVENT_VARIABLE } from './ref-trust.ts';
 import type { JobSpec } from './spec.ts';
 
 /** The features that are named `spec.FIELD`, by their field. */
@@ -46,5 +47,7 @@ const OF_MEMBERS: ReadonlySet<Feature | false> = new Set(['spec.outputsRetention
 
 /** Returns the level that a worker or a runner process must support to run this job. */
 export function machineLevelFor(spec: JobSpec): number {
-  return levelNeededFor(featuresOfSpec(spec).filter((feature) => !OF_MEMBERS.has(feature)));
+  const preparesEvent = spec.env?.[REPOSITORY_EVENT_VARIABLE] !== undefined;
+  const used = featuresOfSpec(spec).filter((feature) => !OF_MEMBERS.has(feature));
+  return levelNeededFor(preparesEvent ? [...used, 'repositories'] : used);
 }

@@ -24,6 +24,7 @@ export type { LimitCounting } from './tables/holdings.ts';
 export { hashPrefixTerm, LIST_INDEXES, type IndexRules } from './tables/index-rules.ts';
 export { ownerOfGroup, type PreparedChange, type TokenUse } from './tables/layer-hooks.ts';
 export { ProjectTable } from './tables/project-table.ts';
+export type { IndexSelection } from './tables/record-index.ts';
 export { followUpKey } from './tables/records.ts';
 export { Table } from './tables/table.ts';
 

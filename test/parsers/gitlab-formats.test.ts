@@ -19,6 +19,9 @@ import { parseVariablesFile } from '../../layers/gitlab/pipelines/variables/proj
 import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { parseAttributes } from '../../src/content/file-attributes.ts';
+import { parseListedRefs } from '../../layers/gitlab/rules/forges/list-refs.ts';
+import { readDelivery } from '../../layers/gitlab/rules/forges/read-delivery.ts';
+import { parseRef } from '../../layers/gitlab/rules/forges/repository.ts';
 import { Variables } from '../../layers/gitlab/rules/job/variables.ts';
 import { jobSpecSchema } from '../../src/jobs/spec.ts';
 import { requestOf } from '../layers/gitlab/pipelines/plan/planning.ts';
@@ -71,6 +74,17 @@ describeParsers([
     name: 'conditions',
     samples: [`($A == "a" || !$B) && $A =~ /^a\\/(b|c)+$/i && $B != null && $A !~ 'c'`],
     parse: text((condition) => parseExpression(condition)(new Variables(VARIABLES))),
+  },
+  {
+    name: 'lists of refs',
+    samples: [`0050${'a'.repeat(40)} HEAD symref-target:refs/heads/main\n003d${'a'.repeat(40)} refs/heads/main\n0000`],
+    parse: parseListedRefs,
+  },
+  { name: 'names of refs', samples: ['refs/heads/a/b', 'refs/pull/7/head'], parse: text(parseRef) },
+  {
+    name: 'deliveries of webhooks',
+    samples: [JSON.stringify({ repository: { full_name: 'a/b' }, ref: 'refs/heads/main', after: 'a'.repeat(40) })],
+    parse: text((body) => readDelivery('push', body, 'a/b')),
   },
   { name: 'patterns in conditions', samples: ['/^(a|b){2}[c-d]*$/i'], parse: text(parsePattern) },
   {

@@ -159,7 +159,8 @@ function encode(table: StateTable, value: unknown): StoredRecord {
 
 /** Most events hold a record under the name of their kind, which is compared as it is stored. */
 function storedEvent(event: ChangeEvent): StoredEvent {
-  if (event.kind === 'purged' || event.kind === 'contentName' || event.kind === 'testRun') return event;
+  if (event.kind === 'purged' || event.kind === 'internal' || event.kind === 'contentName' || event.kind === 'testRun')
+    return event;
   const { [event.kind]: value, ...rest } = event as ChangeEvent & Record<string, unknown>;
   return { ...rest, record: encode(event.kind, value) };
 }

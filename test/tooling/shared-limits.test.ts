@@ -55,8 +55,10 @@ describe.each(REFUSING)('%s', (name) => {
   });
 });
 
-/** The lower levels have no pipelines. */
-const OF_LEVEL_2 = STATE_CONTESTS.filter((name) => name !== 'runningPipelines');
+/** The lower levels have no pipelines and no repositories. */
+const OF_LEVEL_2 = STATE_CONTESTS.filter(
+  (name) => !['runningPipelines', 'repositories', 'allRepositoryRefs'].includes(name),
+);
 
 describe.each(OF_LEVEL_2)('%s, used up at level 2,', (name) => {
   it('has no reserve until the level is raised', async () => {

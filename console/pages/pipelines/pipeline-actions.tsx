@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { PipelineJobView, PipelineView } from '../../../src/api/views/generated-layer-types.ts';
+import { describeOutdated } from '../../../src/api/wording/describe-repository-event.ts';
 import { client } from '../../api/client.ts';
 import { can } from '../../api/user.ts';
 import { Action, Field, type FormValues } from '../../ui/action.tsx';
@@ -52,12 +53,15 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
 
 export function JobAction({
   pipeline: { id, project },
-  job: { name, status, confirmation },
+  job: { name, status, confirmation, environment },
+  outdatedBy,
 }: {
+  readonly outdatedBy: PipelineView | undefined;
   readonly pipeline: PipelineView;
   readonly job: PipelineJobView;
 }): VNode | null {
   if (!can('jobs:write', project)) return null;
+  const outdated = environment && outdatedBy && <p class="notice warn">Take care: {describeOutdated(outdatedBy)}.</p>;
   if (status === 'failed' || status === 'canceled') {
     return (
       <Action
@@ -68,6 +72,7 @@ export function JobAction({
         command={commandLine(jobCommand('retry', { pipeline: id, name }))}
         run={async () => void (await client.pipelines.retry(id, { jobs: [name] }))}
       >
+        {outdated}
         <p>
           <span class="strong">{name}</span> runs again, and then the later stages.
         </p>
@@ -88,6 +93,7 @@ export function JobAction({
   };
   return (
     <Action key="play" label="Play" title="Play job" kind="quiet" command={command} run={play}>
+      {outdated}
       {confirmation !== undefined && <p class="notice warn">{confirmation}</p>}
       <p>
         <span class="strong">{name}</span> starts, and the pipeline continues with your rights.

@@ -17,11 +17,20 @@ export function PipelineState({ pipeline: { status, problem, finishedAt } }: Pro
   return problem !== null && finishedAt === null ? <State state="stuck" tone="warn" /> : <State state={status} />;
 }
 
-export function PipelineCounts({ pipeline: { counts } }: Props): VNode {
+export function PipelineCounts({ pipeline: { counts, allowedFailures: allowedToFail = 0 } }: Props): VNode {
   const { success, failed, running, manual, blocked, ready, canceled, skipped } = counts;
   return (
     <StateCounts
-      counts={{ succeeded: success, failed, running, manual, waiting: blocked + ready, canceled, skipped }}
+      counts={{
+        succeeded: success,
+        failed: failed - allowedToFail,
+        allowedToFail,
+        running,
+        manual,
+        waiting: blocked + ready,
+        canceled,
+        skipped,
+      }}
     />
   );
 }

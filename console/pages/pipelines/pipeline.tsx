@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { EventView } from '../../../src/api/views/event-view.ts';
 import type { PipelineJobView, PipelineView, TestRunView } from '../../../src/api/views/generated-layer-types.ts';
 import type { Page as ListPage } from '../../../src/api/views/views.ts';
@@ -12,7 +12,7 @@ import { can } from '../../api/user.ts';
 import type { Bar, BarSpan } from '../../pictures/bar.ts';
 import { Graph } from '../../pictures/graph.tsx';
 import { Timeline } from '../../pictures/timeline.tsx';
-import { pathTo } from '../../routing/location.ts';
+import { navigate, pathTo, useParameters } from '../../routing/location.ts';
 import { Author, Commit } from '../../shared/commit.tsx';
 import { JobTree } from '../../shared/job-tree.tsx';
 import { JobsTimeline } from '../../shared/jobs-timeline.tsx';
@@ -72,6 +72,12 @@ function Details({ pipeline }: Props): VNode {
   const query = useQuery([id], async (signal) => (can('blobs:read', project) ? await readPlan(id, signal) : null), {
     on: concerns,
   });
+  // `CI_JOB_URL` names the job, because a job has no id yet when its variables are written.
+  const { job: linked } = useParameters();
+  const linkedId = query.value?.items.find(({ name }) => name === linked)?.job ?? null;
+  useEffect(() => {
+    if (linkedId !== null) navigate(pathTo(['jobs', linkedId]), 'replace');
+  }, [linkedId]);
   return (
     <>
       <PipelineFacts pipeline={pipeline} plan={query.value ?? null} />
@@ -94,15 +100,17 @@ function Details({ pipeline }: Props): VNode {
 
 function PipelineFacts({ pipeline, plan }: Props & { readonly plan: ShownPlan | null }): VNode {
   const { author, url } = plan?.commit ?? {};
-  const { id, project, name, title, ref, commit, source, job, createdAt, finishedAt } = pipeline;
+  const { id, project, name, title, repository, ref, commit, localChanges, source, job, createdAt, finishedAt } =
+    pipeline;
   return (
     <Facts
       facts={{
         Jobs: <PipelineCounts pipeline={pipeline} />,
         Project: project,
         Name: title !== undefined && name !== title && name,
-        Ref: ref !== null && <a href={pathTo(['pipelines'], { project, ref })}>{ref}</a>,
-        Commit: commit !== null && <Commit sha={commit} url={url} />,
+        Repository: repository !== undefined && <a href={pathTo(['pipelines'], { repository })}>{repository}</a>,
+        Ref: ref !== null && <a href={pathTo(['pipelines'], { project, repository, ref })}>{ref}</a>,
+        Commit: commit !== null && <Commit sha={commit} url={url} hasLocalChanges={localChanges} />,
         Author: author && <Author author={author} />,
         Source: source,
         Started: <Ago time={createdAt} />,
@@ -207,7 +215,7 @@ function PipelinePicture({ id, plan, picture: Picture }: PipelinePictureProps): 
     return plan.items.map((item): Bar => ({
       id: item.name,
       label: item.name,
-      state: shownJobState(item),
+      state: item.status === 'failed' && item.allowFailure ? 'allowedToFail' : shownJobState(item),
       needs: needs.get(item.name) ?? [],
       spans: spans.get(item.job ?? '') ?? ownSpans(item),
       ...(item.job !== null && { href: pathTo(['jobs', item.job]) }),

@@ -17,6 +17,7 @@ const PAGE_PIPELINES = 50;
 const STATUSES: readonly PipelineView['status'][] = ['running', 'manual', 'success', 'failed', 'canceled', 'skipped'];
 
 const FILTERS: readonly Filter[] = [
+  { name: 'repository', title: 'Repository' },
   { name: 'ref', title: 'Branch or tag' },
   { name: 'commit', title: 'Commit' },
   { name: 'project', title: 'Project' },
@@ -31,8 +32,18 @@ const COLUMNS: readonly Column<PipelineView>[] = [
     cell: (one) => <a href={pathTo(['pipelines', one.id])}>{pipelinePageTitle(one)}</a>,
   },
   { title: 'Jobs', isOptional: true, cell: (pipeline) => <PipelineCounts pipeline={pipeline} /> },
+  {
+    title: 'Repository',
+    isOptional: true,
+    cell: ({ repository }) =>
+      repository !== undefined && <a href={pathTo(['pipelines'], { repository })}>{repository}</a>,
+  },
   { title: 'Ref', isOptional: true, cell: ({ ref }) => ref },
-  { title: 'Commit', isOptional: true, cell: ({ commit }) => commit !== null && <Commit sha={commit} /> },
+  {
+    title: 'Commit',
+    isOptional: true,
+    cell: ({ commit, localChanges }) => commit !== null && <Commit sha={commit} hasLocalChanges={localChanges} />,
+  },
   { title: 'Project', isOptional: true, cell: ({ project }) => project },
   {
     title: 'Duration',

@@ -1,7 +1,7 @@
 import type { PipelineJobsView, PipelineJobView, TestRunView } from '../../../src/api/views/generated-layer-types.ts';
 
 /** The stages and jobs of a pipeline, from all pages of its list of jobs. */
-export type ShownPlan = Pick<PipelineJobsView, 'stages' | 'commit' | 'items'>;
+export type ShownPlan = Pick<PipelineJobsView, 'stages' | 'commit' | 'outdatedBy' | 'items'>;
 
 /** A test run with failed tests, and the job that it belongs to. */
 export interface FailedRun {

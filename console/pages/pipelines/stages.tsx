@@ -31,7 +31,7 @@ export function Stages({ pipeline, plan, trigger }: StagesProps): VNode {
               <span class="card-name strong">{name}</span>
               <small>{formatQuantity(jobs.length, 'job')}</small>
             </header>
-            <Jobs pipeline={pipeline} jobs={jobs} />
+            <Jobs pipeline={pipeline} plan={plan} jobs={jobs} />
           </li>
         );
       })}
@@ -39,13 +39,7 @@ export function Stages({ pipeline, plan, trigger }: StagesProps): VNode {
   );
 }
 
-function Jobs({
-  pipeline,
-  jobs,
-}: {
-  readonly pipeline: PipelineView;
-  readonly jobs: readonly PipelineJobView[];
-}): VNode {
+function Jobs({ pipeline, plan, jobs }: StagesProps & { readonly jobs: readonly PipelineJobView[] }): VNode {
   const [most, setMost] = useState(FIRST_JOBS);
   const isUrgent = (job: PipelineJobView): number => Number(URGENT.has(shownJobState(job)));
   const shown = new Set(jobs.toSorted((a, b) => isUrgent(b) - isUrgent(a)).slice(0, most));
@@ -54,7 +48,7 @@ function Jobs({
       {jobs
         .filter((job) => shown.has(job))
         .map((job) => (
-          <Card key={job.name} pipeline={pipeline} job={job} />
+          <Card key={job.name} pipeline={pipeline} plan={plan} job={job} />
         ))}
       {jobs.length > most && (
         <button type="button" class="quiet" onClick={() => setMost(most + MORE_JOBS)}>
@@ -65,7 +59,7 @@ function Jobs({
   );
 }
 
-function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job: PipelineJobView }): VNode {
+function Card({ pipeline, plan, job }: StagesProps & { readonly job: PipelineJobView }): VNode {
   const { path, kind, status, allowFailure, attempts, lastAttempt } = job;
   const isAllowed = status === 'failed' && allowFailure;
   const tone = isAllowed ? 'warn' : toneOf(shownJobState(job));
@@ -81,7 +75,7 @@ function Card({ pipeline, job }: { readonly pipeline: PipelineView; readonly job
       <State state={shownJobState(job)} tone={tone} isCompact />
       {job.job === null ? <span {...name} /> : <a {...name} href={pathTo(['jobs', job.job])} />}
       {note !== false && <span class="tag">{note}</span>}
-      <JobAction pipeline={pipeline} job={job} />
+      <JobAction pipeline={pipeline} job={job} outdatedBy={plan.outdatedBy} />
       <small>{hasTime ? <RunTime attempt={lastAttempt} /> : shownJobState(job)}</small>
     </div>
   );

@@ -217,11 +217,12 @@ function Consequences({ id }: { readonly id: string }): VNode {
   );
 }
 
-function describeUses({ schedules, pipelines, gitlabConnections, runners }: TokenUsesView): string[] {
+function describeUses({ schedules, pipelines, gitlabConnections, repositories, runners }: TokenUsesView): string[] {
   const kinds = {
     schedule: schedules.map(({ name, project }) => `${name} (${project})`),
     pipeline: pipelines,
     'GitLab connection': gitlabConnections,
+    'repository connection': repositories,
     machine: runners,
   };
   return Object.entries(kinds)

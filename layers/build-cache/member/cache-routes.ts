@@ -18,6 +18,7 @@ import { allowsIn, type Scope } from '../../../src/access/grants.ts';
 import { endpoint, type Method } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { CACHE_SPACE, permitNames } from '../../../src/content/content-name.ts';
+import { requiresVerifiedRefs } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { CacheEntries, BuildCacheEntry, EntryName } from './cache-entries.ts';
 import { cachePath, type CachePath } from './cache-path.ts';
@@ -81,7 +82,7 @@ function route(
       const hint = 'the address of a project such as acme/web is /cache/acme~web';
       throw new Rejection('forbidden', `this needs the scope ${scope} in the project ${params.project} (${hint})`);
     }
-    return await handler(context, { ...params, section: await sectionOf(context, identity) }, request);
+    return await handler(context, { ...params, section: await sectionOf(context, identity, params.project) }, request);
   });
   return { ...bound, protocol };
 }
@@ -90,10 +91,14 @@ function route(
  * Returns the section of the cache for a caller. A cluster of an earlier level does not know which jobs are protected,
  * so none of its jobs counts as protected.
  */
-async function sectionOf({ core }: CacheContext, { principal, isUnprotectedJob }: Identity): Promise<CacheSection> {
-  if (principal.job === undefined) return 'protected';
-  const knowsRefs = await core.state.read('stale', (state) => clusterHas(state, 'protectedRefs'));
-  return knowsRefs && isUnprotectedJob !== true ? 'protected' : 'unprotected';
+async function sectionOf({ core }: CacheContext, identity: Identity, project: string): Promise<CacheSection> {
+  const { principal, isUnprotectedJob, hasLocalChanges } = identity;
+  const isProtected = await core.state.read('stale', (state) =>
+    principal.job === undefined
+      ? !requiresVerifiedRefs(state, project)
+      : clusterHas(state, 'protectedRefs') && !isUnprotectedJob && !hasLocalChanges,
+  );
+  return isProtected ? 'protected' : 'unprotected';
 }
 
 async function getEntry(

@@ -73,6 +73,12 @@ export const createPipeline = endpoint({
           'The root digests of the trees that the jobs get. They are not evicted while the pipeline runs. Needs cluster level 5.',
         ),
       ...subject,
+      repository: shortText.min(1).optional().describe('The path of its repository. Needs cluster level 6.'),
+      localChanges: z
+        .literal(true)
+        .optional()
+        .describe('Set if it runs on files or commits that have not been pushed. Needs cluster level 6.'),
+      event: jobReference.optional().describe('The event of a connected repository that the calling job prepares.'),
       origin: shortText.optional().describe('A key that is equal for all pipelines of one ref from one working copy.'),
       job: jobReference
         .optional()
@@ -94,7 +100,10 @@ export const createPipeline = endpoint({
     201: { description: 'The new pipeline, stored by a quorum.', schema: pipelineView },
     200: { description: 'The pipeline that was created earlier with this idempotency key.', schema: pipelineView },
   },
-  command({ body: { secrets = {}, title, sources, ...body } }, { newId, idempotencyOf, seal }) {
+  command(
+    { body: { secrets = {}, title, sources, repository, localChanges, event, ...body } },
+    { newId, idempotencyOf, seal },
+  ) {
     const { project, record, name = null, commit = null, ref = null, source = null, origin = null } = body;
     const spec = { project, name, record, commit, ref, source, origin, job: body.job ?? null };
     return {
@@ -103,6 +112,9 @@ export const createPipeline = endpoint({
       spec,
       ...(title !== undefined && { title }),
       ...(sources !== undefined && { sources }),
+      ...(repository !== undefined && { repository }),
+      ...(localChanges && { localChanges }),
+      ...(event !== undefined && { event }),
       secrets: Object.entries(secrets).map(([own, value]) => ({
         name: own,
         sealed: seal({ project, name: own }, value),
@@ -128,6 +140,7 @@ export const listPipelines = endpoint({
     number: numberIn(z.int().min(1))
       .optional()
       .describe('Only pipelines with this number. Each project numbers its pipelines separately.'),
+    repository: shortText.optional(),
     ref: shortText.optional(),
     commit: shortText.optional().describe('Only pipelines whose commit is or begins with this text.'),
     origin: shortText.optional().describe('Only pipelines whose origin is or begins with this text.'),
@@ -146,13 +159,14 @@ export function pipelineListing(
   sees: Sees,
 ): RecordListing<Pipeline> {
   const { by } = state.of(GitlabTables).pipelines;
-  const { cursor, project, number, ref, commit, origin, status, job, search } = query;
+  const { cursor, project, number, repository, ref, commit, origin, status, job, search } = query;
   return {
     by,
     sees,
     project,
     narrowings: [
       narrowToTerms(by.number, number),
+      narrowToTerms(by.repository, repository),
       narrowToTerms(by.ref, ref),
       narrowToHashPrefix(by.commit, commit),
       narrowToHashPrefix(by.origin, origin),
@@ -168,6 +182,7 @@ export function pipelineListing(
     ],
     matches: (listed) =>
       (number === undefined || listed.number === number) &&
+      (repository === undefined || listed.repository === repository) &&
       (ref === undefined || listed.ref === ref) &&
       (commit === undefined || listed.commit?.startsWith(commit) === true) &&
       (origin === undefined || listed.origin?.startsWith(origin) === true) &&
@@ -311,6 +326,18 @@ export const cancelPipeline = endpoint({
   command: ({ params }) => ({ kind: 'cancelPipeline', id: params.id }),
   answer: (state, { params }) => toPipelineView(findPipeline(state, params.id)),
 });
+
+/** Returns the newest pipeline of the same ref if that has another commit, without those that have local changes. */
+export function findNewerPipeline(state: Pick<ClusterState, 'of'>, pipeline: Pipeline): Pipeline | undefined {
+  const { project, repository, ref, commit } = pipeline;
+  if (repository === undefined) return undefined;
+  for (const other of state.of(GitlabTables).pipelines.by.repository.of(repository).before().take(LIMITS.listMax)) {
+    if (other.id === pipeline.id) break;
+    const isPush = other.source !== 'merge_request_event' && !other.localChanges;
+    if (isPush && other.project === project && other.ref === ref) return other.commit === commit ? undefined : other;
+  }
+  return undefined;
+}
 
 /**
  * Returns the pipeline with this id.

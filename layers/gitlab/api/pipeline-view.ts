@@ -21,6 +21,12 @@ export const pipelineView = z
       .optional()
       .describe('The number of the pipeline within its project, from 1. Absent below cluster level 4.'),
     title: z.string().optional().describe('The `workflow:name` of the pipeline, or else the title of its commit.'),
+    repository: z
+      .string()
+      .optional()
+      .describe('The path of the repository, as in `CI_PROJECT_PATH`. Absent below cluster level 6.'),
+    localChanges: z.literal(true).optional().describe('Set if it runs on files or commits that were not pushed.'),
+    event: z.string().optional().describe('The id of the event of a connected repository that has started it.'),
     record: z.string().describe('The digest of the blob that contains the plan of the pipeline.'),
     commit: text,
     ref: text,
@@ -35,6 +41,7 @@ export const pipelineView = z
     counts: z
       .record(z.enum(PIPELINE_JOB_STATUSES), count)
       .describe('The number of jobs in each status, including the jobs of child pipelines.'),
+    allowedFailures: count.optional().describe('How many of the failed jobs were allowed to fail. Absent if none.'),
     problem: text.describe('Why the pipeline cannot advance, or null if there is no problem.'),
     createdBy: z.string(),
     owner: z.string().describe('The principal with whose rights the jobs are submitted.'),
@@ -130,6 +137,9 @@ export const pipelineJobsView = z.object({
   commit: commitView
     .optional()
     .describe('The commit of the pipeline. Absent if the pipeline runs for a folder without commits.'),
+  outdatedBy: pipelineView
+    .optional()
+    .describe('The newest pipeline of the same repository and ref, if that is for another commit.'),
   items: z.array(pipelineJobView),
   nextCursor: text,
 });
@@ -166,6 +176,18 @@ export const pipelineSettingsView = z
     ),
     allowIncludes: z.array(z.string()),
     defaultImage: text,
+    allowHosts: z
+      .array(z.string())
+      .optional()
+      .describe('The hosts that members may contact. Absent if there are none.'),
+    protectedBy: z
+      .literal('forge')
+      .optional()
+      .describe('Set if only the protected refs of connected repositories count as protected.'),
+    notify: z
+      .object({ host: z.string(), problem: text.describe('Why the last request has failed, or null.') })
+      .optional()
+      .describe('Where failures are reported. The rest of the URL is a secret.'),
     changedAt: time.nullable().describe('When the settings were last changed, or null if the project has none.'),
   })
   .meta({ id: 'PipelineSettings' });
@@ -180,6 +202,9 @@ export function toPipelineView(pipeline: Pipeline): PipelineView {
     name,
     ...(pipeline.number !== undefined && { number: pipeline.number }),
     ...(pipeline.title !== undefined && { title: pipeline.title }),
+    ...(pipeline.repository !== undefined && { repository: pipeline.repository }),
+    ...(pipeline.localChanges && { localChanges: true }),
+    ...(pipeline.event !== undefined && { event: pipeline.event }),
     record,
     commit,
     ref,
@@ -188,6 +213,7 @@ export function toPipelineView(pipeline: Pipeline): PipelineView {
     job,
     status,
     counts: Object.fromEntries(counts) as PipelineView['counts'],
+    ...(pipeline.allowedFailures !== undefined && { allowedFailures: pipeline.allowedFailures }),
     problem,
     createdBy,
     owner: pipeline.owner.id,
@@ -211,5 +237,7 @@ export function toPipelineSettingsView(
     const isLost = secret !== null && typeof secrets.get(secretKey({ project, name: secret }))?.sealed !== 'string';
     return { ...variable, secret, state: isLost ? ('lost' as const) : ('set' as const) };
   });
-  return { ...settings, variables, changedAt: toTime(settings.changedAt) };
+  const target = state.of(GitlabTables).notifyTargets.get(project);
+  const notify = target && { notify: { host: target.host, problem: target.problem } };
+  return { ...settings, variables, ...notify, changedAt: toTime(settings.changedAt) };
 }

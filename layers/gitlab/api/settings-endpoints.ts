@@ -11,6 +11,8 @@ import {
 } from '../rules/pipelines/pipeline-settings.ts';
 import { consistency, projectField as project } from '../../../src/api/fields/fields.ts';
 import { pipelineSettingsView, toPipelineSettingsView } from './pipeline-view.ts';
+import { clusterUrlField } from './repository-view.ts';
+import { notifySecretsName } from '../rules/pipelines/alert.ts';
 import { endpoint, jsonBody } from '../../../src/api/endpoints/endpoint.ts';
 
 // These endpoints manage the settings that all pipelines of a project get. No response contains a private value.
@@ -52,6 +54,22 @@ const host = z
   .max(LIMITS.nameLength)
   .regex(/^(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?$/, 'must be a host, with or without a port');
 
+const notifyTarget = z.strictObject({
+  url: textWithoutNul
+    .max(LIMITS.forgeSecretLength)
+    .refine((text) => {
+      const url = URL.parse(text);
+      return url !== null && /^https?:$/.test(url.protocol) && url.username + url.password === '';
+    }, 'must be an http or https URL without a user or password')
+    .describe('The URL, which is kept secret.'),
+  secret: z
+    .string()
+    .max(LIMITS.forgeSecretLength)
+    .regex(/^whsec_[A-Za-z0-9+/]{32,}={0,2}$/, 'must be whsec_ and at least 24 bytes in base64')
+    .describe('The key that signs the requests, as in the specification Standard Webhooks.'),
+  clusterUrl: clusterUrlField.describe('The URL at which users reach the cluster, for the links in messages.'),
+});
+
 export const getPipelineSettings = endpoint({
   method: 'GET',
   path: '/v1/pipeline-settings',
@@ -88,6 +106,23 @@ export const changePipelineSettings = endpoint({
           .nullable()
           .optional()
           .describe('The image for jobs that specify none. Null removes the default image.'),
+        allowHosts: z
+          .array(host)
+          .max(LIMITS.pipelineIncludes)
+          .optional()
+          .describe(
+            'Replaces the hosts that members may contact for repositories and notifications. Adding one needs the scope `admin`.',
+          ),
+        protectedBy: z
+          .enum(['anyone', 'forge'])
+          .optional()
+          .describe(
+            'Who says that a ref is protected: `anyone` who starts a pipeline, or only the `forge` of a connected repository.',
+          ),
+        notify: notifyTarget
+          .nullable()
+          .optional()
+          .describe('Where to report that a pipeline or a scheduled job has failed or recovered. Null removes it.'),
       })
       .refine(({ setVariables, removeVariables }) => {
         const ids = [...setVariables, ...removeVariables].map(idOfVariable);
@@ -95,7 +130,21 @@ export const changePipelineSettings = endpoint({
       }, 'must not name a variable twice with the same scope'),
   ),
   responses: settings,
-  command: ({ body: { project: own, setVariables, removeVariables, allowIncludes, defaultImage } }, { seal }) => ({
+  command: (
+    {
+      body: {
+        project: own,
+        setVariables,
+        removeVariables,
+        allowIncludes,
+        defaultImage,
+        allowHosts,
+        protectedBy,
+        notify,
+      },
+    },
+    { seal },
+  ) => ({
     kind: 'setPipelineSettings',
     project: own,
     set: setVariables.map((given) => {
@@ -106,6 +155,15 @@ export const changePipelineSettings = endpoint({
     remove: removeVariables,
     ...(allowIncludes !== undefined && { allowIncludes }),
     ...(defaultImage !== undefined && { defaultImage }),
+    ...(allowHosts !== undefined && { allowHosts }),
+    ...(protectedBy !== undefined && { protectedBy }),
+    ...(notify !== undefined && {
+      notify: notify && {
+        sealed: seal(notifySecretsName(own), JSON.stringify({ url: notify.url, secret: notify.secret })),
+        host: new URL(notify.url).host,
+        clusterUrl: notify.clusterUrl,
+      },
+    }),
   }),
   answer: (state, { body }) => toPipelineSettingsView(state, body.project),
 });

@@ -1,7 +1,9 @@
-import { createInterface } from 'node:readline';
 import { UsageError } from '../../../node/client/usage-error.ts';
 import type { PipelineJobState } from '../pipelines/run/pipeline-state.ts';
+import type { StoredRun } from '../pipelines/run/stored-run.ts';
+import { describeOutdated } from '../../../src/api/wording/describe-repository-event.ts';
 import { type ActionContext, plain } from '../../../node/cli/index.ts';
+import { askUser, canAsk } from './ask-user.ts';
 
 /**
  * Shows the `manual_confirmation` of the jobs and, in a terminal, asks the user to confirm.
@@ -17,11 +19,19 @@ export async function confirmPlay(
   if (texts.size === 0) return;
   const question = plain(`${name} asks: ${[...texts].join(' ').trim().replaceAll(/\s+/g, ' ')}`);
   if (yes) return await context.print({ note: `${question} (confirmed with --yes)` });
-  const { format, stdin, stdout, stderr } = context;
-  if (format === 'json' || stdin.isTTY !== true || !stdout.isTerminal || !stderr.isTerminal)
-    throw new UsageError(question, 'confirm with --yes');
-  await stderr.write(`${question}\nPlay it? [y/N] `);
-  using lines = createInterface({ input: stdin });
-  const answer = await lines[Symbol.asyncIterator]().next();
-  if (answer.done || !/^y(?:es)?$/i.test(answer.value.trim())) throw new UsageError(`${name} was not played`);
+  if (!canAsk(context)) throw new UsageError(question, 'confirm with --yes');
+  if (!(await askUser(context, `${question}\nPlay it?`))) throw new UsageError(`${name} was not played`);
+}
+
+/** Warns if the jobs deploy a commit that is no longer the latest of its ref. */
+export async function warnIfOutdated(
+  context: ActionContext,
+  { client, group }: StoredRun,
+  jobs: readonly PipelineJobState[],
+): Promise<void> {
+  if (jobs.every(({ planned }) => planned.environment?.action !== 'start')) return;
+  // The warning is only advice, and older nodes cannot give it.
+  const { outdatedBy } = await client.pipelines.jobs(group.id, { limit: 1 }).catch(() => ({ outdatedBy: undefined }));
+  if (outdatedBy !== undefined)
+    await context.print({ note: plain(`quorate: warning: ${describeOutdated(outdatedBy)}`) });
 }

@@ -25,7 +25,7 @@ const SOURCE_FLAGS = defineFlags({
   '--include-project <PATH=DIR>': { help: 'use a local folder for an included project', repeatable: true },
 });
 
-const FOLLOW_FLAGS = defineFlags({
+export const FOLLOW_FLAGS = defineFlags({
   '--detach': {
     help: 'print the id of the pipeline and exit; the cluster continues it',
     conflicts: ['artifacts', 'dryRun'],
@@ -65,6 +65,7 @@ export const PIPELINE = defineCommand({
       flags: {
         '--dry-run': 'only list the jobs, and why each is included or excluded',
         '--job <NAME>': { help: 'run only this job and its dependencies', repeatable: true },
+        '--fail-if-empty': { help: 'exit with 1 if no job runs', conflicts: ['detach', 'dryRun'] },
         '--alone': 'with --job: skip the dependencies and their artifacts',
         '--play <NAME>': { help: 'start this manual job automatically', repeatable: true },
         ...EVENT_FLAGS,
@@ -112,6 +113,7 @@ Without a job, failed manual jobs wait until you play them again.`,
       description: 'list pipelines, newest first',
       flags: {
         '--project <NAME>': 'filter by project',
+        '--repository <PATH>': 'filter by repository, such as shop/app',
         '--ref <REF>': 'filter by branch or tag',
         '--commit <SHA>': 'filter by commit SHA or a prefix of it',
         '--status <STATUS...>': { help: 'filter by result', choices: PIPELINE_STATUSES },
@@ -136,6 +138,17 @@ Without a job, failed manual jobs wait until you play them again.`,
         '--unset-include <HOST>': { help: 'no longer allow this host', repeatable: true },
         '--default-image <NAME>': 'image for jobs that specify none',
         '--unset-default-image': { help: 'remove the default image', conflicts: ['defaultImage'] },
+        '--allow-host <HOST>': {
+          help: 'let members contact this host for repositories and notifications; needs the scope admin',
+          repeatable: true,
+        },
+        '--unset-host <HOST>': { help: 'no longer let members contact this host', repeatable: true },
+        '--protected-by <WHO>': {
+          help: 'who says that a ref is protected: anyone who starts a pipeline, or only the forge',
+          choices: ['anyone', 'forge'],
+        },
+        '--notify': 'report failures and recoveries to a URL, which is read from standard input',
+        '--unset-notify': { help: 'no longer report them', conflicts: ['notify'] },
         '--clear': {
           help: 'remove all settings',
           conflicts: ['variable', 'variablesFile', 'unsetVariable', 'allowInclude', 'unsetInclude', 'defaultImage'],

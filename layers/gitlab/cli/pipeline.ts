@@ -20,7 +20,7 @@ import {
   startDueChildren,
 } from '../pipelines/existing-pipeline.ts';
 import { checkProject, type PlannedRun, planRun } from '../pipelines/plan-run.ts';
-import { openProject, type Project } from '../pipelines/project/open-project.ts';
+import { openProject, type OpenProjectOptions, type Project } from '../pipelines/project/open-project.ts';
 import { forecastRun } from '../pipelines/results/forecast.ts';
 import { readClusterLevel } from '../pipelines/run/cluster-level.ts';
 import { decideRetry, playableJobs, resetJobs } from '../pipelines/run/decisions.ts';
@@ -40,8 +40,9 @@ import {
   type Result,
   undoneByInterrupt,
 } from '../../../node/cli/index.ts';
+import { askUser, canAsk } from './ask-user.ts';
 import { checkDaemons } from './check-daemons.ts';
-import { confirmPlay } from './confirm-play.ts';
+import { confirmPlay, warnIfOutdated } from './confirm-play.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import {
@@ -70,7 +71,8 @@ export const pipeline: Action<typeof PIPELINE> = {
     const images = options.images === false ? 'ignore' : 'use';
     const settings = await (options.dryRun ? tryStoredSettings(context, options) : settingsForRun(context, options));
     const described = await readProjectSettings(context, options, settings.stored);
-    await using project = await openProject({ ...described, images }, context.env);
+    const confirmProtected = canAsk(context) && !options.dryRun ? askingForProtection(context) : undefined;
+    await using project = await openProject({ ...described, images, confirmProtected }, context.env);
     let planned: PlannedRun;
     try {
       planned = await planRun(project, { jobs: options.job, alone: options.alone, play: options.play });
@@ -97,7 +99,9 @@ export const pipeline: Action<typeof PIPELINE> = {
   async play(context, { job: name, id }, options) {
     const variables = parseVariables(options.variable);
     const run = await openRun(context, id, options);
-    await confirmPlay(context, name, playableJobs(run.state(), name), options);
+    const jobs = playableJobs(run.state(), name);
+    await warnIfOutdated(context, run, jobs);
+    await confirmPlay(context, name, jobs, options);
     return await continueRun(context, run, [name], options, async (active) => {
       const body = { job: name, variables: Object.fromEntries(variables.map(({ key, value }) => [key, value])) };
       if ((await run.client.pipelines.play(run.group.id, body).catch(nullIfNeedsUpgrade)) !== null) return 'cluster';
@@ -126,10 +130,10 @@ export const pipeline: Action<typeof PIPELINE> = {
     const run = await openRun(context, id, options);
     return await continueRun(context, run, [], options, () => handOver(run));
   },
-  async list(context, _, { project, ref, commit, status, startedBy, limit, ...options }) {
+  async list(context, _, { project, repository, ref, commit, status, startedBy, limit, ...options }) {
     const client = connect(context, options);
     const job = startedBy === undefined ? undefined : await resolveJobId(client, startedBy);
-    const query = { project, ref, commit, status: status && [...status], job, limit };
+    const query = { project, repository, ref, commit, status: status && [...status], job, limit };
     return listOfPipelines(await atLevel3('pipeline list', client.pipelines.list(query)));
   },
   async show(context, { id }, options) {
@@ -159,6 +163,11 @@ async function settingsForRun(context: ActionContext, options: PipelineRunOption
   }
 }
 
+function askingForProtection(context: ActionContext): OpenProjectOptions['confirmProtected'] {
+  return (changes, keys) =>
+    askUser(context, `This run has ${changes}. Give it the protected variables ${plain(keys.join(', '))}?`);
+}
+
 /** Returns the warnings that have no position in the configuration. */
 function otherWarnings(project: Project, settings: StoredSettings): StoredSettings['warnings'] {
   return [...project.takeWarnings().map((message) => ({ message })), ...settings.warnings];
@@ -181,14 +190,20 @@ async function runPlanned(
   if (project.withheld.length > 0) {
     const message = `this ref does not get the protected variables ${[...new Set(project.withheld)].join(', ')}`;
     warnings.push({ message });
-    const next = 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
+    const next =
+      settings.stored?.protectedBy === 'forge'
+        ? 'to use them, push to a protected ref of a connected repository'
+        : 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
     await context.print({ note: `quorate: ${plain(message)}\n  next: ${next}` });
   }
   if (forecast !== null || plan === null) {
     const result = forecastResult(forecast?.pipeline ?? null, planned, warnings);
+    if (options.failIfEmpty) return { ...result, exitCode: EXIT.failed };
     // With --detach, scripts read standard output as the id of a pipeline, so the text goes into a note.
     return options.detach ? { value: result.value, note: plain(`no pipeline: ${planned.reason}`) } : result;
   }
+  if (project.localChanges !== null && project.checkout.commit !== null)
+    await context.print({ note: `quorate: this run has local changes: ${project.localChanges}` });
   const client = connect(context, options);
   const { awaitedBy: job } = options.detach ? {} : await awaitedByField(client, context.env);
   const request = {
@@ -202,7 +217,15 @@ async function runPlanned(
   const started = await undoneByInterrupt(context, 'the start of the pipeline was cancelled', (signal) =>
     startPipeline(client, project, request, { signal, onEvent: eventPrinter(context, warnings) }),
   );
-  return follow(context, { ...started, before: started.run.state(), required: options.job ?? [], warnings }, options);
+  const { run } = started;
+  const code = await follow(
+    context,
+    { ...started, before: run.state(), required: options.job ?? [], warnings },
+    options,
+  );
+  const hasRunJob = allJobs(run.state()).some(({ planned, view }) => planned.kind === 'script' && view !== null);
+  if (code !== EXIT.done || hasRunJob || !options.failIfEmpty) return code;
+  return { note: 'quorate: no job has run', exitCode: EXIT.failed };
 }
 
 /**

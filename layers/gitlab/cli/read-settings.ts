@@ -38,6 +38,7 @@ export async function readProjectSettings(
     ...sources,
     project,
     storedVariables,
+    isNeverProtected: stored?.protectedBy === 'forge',
     directory,
     file,
     ref,

@@ -14,7 +14,7 @@ import {
   readCoverage,
   viewOfRun,
 } from '../pipelines/results/pipeline-report.ts';
-import { waitsForRoom } from '../pipelines/run/pipeline-event.ts';
+import { waitsForRoom } from '../rules/pipelines/pipeline.ts';
 import { allJobs, fullName, isPlayable, type PipelineJobState } from '../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../pipelines/run/stored-run.ts';
 import type { PipelineAdvancer } from '../pipelines/start-pipeline.ts';
@@ -67,6 +67,7 @@ export async function runResult(
       table(['JOB', 'STAGE', 'STATUS', 'TIME', 'ID', 'NOTES'], rows, columns, ['ID', 'STAGE']),
       `\npipeline ${id}: ${problem === null ? status : `cannot advance: ${plain(problem)}`}`,
       ...titleLines,
+      ...(summary !== null && hasChangedCommit(summary) ? ['  with local changes'] : []),
       ...(saving === null ? [] : [`  ${saving}`]),
       ...next.map((words) => `  next: quorate ${plain(formatCommand(words))}`),
     ].join('\n');
@@ -78,6 +79,7 @@ export async function runResult(
         id: run.group.id,
         number,
         title,
+        localChanges: run.record.localChanges,
         ...viewOfRun(state, coverage),
         ...(problem !== null && { problem }),
       };
@@ -102,12 +104,12 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
     summary.id,
     ...factsOf(summary),
     summary.project,
-    summary.problem ?? summary.name ?? '',
+    (summary.problem ?? summary.name ?? '') + (hasChangedCommit(summary) ? ' (local changes)' : ''),
   ];
   const terminalRowOf = (summary: SummaryView): readonly string[] => [
     pipelineName(summary) ?? `${shortId(summary.id)} (${summary.project})`,
     ...factsOf(summary),
-    summary.title ?? summary.name ?? '',
+    (hasChangedCommit(summary) ? '(local changes) ' : '') + (summary.title ?? summary.name ?? ''),
   ];
   const text = (columns: number | null): string => {
     if (columns === null) return table(heading, page.items.map(rowOf));
@@ -121,6 +123,11 @@ export function listOfPipelines(page: Page<SummaryView>): Result {
   return page.items.length > 0
     ? result
     : { ...result, note: 'No pipelines found. For those from before an upgrade to level 3, see quorate group list' };
+}
+
+/** Returns whether a pipeline shows a commit from which its files differ. */
+function hasChangedCommit({ localChanges, commit }: SummaryView): boolean {
+  return localChanges === true && commit !== null && !NO_COMMIT.test(commit);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type { OptionsOf } from '../../../node/cli/flags/define-command.ts';
 import type { PipelineSettingsView } from '../api/pipeline-view.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -8,7 +9,15 @@ import { ALL_ENVIRONMENTS } from '../rules/pipelines/pipeline-settings.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
 import { nullIfNeedsUpgrade } from '../pipelines/run/needs-upgrade.ts';
 import { variablesToStore } from '../pipelines/variables/project-variables.ts';
-import { type ActionContext, connect, formatFields, type Result, table } from '../../../node/cli/index.ts';
+import {
+  type ActionContext,
+  connect,
+  formatFields,
+  omitUndefined,
+  readSecretValue,
+  type Result,
+  table,
+} from '../../../node/cli/index.ts';
 import type { PIPELINE } from './pipeline-commands.ts';
 import { type CheckOptions, parseVariables, readVariablesFiles } from './read-settings.ts';
 import type { PipelineWarning } from './results.ts';
@@ -61,7 +70,7 @@ export function unusedSettings(reason: string): PipelineWarning {
 
 /** Implements `pipeline settings`: applies the changes that the flags ask for, and returns the resulting settings. */
 export async function changeSettings(context: ActionContext, options: Options): Promise<Result> {
-  const { project, environment: scope, allowInclude = [], unsetInclude = [], unsetVariable = [] } = options;
+  const { project, environment: scope, unsetVariable = [] } = options;
   if (scope !== undefined && options.variable === undefined && unsetVariable.length === 0)
     throw new UsageError('--environment needs --variable or --unset-variable');
   const files = await readVariablesFiles(context, options.variablesFile);
@@ -69,21 +78,34 @@ export async function changeSettings(context: ActionContext, options: Options): 
     scope === undefined ? variable : { ...variable, scope },
   );
   const given = [...files.flatMap(({ variables }) => variables), ...ofFlags];
-  const { pipelines } = connect(context, options);
+  const { pipelines, url: clusterUrl } = connect(context, options);
+  const target = options.notify && { url: await readNotifyUrl(context), secret: newSigningKey(), clusterUrl };
   if (options.clear) await pipelines.deleteSettings({ project });
   const before = await pipelines.settings({ project });
-  const defaultImage = options.unsetDefaultImage ? null : options.defaultImage;
-  const changesHosts = allowInclude.length + unsetInclude.length > 0;
-  if (given.length + unsetVariable.length === 0 && !changesHosts && defaultImage === undefined) return resultOf(before);
-  return resultOf(
-    await pipelines.changeSettings({
-      project: before.project,
-      setVariables: variablesToStore(given),
-      removeVariables: [...new Set(unsetVariable)].flatMap((key) => variablesNamed(before, key, scope)),
-      allowIncludes: changesHosts ? [...new Set([...hostsWithout(before, unsetInclude), ...allowInclude])] : undefined,
-      defaultImage,
-    }),
-  );
+  const change = omitUndefined({
+    allowIncludes: changedHosts(before.allowIncludes, options.allowInclude, options.unsetInclude),
+    allowHosts: changedHosts(before.allowHosts ?? [], options.allowHost, options.unsetHost),
+    defaultImage: options.unsetDefaultImage ? null : options.defaultImage,
+    protectedBy: options.protectedBy,
+    notify: options.unsetNotify ? null : target || undefined,
+  });
+  if (given.length + unsetVariable.length + Object.keys(change).length === 0) return resultOf(before);
+  const after = await pipelines.changeSettings({
+    project: before.project,
+    setVariables: variablesToStore(given),
+    removeVariables: [...new Set(unsetVariable)].flatMap((key) => variablesNamed(before, key, scope)),
+    ...change,
+  });
+  return resultOf(after, target ? target.secret : undefined);
+}
+
+async function readNotifyUrl(context: ActionContext): Promise<string> {
+  return (await readSecretValue(context, 'URL to notify: ')).trim();
+}
+
+/** Returns a key in the form of the specification Standard Webhooks. */
+function newSigningKey(): string {
+  return `whsec_${randomBytes(32).toString('base64')}`;
 }
 
 /**
@@ -102,26 +124,36 @@ function variablesNamed(
 }
 
 /**
- * Returns the allowed hosts without the removed ones.
- * @throws UsageError if a removed host is not among the allowed ones
+ * Returns a list of allowed hosts after a change, or undefined if there is no change.
+ * @throws UsageError if a removed host is not in the list
  */
-function hostsWithout({ allowIncludes }: PipelineSettingsView, removed: readonly string[]): readonly string[] {
-  const unknown = removed.find((host) => !allowIncludes.includes(host));
-  if (unknown !== undefined) throw new UsageError(`the settings do not allow includes from ${unknown}`);
-  return allowIncludes.filter((host) => !removed.includes(host));
+function changedHosts(
+  allowed: readonly string[],
+  added: readonly string[] = [],
+  removed: readonly string[] = [],
+): string[] | undefined {
+  if (added.length + removed.length === 0) return undefined;
+  const unknown = removed.find((host) => !allowed.includes(host));
+  if (unknown !== undefined) throw new UsageError(`the settings do not allow the host ${unknown}`);
+  return [...new Set([...allowed.filter((host) => !removed.includes(host)), ...added])];
 }
 
-function resultOf(settings: PipelineSettingsView): Result {
-  const { project, variables, allowIncludes, defaultImage } = settings;
+/** @param signingKey the key of a new target of notifications, which is shown only this once */
+function resultOf(settings: PipelineSettingsView, signingKey?: string): Result {
+  const { project, variables, allowIncludes, allowHosts, defaultImage, protectedBy, notify } = settings;
   const head = formatFields([
     ['project', project],
     ['default image', defaultImage ?? 'none'],
     ['includes from', allowIncludes.join(', ') || 'no host'],
+    ['may contact', allowHosts?.join(', ') || null],
+    ['protected by', protectedBy ?? null],
+    ['notifies', notify === undefined ? null : notify.host + (notify.problem === null ? '' : `: ${notify.problem}`)],
+    ['signing key', signingKey ?? null],
     ['variables', variables.length === 0 ? 'none' : null],
   ]);
   const rows = variables.map(variableRow);
   return {
-    value: settings,
+    value: { ...settings, ...(signingKey !== undefined && { signingKey }) },
     text: (columns) =>
       rows.length === 0 ? head : `${head}\n\n${table(['VARIABLE', 'ENVIRONMENTS', 'FLAGS', 'VALUE'], rows, columns)}`,
   };

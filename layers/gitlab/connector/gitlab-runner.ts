@@ -1,6 +1,6 @@
 import { type Duty, throwIfRefused } from '../../../node/server/index.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
-import { sleep, sleepOrAbort } from '../../../src/async/sleep.ts';
+import { sleep } from '../../../src/async/sleep.ts';
 import { TIMED_OUT, withTimeout } from '../../../src/async/with-timeout.ts';
 import { backoffMs } from '../../../src/base/backoff.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -16,6 +16,7 @@ import type { ReceiveGitlabJobCommand } from '../state/connection-commands.ts';
 import { every, type Repeating } from '../../../node/platform/every.ts';
 import { newId } from '../../../node/platform/new-id.ts';
 import { VERSION } from '../../../node/platform/version.ts';
+import { LeaderTasks } from '../controller/leader-tasks.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ConnectorContext } from './connector-context.ts';
 import { GitlabClient, GitlabUnavailable } from './gitlab-client.ts';
@@ -77,19 +78,18 @@ const STOP_MS = 5_000;
 export class GitlabRunner implements Duty {
   readonly #context: ConnectorContext;
   readonly #times: GitlabTimes;
-  /** The names of the running tasks: one polls each server, and one reports on each job. */
-  readonly #running = new Set<string>();
+  /** One task polls each server, and one reports on each job. */
+  readonly #tasks: LeaderTasks;
   /** The requests for a job that are under way, with their connections. */
   readonly #requests = new Map<Promise<boolean>, GitlabConnection>();
   readonly #renewals = new Set<Promise<void>>();
   readonly #stopped = new AbortController();
   #timer: Repeating | null = null;
-  /** Aborts the tasks when the leadership ends. It is null while this node does not lead. */
-  #leading: AbortController | null = null;
 
   constructor(context: ConnectorContext, times: GitlabTimes = GITLAB_TIMES) {
     this.#context = context;
     this.#times = times;
+    this.#tasks = new LeaderTasks(context, times);
   }
 
   start(): void {
@@ -99,8 +99,7 @@ export class GitlabRunner implements Duty {
   async stop(): Promise<void> {
     this.#timer?.stop();
     this.#timer = null;
-    this.#leading?.abort();
-    this.#leading = null;
+    this.#tasks.stop();
     const requests = Promise.allSettled([...this.#requests.keys(), ...this.#renewals]);
     if ((await withTimeout(requests, STOP_MS)) === TIMED_OUT)
       this.#context.logger.warn('stopping during a request to a GitLab server; a job or token in its answer is lost');
@@ -108,40 +107,10 @@ export class GitlabRunner implements Duty {
   }
 
   #review(): void {
-    const { isLeader, state } = this.#context.replica;
-    if (!isLeader) {
-      this.#leading?.abort();
-      this.#leading = null;
-      return;
-    }
-    this.#leading ??= new AbortController();
-    const { signal } = this.#leading;
-    for (const name of state.of(GitlabTables).gitlab.connections.keys())
-      this.#startTask(name, signal, () => this.#poll(name, signal));
-    for (const key of state.of(GitlabTables).gitlab.jobs.keys())
-      this.#startTask(`job ${key}`, signal, () => this.#report(key, signal));
-  }
-
-  /**
-   * Starts a task unless one with this name is running. `#review` restarts a failed task after `retryMs`.
-   */
-  #startTask(name: string, signal: AbortSignal, action: () => Promise<void>): void {
-    if (this.#running.has(name)) return;
-    this.#running.add(name);
-    const run = async (): Promise<void> => {
-      try {
-        // A new leader must first apply its predecessor's entries, which record what was already reported.
-        await this.#context.replica.barrier();
-        await action();
-      } catch (err) {
-        if (signal.aborted) return;
-        this.#context.logger.warn({ err, name }, 'a task for a GitLab server failed and will be retried');
-        await sleepOrAbort(this.#times.retryMs, { signal });
-      } finally {
-        this.#running.delete(name);
-      }
-    };
-    void run();
+    if (this.#tasks.leadership() === null) return;
+    const { gitlab } = this.#context.replica.state.of(GitlabTables);
+    for (const name of gitlab.connections.keys()) this.#tasks.start(name, (signal) => this.#poll(name, signal));
+    for (const key of gitlab.jobs.keys()) this.#tasks.start(`job ${key}`, (signal) => this.#report(key, signal));
   }
 
   async #report(key: string, signal: AbortSignal): Promise<void> {

@@ -9,6 +9,7 @@ import {
 } from '../api/pipeline-view.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { PipelineContext } from './pipeline-context.ts';
 import type { PipelineEvaluation } from './pipeline-evaluation.ts';
 import { PipelineControllers } from './pipeline-controllers.ts';
@@ -69,6 +70,17 @@ class PipelineRequests implements PipelineEvaluation {
     return this.#ask(identity, id, signal, (calls, access) => calls.jobDefinition(access, job));
   }
 
+  async readJobs({ id: pipeline, project }: Pipeline, signal: AbortSignal): Promise<PipelineJobsView> {
+    using lent = this.#context.tokens.lendReader(project);
+    const run = (calls: ThreadCalls): Promise<PipelineJobsView> =>
+      calls.listJobs({ pipeline, token: lent.token }, { limit: LIMITS.listMax });
+    return await this.#threads.run({ pipeline, run }, signal);
+  }
+
+  interrupt({ id, owner }: Pipeline, signal: AbortSignal): Promise<void> {
+    return this.#ask({ principal: owner }, id, signal, (calls, access) => calls.interrupt(access));
+  }
+
   async decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView> {
     const { replica } = this.#context;
     for (let tries = 1; ; tries += 1) {
@@ -86,7 +98,7 @@ class PipelineRequests implements PipelineEvaluation {
   }
 
   async #ask<Result>(
-    { principal }: Identity,
+    { principal }: Pick<Identity, 'principal'>,
     pipeline: GroupId,
     signal: AbortSignal,
     call: (calls: ThreadCalls, access: PipelineAccess) => Promise<Result>,

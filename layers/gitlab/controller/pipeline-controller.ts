@@ -168,6 +168,7 @@ export class PipelineController {
         job,
         index: this.#dependencies.replica.applier.applied,
         level: levelOf(this.#dependencies.replica.state),
+        ...(this.#dependencies.replica.state.groups.get(pipeline)?.trust === 'fork' && { isOfFork: true as const }),
         ...(observes && { observes }),
       };
       return await calls.drive({ pipeline, token: lent.token }, driving, ended);
@@ -202,9 +203,10 @@ export class PipelineController {
     return this.#dependencies.replica.state.of(GitlabTables).pipelines.get(this.pipeline.id) ?? this.pipeline;
   }
 
-  #noteOf({ status, counts, problem, asOf }: DriveProgress): NotePipelineCommand {
+  #noteOf({ status, counts, allowedFailures, problem, asOf }: DriveProgress): NotePipelineCommand {
     const { id, epoch } = this.pipeline;
-    return { kind: 'notePipeline', id, epoch, status, counts, asOf, problem: problem && clip(problem) };
+    const counted = { counts, ...(allowedFailures !== undefined && { allowedFailures }) };
+    return { kind: 'notePipeline', id, epoch, status, ...counted, asOf, problem: problem && clip(problem) };
   }
 
   /** Proposes a summary of the pipeline. */

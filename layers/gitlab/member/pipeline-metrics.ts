@@ -14,4 +14,12 @@ export function registerPipelineMetrics(registry: Registry, state: () => Cluster
     'Pipelines that cannot advance; `quorate pipeline list` shows them.',
     () => state().of(GitlabTables).pipelines.by.problem.of(SINGLE_TERM).size,
   );
+  gauge(
+    'quorate_repositories_with_problem',
+    'Connected repositories whose forge cannot be read or gets no statuses; `quorate repo list` shows them.',
+    () => {
+      const repositories = state().of(GitlabTables).repositories.values();
+      return repositories.filter(({ problems }) => (problems.reading ?? problems.reporting) !== null).toArray().length;
+    },
+  );
 }

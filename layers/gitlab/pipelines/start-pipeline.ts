@@ -39,7 +39,9 @@ import { cancelSuperseded } from './run/supersede.ts';
 import { deleteSecrets, type ConcealedVariables, concealPrivate, storeSecrets } from './variables/private-variables.ts';
 
 /** What `startPipeline` needs besides the project: the plan, and how its jobs are to run. */
-export type StartPipelineRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached'> & {
+export type StartPipelineRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached' | 'clusterUrl'> & {
+  /** The event of a connected repository that the calling job prepares. */
+  readonly event?: string;
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -60,8 +62,8 @@ interface Uploaded {
   readonly digest: string;
   readonly project: string;
   readonly concealed: ConcealedVariables;
-  /** The root digests of the trees, or undefined if the cluster does not know this field of a pipeline. */
-  readonly sources: PipelineRequest['sources'];
+  /** The further fields of the pipeline that the cluster knows at its level. */
+  readonly fields: Pick<PipelineRequest, 'sources' | 'repository' | 'localChanges'>;
 }
 
 /**
@@ -77,8 +79,9 @@ export async function startPipeline(
 ): Promise<ActivePipeline & Created> {
   const uploaded = await upload(client, source, request, { signal, onEvent });
   signal.throwIfAborted();
-  const { run, controller } = await create(client, source, uploaded, request.job);
-  await cancelSuperseded(run, controller, onEvent);
+  const { run, controller } = await create(client, source, uploaded, request);
+  // For a connected repository, the leader does that.
+  if (request.event === undefined) await cancelSuperseded(run, controller, onEvent);
   if (signal.aborted) await stopPipeline(client, run.group.id);
   signal.throwIfAborted();
   const { others, changes: changesSince } = source.request;
@@ -99,12 +102,16 @@ export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest,
 async function upload(
   client: QuorateClient,
   source: Project,
-  { plan, played, settings, detached }: StartPipelineRequest,
+  { plan, played, settings, detached, clusterUrl = client.url }: StartPipelineRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
   await using cleanup = new AsyncDisposableStack();
   const call = { signal: options.signal };
   const clusterLevel = await readClusterLevel(client, options.signal);
+  const knowsRepositories = levelHas(clusterLevel, 'repositories');
+  if (!knowsRepositories && plan.jobs.some((job) => job.kind === 'script' && job.retry.isNever))
+    throw new Rejection('needsUpgrade', '`retry: never` needs a cluster at level 6');
+  const localChanges = source.localChanges === null ? undefined : (true as const);
   const catalog = new PackCatalog(client, { project: settings.template.project, clusterLevel }, call);
   const canJoinIndex = levelHas(clusterLevel, 'incrementalSources');
   const { trees, recorded } = await prepareSources(cleanup, source, { plan, catalog, canJoinIndex }, options);
@@ -117,6 +124,8 @@ async function upload(
     played,
     settings,
     detached,
+    localChanges,
+    clusterUrl,
     variables: { ...source.request.variables, project: [...concealed.variables, ...source.variables.secrets] },
     secrets: [...concealed.secrets.keys()],
     changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
@@ -138,18 +147,22 @@ async function upload(
   const { digest, project } = await storeSources(client, trees, keepAll, call);
   for (const [key, packs] of trees.packs) await catalog.save(key, packs);
   const roots = [sources, ...otherRoots].slice(0, LIMITS.namesAtOnce);
-  return { record, digest, project, concealed, sources: levelHas(clusterLevel, 'pipelineSources') ? roots : undefined };
+  const fields = {
+    ...(levelHas(clusterLevel, 'pipelineSources') && { sources: roots }),
+    ...(knowsRepositories && { repository: shorten(source.event['CI_PROJECT_PATH'] ?? '') || undefined, localChanges }),
+  } as const;
+  return { record, digest, project, concealed, fields };
 }
 
 async function create(
   client: QuorateClient,
   source: Project,
-  { record, digest, project, concealed, sources }: Uploaded,
-  job: string | undefined,
+  { record, digest, project, concealed, fields }: Uploaded,
+  { job, event }: StartPipelineRequest,
 ): Promise<Created> {
-  const { name, title, origin } = describe(source, record.plan);
+  const { name, title, origin } = describe(source, record.plan, event);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
-  const request = { project, name, origin, record: digest, sources, ...pipelineSubject(record), job, secrets };
+  const request = { project, name, origin, record: digest, ...fields, ...pipelineSubject(record), job, event, secrets };
   const once = { idempotencyKey: randomUUID() };
   const created = await client.pipelines
     .create({ ...request, title }, once)
@@ -179,6 +192,7 @@ async function create(
 function describe(
   source: Project,
   plan: PipelinePlan,
+  ofRepository: string | undefined,
 ): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
@@ -186,12 +200,14 @@ function describe(
     CI_PIPELINE_SOURCE: event,
     CI_CONFIG_PATH: file,
     CI_COMMIT_TITLE: title = '',
+    CI_PROJECT_URL: url,
   } = source.event;
+  const place = ofRepository === undefined ? workingCopyId(source.checkout.folder) : shortHash(url);
   return {
     name: shorten(plan.name || `${path} ${ref}`),
     title: shorten(plan.name || title) || undefined,
     // The folder alone is not unique, because sandboxed jobs clone to the same path. So hash the project's path too.
-    origin: `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`,
+    origin: `${place}/${shortHash([path, ref, event, file])}`,
   };
 }
 

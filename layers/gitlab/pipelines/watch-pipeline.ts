@@ -6,7 +6,8 @@ import { retryRequest } from '../../../node/client/retry-request.ts';
 import { dueJobs, forEachWithRetry } from './run/advance.ts';
 import { GroupChanges } from './run/group-changes.ts';
 import type { JobStarter } from './run/job-starter.ts';
-import { type PipelineListener, type PipelineOptions, triggerNeedingUser, waitsForRoom } from './run/pipeline-event.ts';
+import { waitsForRoom } from '../rules/pipelines/pipeline.ts';
+import { type PipelineListener, type PipelineOptions, triggerNeedingUser } from './run/pipeline-event.ts';
 import { allJobs, type PipelineState } from './run/pipeline-state.ts';
 import type { StoredRun } from './run/stored-run.ts';
 

@@ -1,4 +1,5 @@
 // This file exports every log command of the layer.
+export { noteNotification } from './alerts.ts';
 export {
   deleteGitlabConnection,
   endGitlabJob,
@@ -9,5 +10,19 @@ export {
   setGitlabConnection,
   submitGitlabJob,
 } from './connection-commands.ts';
+export {
+  advanceRepositoryEvent,
+  noteEventsReported,
+  receiveRepositoryEvent,
+  approveRepositoryEvent,
+  retryRepositoryEvent,
+  runRepository,
+} from './event-commands.ts';
+export {
+  connectRepository,
+  disconnectRepository,
+  noteRepositoryProblem,
+  noteRepositoryRefs,
+} from './repository-commands.ts';
 export { cancelPipeline, createPipeline, notePipeline, resumePipeline } from './pipeline-commands.ts';
 export { deletePipelineSettings, setPipelineSettings } from './settings-commands.ts';

@@ -2,10 +2,15 @@ import { assert } from '../../../src/base/errors.ts';
 import type { GroupId } from '../../../src/base/ids.ts';
 import { PIPELINE_SPACE } from '../../../src/content/content-name.ts';
 import { defineStateLayer } from '../../../src/state/layer.ts';
+import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { type GitlabConnection, type GitlabJob, jobFactsName, runnerTokenName } from '../rules/connection.ts';
+import { forgeSecretsName } from '../rules/forges/repository.ts';
 import { GITLAB_JOB_LABEL } from '../rules/job/ci-job.ts';
+import { notifySecretsName } from '../rules/pipelines/alert.ts';
 import { cancelledPipeline, expiryOfPipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
+import { noteScheduledResult } from './alerts.ts';
 import * as commands from './commands.ts';
+import { noteDeployment } from './deployments.ts';
 import { prepareRetry, putPipeline, removePipeline } from './pipelines.ts';
 import { detach, dropLost } from './restore.ts';
 import { GitlabTables } from './tables.ts';
@@ -26,10 +31,18 @@ export const stateLayer = defineStateLayer({
     pipelineCounter: null,
     pipelineSettings: null,
     gitlab: null,
+    repository: null,
+    repositoryHead: null,
+    repositoryEvent: null,
+    deployment: null,
+    notifyTarget: null,
+    alert: null,
   },
   sealed: {
     gitlab: (record: GitlabConnection | GitlabJob) =>
       'job' in record ? jobFactsName(record.job) : runnerTokenName(record.name),
+    repositories: ({ id }) => forgeSecretsName(id),
+    notifyTargets: ({ project }) => notifySecretsName(project),
   },
   expire: { pipeline: (changes, id) => removePipeline(changes, id as GroupId) },
   limitUses: {
@@ -38,6 +51,7 @@ export const stateLayer = defineStateLayer({
     pipelineSecretBytes: ({ holdings }) => holdings.pipelineSecretBytes.total,
     allPipelineSettingsLength: ({ holdings }) => holdings.allPipelineSettingsLength.total,
     gitlabConnections: (state) => state.of(GitlabTables).gitlab.connections.size,
+    repositories: ({ holdings }) => holdings.repositories.total,
   },
   // In a project without pipelines, a name that has the form of their sources was set by a tool.
   holdsName: (state, { space, project }) =>
@@ -68,6 +82,13 @@ export const stateLayer = defineStateLayer({
     const pipeline = changes.state.of(GitlabTables).pipelines.get(id);
     if (pipeline !== undefined) putPipeline(changes, cancelledPipeline(pipeline, changes.now.at));
   },
+  jobEnded(changes, job) {
+    if (!clusterHas(changes.state, 'repositories')) return;
+    noteDeployment(changes, job);
+    noteScheduledResult(changes, job);
+  },
+  requiresVerifiedRefs: (state, project) =>
+    state.of(GitlabTables).pipelineSettings.get(project)?.protectedBy === 'forge',
   isCiJob: ({ labels }) => labels?.[GITLAB_JOB_LABEL] !== undefined,
   prepareRetry,
 

@@ -48,6 +48,9 @@ import {
   repeatedRequest,
 } from '../../../src/state/layer.ts';
 import { type Caller, type ChangeSet, type ClusterState, type CommandResult, mayIn } from '../../../src/state/index.ts';
+import { notePipelineResult } from './alerts.ts';
+import { putEvent } from './repository-events.ts';
+import { findPipelineOrigin } from './pipeline-origin.ts';
 import {
   assignNumber,
   findPipeline,
@@ -87,11 +90,16 @@ export const createPipeline = defineLogCommand({
     idempotency: orNull(isIdempotency),
     title: optional(isName),
     sources: optional(listOf(LIMITS.namesAtOnce, isName)),
+    repository: optional(isName),
+    localChanges: optional(oneOf(true)),
+    /** The event of a connected repository that the calling job prepares. */
+    event: optional(isKeyPart),
   },
   feature: 'pipelines',
-  featuresOfFields: ({ title, sources }) => [
+  featuresOfFields: ({ title, sources, repository, localChanges, event }) => [
     title !== undefined && 'pipelineNumbers',
     sources !== undefined && 'pipelineSources',
+    (repository ?? localChanges ?? event) !== undefined && 'repositories',
   ],
   scope: 'jobs:write',
   system: 'mayNot',
@@ -103,12 +111,15 @@ export const createPipeline = defineLogCommand({
   addsHistory: () => true,
   apply(changes, command, caller) {
     const { state, now } = changes;
-    const { id, spec, secrets, idempotency, title, sources } = command;
+    const { id, spec, secrets, idempotency, title, sources, repository, localChanges, event } = command;
     const { project, name, record, origin, commit, ref, source } = spec;
     const owner = ownerFor(state, caller);
     if (isRefusal(owner)) return owner;
     const known = knownRequest(state, idempotency, caller, 'group');
     if (known !== null) return known;
+    const ofEvent = event === undefined ? null : findPipelineOrigin(changes, caller, event, spec);
+    if (isRefusal(ofEvent)) return ofEvent;
+    if (ofEvent?.kind === 'existing') return { ok: true, group: ofEvent.pipeline, existed: true };
     if (state.groups.has(id)) return refuse('conflict', 'the id is already in use');
     const taken = secrets.find((secret) => state.secrets.has(secretKey({ project, name: secret.name })));
     if (taken !== undefined) return refuse('conflict', `secrets: the name ${taken.name} is already in use`, 'secrets');
@@ -128,7 +139,8 @@ export const createPipeline = defineLogCommand({
     const labels = { [GROUP_LABELS.record]: record, ...(origin !== null && { [GROUP_LABELS.origin]: origin }) };
     const group = createGroup(id, { name, project, labels, maxRunning: null, onFailure: 'continue' }, caller.id, now);
     const rights = limitedRightsOf(changes.state, caller, project);
-    changes.putGroup({ ...group, ...(rights && { rights }), pipeline: true });
+    changes.putGroup({ ...group, ...(rights && { rights }), ...ofEvent?.group, pipeline: true });
+    if (ofEvent !== null) putEvent(changes, { ...ofEvent.event, stage: { kind: 'started', pipeline: id } });
     const described = {
       id,
       project,
@@ -141,6 +153,9 @@ export const createPipeline = defineLogCommand({
       ...starter,
       ...(title && { title }),
       ...(sources && { sources }),
+      ...(repository && { repository }),
+      ...(localChanges && { localChanges }),
+      ...(event && { event }),
     };
     const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };
     // A content name has protected the plan since its upload. From now on the pipeline protects it.
@@ -178,29 +193,34 @@ export const notePipeline = defineLogCommand({
     asOf: isCount,
     status: oneOf(...PIPELINE_STATUSES),
     counts: partialShape(eachOf(PIPELINE_JOB_STATUSES, isCount)),
+    allowedFailures: optional(isCount),
     problem: orNull(textUpTo(LIMITS.pipelineProblemLength)),
   },
   feature: 'pipelines',
+  featuresOfFields: ({ allowedFailures }) => [allowedFailures !== undefined && 'repositories'],
   scope: null,
   system: 'may',
-  apply(changes, { id, epoch, asOf, status, counts, problem }) {
+  apply(changes, { id, epoch, asOf, status, counts, allowedFailures, problem }) {
     const { state, now } = changes;
     const found = findPipeline(state, id);
     if (isRefusal(found)) return found;
     const {
-      pipeline: { isEstimate, ...pipeline },
+      pipeline: { isEstimate, allowedFailures: _, ...pipeline },
       group,
     } = found;
     const isExpected = isEstimate ? status === pipeline.status : pipeline.status === 'running';
     const isCurrent = isExpected && epoch === pipeline.epoch && asOf >= pipeline.asOf;
     if (!isCurrent || (status !== 'running' && asOf < group.index))
       return refuse('conflict', 'the pipeline has changed since this summary was computed');
+    const counted = { ...pipeline, counts, ...(allowedFailures !== undefined && { allowedFailures }), asOf };
     if (isEstimate) {
-      putPipeline(changes, { ...pipeline, counts, asOf });
+      putPipeline(changes, counted);
       return DONE;
     }
     const hasEnded = isFinished({ status });
-    putPipeline(changes, { ...pipeline, status, counts, problem, asOf, finishedAt: hasEnded ? now.at : null });
+    const next = { ...counted, status, problem, finishedAt: hasEnded ? now.at : null };
+    putPipeline(changes, next);
+    notePipelineResult(changes, next);
     if (hasEnded && (counts.manual ?? 0) === 0 && group.state === 'open') changes.putGroup(closeGroup(group, now));
     return DONE;
   },

@@ -11,6 +11,7 @@ import { followUpKey, type PreparedChange, refuseOverShare } from '../../../src/
 import { type Lineage, type Pipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { type Caller, type ChangeSet, type ClusterState, limitOf, mayIn } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
+import { removeEventOf, reportAgain } from './repository-events.ts';
 import { comparePipelines, GitlabTables } from './tables.ts';
 
 /** A pipeline and its group, which are created and removed together. */
@@ -31,6 +32,7 @@ export const NOT_STARTED = {
 
 export function putPipeline(changes: ChangeSet, pipeline: Omit<Pipeline, 'index'>): void {
   changes.put(changes.state.of(GitlabTables).pipelines, pipeline.id, { ...pipeline, index: changes.now.index });
+  reportAgain(changes, pipeline);
 }
 
 export function findPipeline(state: ClusterState, id: GroupId): PipelineWithGroup | Refusal {
@@ -101,6 +103,7 @@ export function removePipeline(changes: ChangeSet, id: GroupId): void {
   const { project, secrets: names } = found.pipeline;
   for (const name of names) changes.put(secrets, secretKey({ project, name }), null);
   changes.put(changes.state.of(GitlabTables).pipelines, id, null);
+  removeEventOf(changes, found.pipeline);
   const { pipeline: _, ...group } = found.group;
   if (countUnfinishedJobs(group) === 0) changes.put(groups, id, null);
   else changes.cancelGroup(group, 'the expiry of its pipeline (pipelineTtlMs)');

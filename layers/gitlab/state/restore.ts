@@ -9,12 +9,22 @@ import { putPipeline } from './pipelines.ts';
 import { GitlabTables } from './tables.ts';
 
 /**
- * With the mode `stop`, disconnects a restored cluster from its GitLab servers until the operator connects them again.
- * With `continue`, the connections stay as they are.
+ * With the mode `stop`, disconnects a restored cluster from its GitLab servers, its forges and its URLs for
+ * notifications, until the operator connects them again. With `continue`, the connections stay as they are.
  */
 export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport {
-  const names = mode === 'continue' ? [] : disconnectGitlab(changes);
+  if (mode === 'continue') return { fields: { gitlabConnections: [] }, lines: [] };
+  const names = disconnectGitlab(changes);
+  const { repositories, notifyTargets } = changes.state.of(GitlabTables);
   const lines = names.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`);
+  for (const [id, repository] of repositories) {
+    changes.put(repositories, id, { ...repository, sealed: null });
+    lines.push(`quorate repo connect ${repository.url} --project ${repository.project}`);
+  }
+  for (const [project, target] of notifyTargets) {
+    changes.put(notifyTargets, project, { ...target, sealed: null });
+    lines.push(`quorate pipeline settings --project ${project} --notify`);
+  }
   return { fields: { gitlabConnections: names }, lines };
 }
 

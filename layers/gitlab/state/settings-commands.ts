@@ -15,9 +15,11 @@ import {
   shape,
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import { type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import {
   ALL_ENVIRONMENTS,
+  allowsHost,
+  hostNotAllowed,
   idOfVariable,
   type PipelineSettings,
   secretOfVariable,
@@ -26,8 +28,9 @@ import {
   type StoredVariable,
   VARIABLE_KEY,
 } from '../rules/pipelines/pipeline-settings.ts';
-import type { Caller, ClusterState } from '../../../src/state/index.ts';
+import type { Caller, ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { type CommandOf, defineLogCommand, DONE, isSealed, refuseOverShare } from '../../../src/state/layer.ts';
+import { removeNotifyTarget } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
 
 const NAME = { key: matching(VARIABLE_KEY), scope: isName };
@@ -46,8 +49,15 @@ export const setPipelineSettings = defineLogCommand({
     remove: listOf(LIMITS.pipelineVariables, shape(NAME)),
     allowIncludes: optional(listOf(LIMITS.pipelineIncludes, isName)),
     defaultImage: optional(orNull(isName)),
+    allowHosts: optional(listOf(LIMITS.pipelineIncludes, isName)),
+    protectedBy: optional(oneOf('anyone', 'forge')),
+    /** The URL for notifications, or null to remove it. */
+    notify: optional(orNull(shape({ sealed: isSealed, host: isName, clusterUrl: isName }))),
   },
   feature: 'pipelines',
+  featuresOfFields: ({ allowHosts, protectedBy, notify }) => [
+    [allowHosts, protectedBy, notify].some((field) => field !== undefined) && 'repositories',
+  ],
   // This scope is needed because a variable such as BASH_ENV, or an image, runs code in the pipelines of others, with
   // their secrets.
   scope: 'secrets:write',
@@ -75,10 +85,23 @@ export const setPipelineSettings = defineLogCommand({
     for (const { key, scope, value, protected: isProtected, file, raw } of set)
       byId.set(idOfVariable({ key, scope }), { key, scope, value, protected: isProtected, file, raw });
     const variables = [...byId].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, variable]) => variable);
-    const after = { project, variables, allowIncludes, defaultImage, changedAt: now.at };
+    const { allowHosts = before?.allowHosts ?? [], protectedBy = before?.protectedBy, notify } = command;
+    const given: PipelineSettings = {
+      project,
+      variables,
+      allowIncludes,
+      defaultImage,
+      ...(allowHosts.length > 0 && { allowHosts }),
+      ...(protectedBy === 'forge' && { protectedBy }),
+      changedAt: now.at,
+    };
+    const after = notify ? withHost(caller, given, notify.host) : given;
+    if (isRefusal(after)) return after;
     const refusal = refuseNewHost(caller, before, after) ?? refuseSize(after) ?? refuseGrowth(state, before, after);
     if (refusal !== null) return refusal;
 
+    if (notify === null) removeNotifyTarget(changes, project);
+    if (notify) changes.put(state.of(GitlabTables).notifyTargets, project, { project, ...notify, problem: null });
     const kept = new Set(secretsOfSettings(after));
     for (const name of secretsOfSettings(before))
       if (!kept.has(name)) changes.put(state.secrets, secretKey({ project, name }), null);
@@ -96,13 +119,39 @@ export const setPipelineSettings = defineLogCommand({
 export type SetPipelineSettingsCommand = CommandOf<typeof setPipelineSettings>;
 
 /**
- * Refuses a new host for includes unless the caller is an admin. Nodes fetch from these hosts inside the network of the
- * cluster, and so do the command lines of other users.
+ * Refuses a new host unless the caller is an admin. Nodes contact these hosts inside the network of the cluster, and
+ * the command lines of other users fetch includes from them.
  */
 function refuseNewHost(caller: Caller, before: PipelineSettings | undefined, after: PipelineSettings): Refusal | null {
-  const added = after.allowIncludes.find((host) => before?.allowIncludes.includes(host) !== true);
-  if (added === undefined || (caller.kind !== 'system' && allows(caller.scopes, 'admin'))) return null;
-  return refuse('forbidden', `allowIncludes: allowing the host ${added} needs the scope admin`, 'allowIncludes');
+  if (isAdmin(caller)) return null;
+  for (const field of ['allowIncludes', 'allowHosts'] as const) {
+    const added = after[field]?.find((host) => before?.[field]?.includes(host) !== true);
+    if (added !== undefined)
+      return refuse('forbidden', `${field}: allowing the host ${added} needs the scope admin`, field);
+  }
+  return null;
+}
+
+/** Lets members contact a host for a project, if that is allowed already or the caller is an admin. */
+export function allowHost(changes: ChangeSet, caller: Caller, project: string, host: string): Refusal | null {
+  const { pipelineSettings } = changes.state.of(GitlabTables);
+  const before = pipelineSettings.get(project);
+  const empty = { project, variables: [], allowIncludes: [], defaultImage: null, changedAt: changes.now.at };
+  const after = withHost(caller, before ?? empty, host);
+  if (isRefusal(after)) return after;
+  const refusal = refuseSize(after) ?? refuseGrowth(changes.state, before, after);
+  if (refusal === null && after !== before) changes.put(pipelineSettings, project, after);
+  return refusal;
+}
+
+function withHost(caller: Caller, settings: PipelineSettings, host: string): PipelineSettings | Refusal {
+  if (allowsHost(settings, host)) return settings;
+  if (!isAdmin(caller)) return refuse('forbidden', hostNotAllowed(settings.project, host));
+  return { ...settings, allowHosts: [...(settings.allowHosts ?? []), host] };
+}
+
+function isAdmin(caller: Caller): boolean {
+  return caller.kind !== 'system' && allows(caller.scopes, 'admin');
 }
 
 function refuseSize(settings: PipelineSettings): Refusal | null {
@@ -164,6 +213,7 @@ export const deletePipelineSettings = defineLogCommand({
     if (settings === undefined) return DONE;
     for (const name of secretsOfSettings(settings)) changes.put(secrets, secretKey({ project, name }), null);
     changes.put(pipelineSettings, project, null);
+    removeNotifyTarget(changes, project);
     return DONE;
   },
 });

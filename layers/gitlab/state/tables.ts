@@ -1,8 +1,13 @@
 import type { GroupId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
 import { SINGLE_TERM } from '../../../src/state/index.ts';
 import { hashPrefixTerm, LIST_INDEXES, type IndexRules, Table } from '../../../src/state/layer.ts';
+import type { Repository, RepositoryHead } from '../rules/forges/repository.ts';
+import { commitKey, hasStatus, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import type { Alert, NotifyTarget } from '../rules/pipelines/alert.ts';
+import type { Deployment } from '../rules/pipelines/deployment.ts';
 import { type PipelineSettings, sizeOfSettings } from '../rules/pipelines/pipeline-settings.ts';
 import { expiryOfPipeline, isFinished, type Pipeline, type PipelineCounter } from '../rules/pipelines/pipeline.ts';
 import { GitlabTable } from './gitlab-table.ts';
@@ -21,6 +26,7 @@ const PIPELINE_INDEXES = {
   ...LIST_INDEXES,
   name: { termOf: ({ name }) => name },
   number: { termOf: ({ number = null }) => number },
+  repository: { termOf: ({ repository = null }) => repository },
   ref: { termOf: ({ ref }) => ref },
   commit: { termOf: ({ commit }) => commit && hashPrefixTerm(commit) },
   origin: { termOf: ({ origin }) => origin && hashPrefixTerm(origin) },
@@ -35,6 +41,26 @@ const PIPELINE_INDEXES = {
     compare: comparePipelines,
   },
 } satisfies IndexRules<Pipeline>;
+
+/** Orders events by their arrival. Their ids come from several machines and from clients. */
+const BY_ARRIVAL = (a: RepositoryEvent, b: RepositoryEvent): number => a.createdAt - b.createdAt;
+
+function eventsWhere(condition: (event: RepositoryEvent) => boolean): IndexRules<RepositoryEvent>[string] {
+  return { termOf: (event) => (condition(event) ? event.repository : null), compare: BY_ARRIVAL };
+}
+
+const EVENT_INDEXES = {
+  repository: eventsWhere(() => true),
+  received: eventsWhere(({ stage }) => stage.kind === 'received'),
+  preparing: eventsWhere(({ stage }) => stage.kind === 'preparing'),
+  past: eventsWhere(isPast),
+  unreported: eventsWhere(({ isReported }) => !isReported),
+  /** The events that count for the statuses of a commit. */
+  commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ARRIVAL },
+} satisfies IndexRules<RepositoryEvent>;
+
+/** How long the last deployment of an environment is kept. */
+const DEPLOYMENT_TTL_MS = LIMITS.retentionMaxMs;
 
 /** The tables that this layer adds to the state. */
 export class GitlabTables {
@@ -57,6 +83,36 @@ export class GitlabTables {
     counts: [{ limit: 'allPipelineSettingsLength', projectOf: ({ project }) => project, amountOf: sizeOfSettings }],
   });
   readonly gitlab = new GitlabTable();
+  readonly repositories = new Table<'repository', string, Repository>('repository', {
+    counts: [{ limit: 'repositories', projectOf: ({ project }) => project }],
+  }).withIndexes({ project: { termOf: ({ project }) => project } });
+  /** The refs of connected repositories, by their `headKey`. */
+  readonly repositoryHeads = new Table<'repositoryHead', string, RepositoryHead>('repositoryHead', {
+    counts: [{ limit: 'allRepositoryRefs', projectOf: ({ project }) => project }],
+  }).withIndexes({
+    repository: { termOf: ({ repository }) => repository },
+    pullRequests: { termOf: ({ repository, branches }) => (branches === undefined ? null : repository) },
+  });
+  /** The events of connected repositories. One that has a pipeline is removed with it. */
+  readonly repositoryEvents = new Table<'repositoryEvent', string, RepositoryEvent>('repositoryEvent', {
+    event: () => ({ kind: 'internal', table: 'repositoryEvent' }),
+    expiresAt: (event) => (isPast(event) && event.isReported ? expiryOfPipeline(event) : null),
+  }).withIndexes(EVENT_INDEXES);
+  /** The last deployment of each environment, by its `deploymentKey`. */
+  readonly deployments = new Table<'deployment', string, Deployment>('deployment', {
+    counts: [{ limit: 'allDeployments', projectOf: ({ project }) => project }],
+    expiresAt: ({ endedAt }) => endedAt + DEPLOYMENT_TTL_MS,
+  }).withIndexes({ project: { termOf: ({ project }) => project, compare: (a, b) => a.endedAt - b.endedAt } });
+  /** The URLs for notifications, by the name of the project. Each belongs to the project's pipeline settings. */
+  readonly notifyTargets = new Table<'notifyTarget', string, NotifyTarget>('notifyTarget');
+  /** The refs and schedules that have failed, by their `alertKey`. */
+  readonly alerts = new Table<'alert', string, Alert>('alert', {
+    counts: [{ limit: 'allAlerts', projectOf: ({ project }) => project }],
+    expiresAt: ({ changedAt }) => changedAt + LIMITS.pipelineTtlMs,
+  }).withIndexes({
+    project: { termOf: ({ project }) => project, compare: (a, b) => a.changedAt - b.changedAt },
+    unsent: { termOf: ({ project, unsent }) => (unsent.length === 0 ? null : project) },
+  });
 }
 
 /** Orders pipelines by when they give way: older ones first, and those that wait to be played last. */

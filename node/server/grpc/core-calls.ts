@@ -24,6 +24,8 @@ export interface CoreCalls {
   noteRefusal(request: RefusedRequest): Promise<void>;
   /** Returns whether the cluster has a feature, according to the state of this member, which may be behind. */
   clusterHas(feature: Feature): Promise<boolean>;
+  /** Returns whether a project keeps its protected results from tokens, according to the state of this member. */
+  requiresVerifiedRefs(project: string): Promise<boolean>;
   /** Submits a job, or joins the unfinished job with the same `shareKey`, and registers the caller as a waiter. */
   share(identity: Identity, spec: JobSpec, shareKey: string, signal: AbortSignal): Promise<SharedJob>;
   addWaiter(identity: Identity, id: JobId): Promise<void>;

@@ -76,6 +76,8 @@ export class JobIdentities {
     const at = now();
     const expiresAt = isLive && job.current.attempt === attempt ? expiryOf(job, at) : at;
     if (!isLive || expiresAt <= at) throw new Rejection('unauthenticated', 'the attempt of this token has ended');
+    if (job.trust === 'fork')
+      throw new Rejection('forbidden', 'the jobs of a pull request from a fork have no identity');
     const token = await this.#sign(claimsOf(job, { iss: issuerOf(replica.state), aud: audience, at, expiresAt }));
     const { project } = job.plan;
     await this.#access.record(principal, {

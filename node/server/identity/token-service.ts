@@ -15,6 +15,7 @@ import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import { isWithinReusableJob } from '../../../src/jobs/reusable-job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
 import type { WorkerTerms } from '../../../src/matching/worker.ts';
+import { hasLocalChanges } from '../../../src/jobs/ref-trust.ts';
 import { isUnprotectedJob, rightsOfJob } from '../../../src/state/member.ts';
 import { type ClusterState, isLive, type TokenRecord } from '../../../src/state/index.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -116,7 +117,7 @@ export class TokenService {
    * @throws Rejection `unauthenticated`
    */
   async authenticate(bearer: string | null): Promise<Identity> {
-    if (bearer?.startsWith(LENT_START) === true) return this.#authenticateLent(bearer);
+    if (bearer?.startsWith(LENT_START) === true) return { ...(await this.#authenticateLent(bearer)), isLent: true };
     const attempt = bearer === null ? null : this.#jobTokens.parse(bearer);
     return attempt === null ? this.#authenticateClient(bearer) : this.#authenticateJob(attempt);
   }
@@ -273,10 +274,13 @@ function createdView(record: TokenRecord, token: NewToken): CreatedToken {
   };
 }
 
-export function jobIdentity(state: Pick<ClusterState, 'tokens' | 'cluster'>, attempt: JobAttempt, job: Job): Identity {
+export function jobIdentity(state: ClusterState, attempt: JobAttempt, job: Job): Identity {
   const rights = rightsOfJob(state, job, Date.now());
   const own = rights.access !== undefined && job.limits === undefined && { ownScopes: JOB_SCOPES };
-  const unprotected = isUnprotectedJob(state, job) && { isUnprotectedJob: true as const };
+  const unprotected = {
+    ...(isUnprotectedJob(state, job) && { isUnprotectedJob: true as const }),
+    ...(hasLocalChanges(job.spec) && { hasLocalChanges: true as const }),
+  };
   const reusable = isWithinReusableJob(job) && { isWithinReusableJob: true as const };
   return {
     principal: jobPrincipal(attempt),

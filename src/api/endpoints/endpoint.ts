@@ -33,9 +33,14 @@ export type BodyRule<Body extends z.ZodType = z.ZodType> =
     }
   /**
    * A body that the handler reads as it arrives. `types` is null if any content type is accepted, and `content` is null
-   * for plain bytes.
+   * for plain bytes. With `encoding`, the handler also deals with the header `Content-Encoding`.
    */
-  | { readonly kind: 'stream'; readonly types: readonly string[] | null; readonly content: z.ZodType | null };
+  | {
+      readonly kind: 'stream';
+      readonly types: readonly string[] | null;
+      readonly content: z.ZodType | null;
+      readonly encoding?: 'any';
+    };
 
 /** The description of one response in the OpenAPI document. */
 export interface ResponseDoc {

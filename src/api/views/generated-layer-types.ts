@@ -114,6 +114,12 @@ export interface PipelineView {
   readonly number?: number;
   /** The `workflow:name` of the pipeline, or else the title of its commit. */
   readonly title?: string;
+  /** The path of the repository, as in `CI_PROJECT_PATH`. Absent below cluster level 6. */
+  readonly repository?: string;
+  /** Set if it runs on files or commits that were not pushed. */
+  readonly localChanges?: true;
+  /** The id of the event of a connected repository that has started it. */
+  readonly event?: string;
   /** The digest of the blob that contains the plan of the pipeline. */
   readonly record: string;
   readonly commit: string | null;
@@ -130,6 +136,8 @@ export interface PipelineView {
   readonly counts: Readonly<
     Record<'blocked' | 'ready' | 'running' | 'manual' | 'success' | 'failed' | 'canceled' | 'skipped', number>
   >;
+  /** How many of the failed jobs were allowed to fail. Absent if none. */
+  readonly allowedFailures?: number;
   /** Why the pipeline cannot advance, or null if there is no problem. */
   readonly problem: string | null;
   readonly createdBy: string;
@@ -218,6 +226,8 @@ export interface PipelineJobsView {
   }[];
   /** The commit of the pipeline. Absent if the pipeline runs for a folder without commits. */
   readonly commit?: CommitView;
+  /** The newest pipeline of the same repository and ref, if that is for another commit. */
+  readonly outdatedBy?: PipelineView;
   readonly items: readonly PipelineJobView[];
   readonly nextCursor: string | null;
 }
@@ -247,8 +257,111 @@ export interface PipelineSettingsView {
   }[];
   readonly allowIncludes: readonly string[];
   readonly defaultImage: string | null;
+  /** The hosts that members may contact. Absent if there are none. */
+  readonly allowHosts?: readonly string[];
+  /** Set if only the protected refs of connected repositories count as protected. */
+  readonly protectedBy?: 'forge';
+  /** Where failures are reported. The rest of the URL is a secret. */
+  readonly notify?: {
+    readonly host: string;
+    /** Why the last request has failed, or null. */
+    readonly problem: string | null;
+  };
   /** When the settings were last changed, or null if the project has none. */
   readonly changedAt: string | null;
+}
+
+export interface RepositoryView {
+  readonly id: string;
+  readonly project: string;
+  /** The name at the forge, as `OWNER/REPOSITORY`. */
+  readonly name: string;
+  readonly url: string;
+  readonly forge: 'gitea' | 'github';
+  readonly clusterUrl: string;
+  readonly settings: {
+    /** Fields of the job spec that apply to all jobs. Jobs without an image run in a sandbox by default. */
+    readonly job?:
+      | {
+          /** The queue that the job waits in. Default: `default`. */
+          readonly queue?: string | undefined;
+          /** How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides. */
+          readonly isolation?: 'process' | 'sandbox' | undefined;
+          /** The resources that the job needs. Default: one processor. */
+          readonly resources?: JobResources | undefined;
+          /** Conditions on the labels of a runner, for example `os == linux`. All must be true. */
+          readonly constraints?: readonly string[] | undefined;
+        }
+      | undefined;
+    /** With `ignore`, jobs run without their images and services. */
+    readonly images?: 'use' | 'ignore' | undefined;
+    /** The tags that count as protected, such as `v*`. For branches, the forge decides. */
+    readonly protectedTags?: readonly string[] | undefined;
+    /** The pool to which the jobs of forks are confined. */
+    readonly forkPool?: string | undefined;
+    /** The network access of the jobs of forks. */
+    readonly forkNetwork?: 'outgoing' | 'none' | undefined;
+  };
+  /** The principal with whose rights the pipelines run. */
+  readonly owner: string;
+  /** Why the cluster cannot read the forge or post statuses there, or null. */
+  readonly problem: string | null;
+}
+
+export interface ConnectedRepositoryView {
+  readonly repository: RepositoryView;
+  readonly webhook: {
+    readonly url: string;
+    /** Why the cluster could not create the webhook. Absent if it has. */
+    readonly problem?: string;
+    /** The secret for a webhook that you create yourself. */
+    readonly secret?: string;
+  };
+  readonly defaultBranch: string;
+  readonly isDefaultBranchProtected: boolean;
+}
+
+export interface RepositoryEventView {
+  readonly id: string;
+  /** The id of the repository. */
+  readonly repository: string;
+  readonly project: string;
+  /** What has made the event. `poll`: the cluster has found a change without a delivery. `web`: a user. */
+  readonly cause: 'delivery' | 'poll' | 'web' | 'schedule';
+  /** The full name of the ref, such as `refs/heads/main` or `refs/pull/7/head`. */
+  readonly ref: string | null;
+  readonly commit: string | null;
+  readonly state:
+    | 'received'
+    | 'needsApproval'
+    | 'preparing'
+    | 'started'
+    | 'ignored'
+    | 'superseded'
+    | 'noJobs'
+    | 'failed';
+  /** Why the event has started no pipeline. */
+  readonly reason: string | null;
+  /** The id of the job that fetches the commit and creates the pipeline. */
+  readonly job: string | null;
+  readonly pipeline: string | null;
+  /** The principal that has last approved or retried the event. */
+  readonly restartedBy: string | null;
+  readonly createdAt: string;
+}
+
+export interface DeploymentView {
+  readonly project: string;
+  readonly repository: string | null;
+  readonly environment: string;
+  readonly ref: string | null;
+  readonly commit: string | null;
+  /** Whether it has deployed files or commits that were not pushed. */
+  readonly localChanges: boolean;
+  /** The id of the pipeline, which may have expired. */
+  readonly pipeline: string;
+  readonly job: string;
+  readonly endedAt: string;
 }
 
 /** A run of a test suite, without its cases. */
@@ -582,6 +695,13 @@ export interface LayerEndpoints {
     };
     readonly answer: AsyncGenerator<Uint8Array, void>;
   };
+  /** Let the commit of a pull request from a fork run */
+  readonly 'POST /v1/repository-events/:id/approve': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly answer: RepositoryEventView;
+  };
   /** Cancel a pipeline; its group is finished once its jobs have stopped */
   readonly 'POST /v1/pipelines/:id/cancel': {
     readonly params: {
@@ -621,8 +741,68 @@ export interface LayerEndpoints {
       readonly allowIncludes?: readonly string[] | undefined;
       /** The image for jobs that specify none. Null removes the default image. */
       readonly defaultImage?: string | null | undefined;
+      /** Replaces the hosts that members may contact for repositories and notifications. Adding one needs the scope `admin`. */
+      readonly allowHosts?: readonly string[] | undefined;
+      /** Who says that a ref is protected: `anyone` who starts a pipeline, or only the `forge` of a connected repository. */
+      readonly protectedBy?: 'anyone' | 'forge' | undefined;
+      /** Where to report that a pipeline or a scheduled job has failed or recovered. Null removes it. */
+      readonly notify?:
+        | {
+            /** The URL, which is kept secret. */
+            readonly url: string;
+            /** The key that signs the requests, as in the specification Standard Webhooks. */
+            readonly secret: string;
+            /** The URL at which users reach the cluster, for the links in messages. */
+            readonly clusterUrl: string;
+          }
+        | null
+        | undefined;
     };
     readonly answer: PipelineSettingsView;
+  };
+  /** Connect a repository and create its webhook, or replace the token and settings of its connection */
+  readonly 'POST /v1/repositories': {
+    readonly body: {
+      /** The project. Default: the project of the calling job, or the only project of the token, or else `default`. */
+      readonly project?: string | undefined;
+      /** The URL of the repository. */
+      readonly url: string;
+      /** A token of the forge that can read the repository, post statuses and, optionally, create webhooks. */
+      readonly token: string;
+      /** The API of the forge. Default: `github` for github.com, else `gitea`. */
+      readonly forge?: 'gitea' | 'github' | undefined;
+      /** CA certificates that verify the forge, in PEM format. */
+      readonly ca?: string | undefined;
+      /** The URL at which the forge and its users reach the cluster. A new connection needs it. */
+      readonly clusterUrl?: string | undefined;
+      /** An existing connection keeps the settings that are omitted. */
+      readonly settings?:
+        | {
+            /** Fields of the job spec that apply to all jobs. Jobs without an image run in a sandbox by default. */
+            readonly job?:
+              | {
+                  /** The queue that the job waits in. Default: `default`. */
+                  readonly queue?: string | undefined;
+                  /** How the job is isolated. A `process` sees the machine as any process does. A `sandbox` sees a read-only system, its own files and its own processes. By default, the queue or the machine decides. */
+                  readonly isolation?: 'process' | 'sandbox' | undefined;
+                  /** The resources that the job needs. Default: one processor. */
+                  readonly resources?: JobResources | undefined;
+                  /** Conditions on the labels of a runner, for example `os == linux`. All must be true. */
+                  readonly constraints?: readonly string[] | undefined;
+                }
+              | undefined;
+            /** With `ignore`, jobs run without their images and services. */
+            readonly images?: 'use' | 'ignore' | undefined;
+            /** The tags that count as protected, such as `v*`. For branches, the forge decides. */
+            readonly protectedTags?: readonly string[] | undefined;
+            /** The pool to which the jobs of forks are confined. */
+            readonly forkPool?: string | undefined;
+            /** The network access of the jobs of forks. */
+            readonly forkNetwork?: 'outgoing' | 'none' | undefined;
+          }
+        | undefined;
+    };
+    readonly answer: ConnectedRepositoryView;
   };
   /** Start a pipeline whose plan and sources were uploaded */
   readonly 'POST /v1/pipelines': {
@@ -640,6 +820,12 @@ export interface LayerEndpoints {
       readonly ref?: string | undefined;
       /** The event that started the pipeline, as in `CI_PIPELINE_SOURCE`. */
       readonly source?: string | undefined;
+      /** The path of its repository. Needs cluster level 6. */
+      readonly repository?: string | undefined;
+      /** Set if it runs on files or commits that have not been pushed. Needs cluster level 6. */
+      readonly localChanges?: true | undefined;
+      /** The event of a connected repository that the calling job prepares. */
+      readonly event?: string | undefined;
       /** A key that is equal for all pipelines of one ref from one working copy. */
       readonly origin?: string | undefined;
       /** The running job that starts the pipeline. A job that has ended is ignored. Default: the calling job. */
@@ -663,6 +849,20 @@ export interface LayerEndpoints {
       readonly project?: string | undefined;
     };
     readonly answer: undefined;
+  };
+  /** Disconnect a repository and delete its webhook; its pipelines continue */
+  readonly 'DELETE /v1/repositories/:id': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly query?: {
+      /** Whether to disconnect although the forge lacks statuses, which then stay pending. */
+      readonly force?: 'true' | 'false' | undefined;
+    };
+    readonly answer: {
+      /** Why its webhook remains, or null. */
+      readonly webhookProblem: string | null;
+    };
   };
   /** Get the script and variables of a job of a pipeline, by the id of the job; also needs blobs:read */
   readonly 'GET /v1/pipelines/:id/jobs/:job': {
@@ -692,6 +892,32 @@ export interface LayerEndpoints {
       readonly consistency?: 'linearizable' | 'stale' | undefined;
     };
     readonly answer: PipelineSettingsView;
+  };
+  /** Get an event of a repository */
+  readonly 'GET /v1/repository-events/:id': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly query?: {
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
+      readonly consistency?: 'linearizable' | 'stale' | undefined;
+    };
+    readonly answer: RepositoryEventView;
+  };
+  /** List the last successful deployment of each environment */
+  readonly 'GET /v1/deployments': {
+    readonly query?: {
+      readonly project?: string | undefined;
+      readonly repository?: string | undefined;
+      /** The size of the page, at most 1000. */
+      readonly limit?: number | string | undefined;
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
+      readonly consistency?: 'linearizable' | 'stale' | undefined;
+    };
+    readonly answer: {
+      readonly items: readonly DeploymentView[];
+      readonly nextCursor: string | null;
+    };
   };
   /** List the GitLab servers whose jobs the cluster runs */
   readonly 'GET /v1/gitlab-connections': {
@@ -727,6 +953,7 @@ export interface LayerEndpoints {
       readonly project?: string | undefined;
       /** Only pipelines with this number. Each project numbers its pipelines separately. */
       readonly number?: number | string | undefined;
+      readonly repository?: string | undefined;
       readonly ref?: string | undefined;
       /** Only pipelines whose commit is or begins with this text. */
       readonly commit?: string | undefined;
@@ -742,6 +969,34 @@ export interface LayerEndpoints {
     };
     readonly answer: {
       readonly items: readonly PipelineView[];
+      readonly nextCursor: string | null;
+    };
+  };
+  /** List the connected repositories */
+  readonly 'GET /v1/repositories': {
+    readonly query?: {
+      readonly project?: string | undefined;
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
+      readonly consistency?: 'linearizable' | 'stale' | undefined;
+    };
+    readonly answer: {
+      readonly items: readonly RepositoryView[];
+      readonly nextCursor: string | null;
+    };
+  };
+  /** List the latest deliveries and other events of a repository, and what each has started */
+  readonly 'GET /v1/repositories/:id/events': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly query?: {
+      /** The size of the page, at most 1000. */
+      readonly limit?: number | string | undefined;
+      /** The consistency of the read. `stale` answers immediately from the replica of this node, which may be out of date. */
+      readonly consistency?: 'linearizable' | 'stale' | undefined;
+    };
+    readonly answer: {
+      readonly items: readonly RepositoryEventView[];
       readonly nextCursor: string | null;
     };
   };
@@ -788,6 +1043,27 @@ export interface LayerEndpoints {
       readonly jobs?: readonly string[] | undefined;
     };
     readonly answer: StartedJobsView;
+  };
+  /** Try again to start the pipeline of an event that has failed */
+  readonly 'POST /v1/repository-events/:id/retry': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly answer: RepositoryEventView;
+  };
+  /** Start a pipeline for the commit at which a branch or tag of a repository is now */
+  readonly 'POST /v1/repositories/:id/events': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly body: {
+      /** A new UUID for the event. A request that is repeated with it starts nothing more. */
+      readonly id: string;
+      /** The ref, such as `refs/heads/main`. */
+      readonly ref: string;
+      readonly variables?: Readonly<Record<string, string>> | undefined;
+    };
+    readonly answer: RepositoryEventView;
   };
   /** Connect a GitLab server, or replace the settings of its connection */
   readonly 'PUT /v1/gitlab-connections/:name': {

@@ -17,7 +17,10 @@ export interface EventPosition {
 export type KeptChange =
   | { readonly kind: 'job'; readonly id: string; readonly job: JobEventView }
   | { readonly kind: 'job'; readonly id: string; readonly job: null; readonly project: string | null }
-  | Exclude<ChangeEvent, { readonly kind: 'job' | 'purged' | 'token' | 'project' | 'schedule' | 'contentName' }>;
+  | Exclude<
+      ChangeEvent,
+      { readonly kind: 'job' | 'purged' | 'token' | 'project' | 'schedule' | 'contentName' | 'internal' }
+    >;
 
 /** What the core knows of a change that a layer reports. */
 export interface LayerChange {
@@ -46,6 +49,7 @@ export function keptChange(event: ChangeEvent): KeptChange | null {
     case 'schedule':
     case 'contentName':
     case 'project':
+    case 'internal':
       return null;
     default:
       return event;

@@ -166,6 +166,7 @@ export const tokenUsesView = z
       .array(z.object({ project: z.string(), name: z.string() }))
       .describe('The schedules whose jobs would be refused.'),
     gitlabConnections: z.array(z.string()).describe('The GitLab connections that would request no further jobs.'),
+    repositories: z.array(z.string()).describe('The connected repositories that would start no further pipelines.'),
     pipelines: z.array(z.string()).describe('The pipelines that would start no further jobs until they are resumed.'),
     runners: z.array(z.string()).describe('Hosted runners and workers that would lose their jobs and get no others.'),
   })
@@ -194,6 +195,7 @@ export function toTokenUsesView({ schedules, ofLayers, runners }: TokenUses): To
       .map(({ spec, name }) => ({ project: spec.project ?? DEFAULT_NAME, name }))
       .toSorted((a, b) => compareText(a.project, b.project) || compareText(a.name, b.name)),
     gitlabConnections: namesIn('gitlabConnections'),
+    repositories: namesIn('repositories'),
     pipelines: namesIn('pipelines'),
     runners: runners.flatMap(({ id, state }) => (state === 'lost' ? [] : [id])).toSorted(),
   };

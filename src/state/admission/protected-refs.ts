@@ -11,8 +11,9 @@ import { isOfProtectedRef, PROTECTED_LABEL } from '../../jobs/caches.ts';
 import type { Author } from '../../jobs/group.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import type { Caller } from '../access/permissions.ts';
+import { type Caller, mayIn } from '../access/permissions.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
+import { requiresVerifiedRefs } from '../tables/layer-hooks.ts';
 import type { ClusterState } from '../tables/state.ts';
 
 /** This file keeps the code of unprotected refs away from the caches and images of protected refs. */
@@ -27,8 +28,20 @@ const PROTECTED_CACHE = refuse(
  * Returns whether a job is barred from the caches and images of protected refs. A job outside CI with `access: project`
  * may use them, because it acts for its submitter, who may use protected variables too.
  */
-export function isUnprotectedJob(state: Pick<ClusterState, 'cluster'>, { spec, inCi }: Job): boolean {
+export function isUnprotectedJob(state: ClusterState, { spec, plan, inCi, trust }: Job): boolean {
+  if (trust === undefined ? requiresVerifiedRefs(state, plan.project) : trust !== 'protected') return true;
   return clusterHas(state, 'protectedRefs') && !isOfProtectedRef(spec) && (inCi === true || spec.access !== 'project');
+}
+
+/** Returns whether a caller may not change the protected caches and images of these projects. */
+export function isUnprotectedWriter(
+  state: ClusterState,
+  caller: Caller,
+  names: readonly Pick<NameReference, 'project'>[],
+): boolean {
+  const isBarred = (project: string): boolean =>
+    requiresVerifiedRefs(state, project) && !mayIn(caller, 'secrets:write', project);
+  return isUnprotectedCaller(state, caller) || names.some(({ project }) => isBarred(project));
 }
 
 export function isUnprotectedCaller(state: ClusterState, caller: Caller): boolean {
@@ -54,8 +67,8 @@ export function limitProtection(
   // A job can claim any ref for a pipeline that it starts, so a pipeline from an unprotected CI job is never protected.
   // Its jobs lose the protected caches but still run, as after a cache miss.
   if (author?.job?.inCi && !author.job.ofProtectedRef)
-    return withoutLabel(usesProtected ? { ...spec, caches: open } : spec);
-  if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutLabel(spec);
+    return withoutProtectedLabel(usesProtected ? { ...spec, caches: open } : spec);
+  if (isUnprotectedCaller(state, caller)) return usesProtected ? PROTECTED_CACHE : withoutProtectedLabel(spec);
   // A child with `access: project` inherits the label, because it continues the work of its parent. The job of a
   // pipeline, which has a `keyScope`, does not, because the pipeline has a ref of its own.
   const inherits = keyScope === undefined && caller.kind === 'job' && isOfProtectedRef(caller.job.spec);
@@ -64,7 +77,7 @@ export function limitProtection(
     : spec;
 }
 
-function withoutLabel(spec: JobSpec): JobSpec {
+export function withoutProtectedLabel(spec: JobSpec): JobSpec {
   const { [PROTECTED_LABEL]: _, ...labels } = spec.labels ?? {};
   return isOfProtectedRef(spec) ? { ...spec, labels } : spec;
 }

@@ -24,6 +24,10 @@ const COUNTED = {
   tokens: 'tokens',
   exchangedTokens: 'exchanged identity tokens',
   cacheDiscards: 'projects with a discarded build cache',
+  repositories: 'connected repositories',
+  allRepositoryRefs: 'refs of connected repositories',
+  allDeployments: 'last deployments',
+  allAlerts: 'failures to report',
 } as const satisfies Partial<Record<StateLimit, string>>;
 
 /** Refuses amounts that would exceed a limit which all projects share, unless each project stays within its share. */

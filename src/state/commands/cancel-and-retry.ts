@@ -30,6 +30,7 @@ import {
 } from '../../jobs/job.ts';
 import { cancelJob, isMet, reviveJob, unmetReason } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME, type JobPlan } from '../../jobs/plan.ts';
+import { REF_TRUSTS } from '../../jobs/ref-trust.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
 import { ownerFor, submitterOf } from '../access/delegation.ts';
 import { type Caller, ONLY_OWN_CHILDREN_REFUSAL } from '../access/permissions.ts';
@@ -38,6 +39,7 @@ import { isJobLimits, isPast, isSpec } from '../admission/field-checks.ts';
 import { limitStoredJob, scopePriority, withoutPoolConstraint } from '../admission/limited-jobs.ts';
 import { isolateForQueue, planOrRefuse } from '../admission/planning.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
+import { refuseUnverifiedRetry } from '../admission/verified-refs.ts';
 import { cancelWithChildren } from '../jobs/follow-ups.ts';
 import { DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
@@ -95,6 +97,7 @@ const isFinalJob = shape({
   inCi: optional(oneOf(true)),
   hasProtectedResults: optional(oneOf(true)),
   belowReusableJob: optional(oneOf(true)),
+  trust: optional(oneOf(...REF_TRUSTS)),
   traceparent: optional(isTraceparent),
   fromOtherProject: optional(oneOf(true)),
   precaution: optional(shape({ kind: oneOf('apart', 'newMachine') })),
@@ -154,6 +157,8 @@ export const retry = defineLogCommand({
     if (isRefusal(spec)) return spec;
     const plan = planOrRefuse(spec);
     if (isRefusal(plan)) return plan;
+    const unverified = refuseUnverifiedRetry(state, record);
+    if (unverified !== null) return unverified;
     const { limits = record.limits } = limited;
     const { priorityScope: _, ...kept } = record;
     const final: FinalJob = {

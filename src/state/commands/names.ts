@@ -29,7 +29,9 @@ import {
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
 import { nameOfImage } from '../../content/images/repository.ts';
 import { permitWithAccess } from '../access/delegation.ts';
-import { isUnprotectedCaller, refuseProtectedNames } from '../admission/protected-refs.ts';
+import { isUnprotectedWriter, refuseProtectedNames } from '../admission/protected-refs.ts';
+import { MIRROR_CACHE } from '../admission/verified-refs.ts';
+import { isMirrorCache } from '../../jobs/ref-trust.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
 import { notePushedImages, noteRemovedImages, pinImages } from '../images/replaced-images.ts';
 import { findUnusedImage, type UnusedReason } from '../images/unused-images.ts';
@@ -93,7 +95,9 @@ export const changeNames = defineLogCommand({
     const { now, state } = changes;
     const forbidden = caller.kind === 'system' ? null : permitNames(caller, [...given, ...deleted]);
     if (forbidden !== null) return forbidden;
-    const isUnprotected = isUnprotectedCaller(state, caller);
+    const setsMirror = given.some(({ space, name }) => space === CACHE_SPACE && isMirrorCache(name));
+    if (setsMirror && caller.kind !== 'system' && clusterHas(state, 'repositories')) return MIRROR_CACHE;
+    const isUnprotected = isUnprotectedWriter(state, caller, [...given, ...deleted]);
     // An unprotected ref may push the same image as a protected ref. The push succeeds but leaves the existing names
     // unchanged, because jobs of unprotected refs could otherwise replace or delete them later.
     const set = isUnprotected ? given.filter((name) => !isKnownImage(state, name)) : given;
@@ -245,7 +249,7 @@ export const deleteManifest = defineLogCommand({
     if (deletion.kind === 'listed') {
       return refuse('conflict', `delete the index ${deletion.index} first, which lists this manifest`);
     }
-    const denied = isUnprotectedCaller(changes.state, caller)
+    const denied = isUnprotectedWriter(changes.state, caller, [{ project }])
       ? refuseProtectedNames(changes.state, deletion.names)
       : null;
     if (denied !== null) return denied;

@@ -9,6 +9,7 @@ import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { FinalState, Job, Placement } from '../../jobs/job.ts';
 import { assignJob, meetDependency, type Submission, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
+import { hasLocalChanges } from '../../jobs/ref-trust.ts';
 import { isWithinReusableJob } from '../../jobs/reusable-job.ts';
 import { featuresOfSpec } from '../../jobs/spec-level.ts';
 import { isTraceparent } from '../../jobs/traceparent.ts';
@@ -21,6 +22,7 @@ import { planSubmission } from '../admission/planning.ts';
 import { isUnprotectedCaller, limitProtection } from '../admission/protected-refs.ts';
 import { refuseMoreJobs } from '../admission/quotas.ts';
 import { findRelatedJobs, isKnownOutcome } from '../admission/related-jobs.ts';
+import { limitToTrust, mayUseProtection } from '../admission/verified-refs.ts';
 import {
   chooseKeyOwner,
   isBatchKey,
@@ -67,11 +69,14 @@ export const submit = defineLogCommand({
     shareKey: optional(isId),
     /** See `Job.traceparent`. */
     traceparent: optional(isTraceparent),
+    /** Set if a thread of the proposing member submits the job to a group that has a `RefTrust`. */
+    byCluster: optional(oneOf(true)),
   },
-  featuresOfFields: ({ spec, keyScope, traceparent }) => [
+  featuresOfFields: ({ spec, keyScope, traceparent, byCluster }) => [
     ...featuresOfSpec(spec),
     keyScope !== undefined && 'idempotencyPerGroup',
     traceparent !== undefined && 'traces',
+    byCluster !== undefined && 'repositories',
   ],
   scope: 'jobs:write',
   system: 'mayNot',
@@ -95,7 +100,7 @@ export const submit = defineLogCommand({
 export type SubmitCommand = CommandOf<typeof submit>;
 
 /** The fields in which a job records where it came from. */
-type Origin = Pick<Job, 'schedule' | 'fromOtherProject' | 'limits'>;
+type Origin = Pick<Job, 'schedule' | 'fromOtherProject' | 'limits' | 'trust'>;
 
 /**
  * Creates the job of a caller whose rights have been checked. Schedules and layers also submit through
@@ -108,9 +113,13 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   const id = newIdOrExistingJob(changes, command, by);
   if (typeof id !== 'string') return id;
 
-  const planned = refuseMoreJobs(state, command.spec) ?? planSubmission(state, command.spec, changes.now.at);
+  const trusted = limitToTrust(state, command, by, origin.trust);
+  if (isRefusal(trusted)) return trusted;
+  const { spec, trust } = trusted;
+  const planned = refuseMoreJobs(state, spec) ?? planSubmission(state, spec, changes.now.at);
   if (isRefusal(planned)) return planned;
-  const job = createJob(changes, command, by, { id, sequence: cluster.submissions + 1, ...planned }, origin);
+  const numbered = { id, sequence: cluster.submissions + 1, ...planned };
+  const job = createJob(changes, command, by, numbered, trust === undefined ? origin : { ...origin, trust });
   if (isRefusal(job)) return job;
   const tooManyKeys = noteKey(changes, command, by, job);
   if (tooManyKeys !== null) return tooManyKeys;
@@ -146,6 +155,7 @@ function createJob(
     ...submitterOf(state, by, spec),
     ...(spec.access === 'project' && isInCi(state, command, by) && { inCi: true }),
     ...(spec.reuse !== undefined &&
+      mayUseProtection(state, { ...origin, spec }) &&
       isTrustedByProtectedRefs(state, { ...command, spec }, by) && { hasProtectedResults: true }),
     ...(by.kind === 'job' && isWithinReusableJob(by.job) && { belowReusableJob: true }),
     ...(traceparent !== undefined && { traceparent }),
@@ -243,5 +253,6 @@ function hasOwnRef(state: ClusterState, { spec, keyScope }: SubmitCommand): bool
 
 /** A job that has no ref of its own is trusted as far as its submitter is, as for the build cache. */
 function isTrustedByProtectedRefs(state: ClusterState, command: SubmitCommand, by: Caller): boolean {
+  if (hasLocalChanges(command.spec)) return false;
   return isOfProtectedRef(command.spec) || !(hasOwnRef(state, command) || isUnprotectedCaller(state, by));
 }

@@ -27,6 +27,8 @@ export type ChangeEvent =
   | { readonly kind: 'purged'; readonly id: JobId; readonly project?: string }
   /** A group has changed. This is reported once per entry, with the record as it is at the end of the entry. */
   | { readonly kind: 'group'; readonly id: GroupId; readonly group: Group | null }
+  /** A table has changed whose records only the leader's own work follows. Clients get no event for that. */
+  | { readonly kind: 'internal'; readonly table: string }
   | { readonly kind: 'queue'; readonly name: string; readonly queue: QueueRecord | null }
   | { readonly kind: 'project'; readonly name: string; readonly project: ProjectRecord | null }
   /** A schedule has changed. This is reported once per entry, with the record as it is at the end of the entry. */

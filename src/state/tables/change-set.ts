@@ -71,6 +71,7 @@ export const DONE: CommandResult = { ok: true };
 export interface ChangeHooks extends TablesOfLayer {
   /** Called when a job has left its runner. The job may get another attempt. */
   attemptEnded?(changes: ChangeSet, job: JobId): void;
+  jobEnded?(changes: ChangeSet, job: FinalJob): void;
   /** Called when a new job has been counted in its group. */
   groupJoined?(changes: ChangeSet, group: GroupId, job: JobPlan): void;
   /** Called when a client has closed a group, which may have been closed already. */
@@ -125,6 +126,7 @@ export class ChangeSet extends TableChanges {
     if (isFinal(after) && !isFinal(job)) this.#cancelChildren(after);
     const hasLeftRunner = before !== null && isLive(before) && !isLive(after);
     if (hasLeftRunner) for (const layer of this.#layers) layer.attemptEnded?.(this, after.id);
+    if (isFinal(after)) for (const layer of this.#layers) layer.jobEnded?.(this, after);
     this.letThrough(this.state.relations.passagesOf(after.plan));
     if (hasLeftRunner) {
       this.#countAtWorker(before, after);

@@ -19,6 +19,10 @@ const SHARED = [
   'tokens',
   'exchangedTokens',
   'cacheDiscards',
+  'repositories',
+  'allRepositoryRefs',
+  'allDeployments',
+  'allAlerts',
 ] as const satisfies readonly LimitName[];
 
 /** The limits of the replicated state that all projects share. */

@@ -41,6 +41,8 @@ export interface LayerHooks extends ChangeHooks {
   ownerOfGroup?(state: ClusterState, group: GroupId): GroupOwner | undefined;
   /** Returns whether a new job runs a script of a CI system, and so must not pass on all secrets of its project. */
   isCiJob?(spec: JobSpec): boolean;
+  /** Returns whether a project keeps its protected variables, caches and results from jobs without a `RefTrust`. */
+  requiresVerifiedRefs?(state: ClusterState, project: string): boolean;
   /**
    * Prepares the retry of a job. Returns a refusal, or the changes that follow if the retry succeeds.
    * @param owner the principal with whose rights further work would continue
@@ -105,7 +107,7 @@ export interface PreparedChange {
 /** A record of a layer that works with the rights of a token without a request. */
 export interface TokenUse {
   /** The field of `TokenUses` in the API that lists this use. */
-  readonly field: 'gitlabConnections' | 'pipelines';
+  readonly field: 'gitlabConnections' | 'pipelines' | 'repositories';
   readonly name: string;
   /** Whether the use has no end, so that the token of a login must not own it. */
   readonly isLasting: boolean;
@@ -122,4 +124,8 @@ export function ownerOfGroup(state: ClusterState, group: GroupId): GroupOwner | 
   return hooksOf(state)
     .map((layer) => layer.ownerOfGroup?.(state, group))
     .find((owner) => owner !== undefined);
+}
+
+export function requiresVerifiedRefs(state: ClusterState, project: string): boolean {
+  return hooksOf(state).some((layer) => layer.requiresVerifiedRefs?.(state, project) === true);
 }

@@ -34,21 +34,27 @@ const LETTERS = {
 
 /** The keys of later tables begin with `{NAME}`. Each names the feature that introduces it. */
 const NAMED = {
+  alert: 'repositories',
   auditReserve: 'sharedLimits',
   backupSchedule: 'backups',
   bucket: 'bucket',
   bucketSegment: 'bucket',
   cacheDiscard: 'cacheDiscards',
   deletedOutputs: 'bucketReleases',
+  deployment: 'repositories',
   lastBackups: 'backups',
   leasedPermits: 'leasesOfRemovedRunners',
   machine: 'pools',
+  notifyTarget: 'repositories',
   openTestRuns: 'testRuns',
   pipeline: 'pipelines',
   pipelineCounter: 'pipelineNumbers',
   pipelineSettings: 'pipelines',
   pool: 'pools',
   poolUse: 'pools',
+  repository: 'repositories',
+  repositoryEvent: 'repositories',
+  repositoryHead: 'repositories',
   testRun: 'testRuns',
   workerCredential: 'workers',
 } as const satisfies Readonly<Record<string, Feature>>;

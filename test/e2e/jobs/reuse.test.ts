@@ -269,6 +269,21 @@ describe('reuse', needs('sandboxes'), () => {
     expect(log).toContain('is ***');
   });
 
+  it('masks a secret in a generated child pipeline', async () => {
+    const { pipeline, client } = await team();
+    await client.secrets.set({ name: 'TOKEN' }, 'the-private-value');
+    const include = [{ artifact: 'made.yml', job: 'write' }];
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        write: { script: 'sed "s/VALUE/$TOKEN/" child.yml > made.yml', artifacts: { paths: ['made.yml'] } },
+        nested: { needs: [{ job: 'write', artifacts: false }], trigger: { include, strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({ read: { variables: { QUORATE_INPUTS: 'child.yml' }, script: 'echo is VALUE' } }),
+    });
+    const { jobs } = await pipeline(path, '--secret', 'TOKEN');
+    expect(await cluster().node(0).api.logs(jobs.at(-1)!.id!)).toContain('is ***');
+  });
+
   it('dates artifacts in the order of `needs`', async () => {
     const { pipeline } = await team();
     const making = (name: string) => ({ script: `touch ${name}`, artifacts: { paths: [name] } });
@@ -301,7 +316,8 @@ describe('reuse', needs('sandboxes'), () => {
       b: '1',
     });
     await pipeline(path);
-    expect((await pipeline(path, '--variable', 'QUORATE_REUSE_FRESH=true')).ran).toEqual(['nested > inner']);
+    for (const variable of ['QUORATE_REUSE_FRESH=true', 'CI_PIPELINE_SOURCE=schedule'])
+      expect((await pipeline(path, '--variable', variable)).ran).toEqual(['nested > inner']);
   });
 
   it('gives a job with a protected cache no result of one with another cache', async () => {

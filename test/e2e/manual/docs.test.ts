@@ -80,8 +80,8 @@ const READERS: Readonly<Record<string, Reader>> = {
   },
 };
 
-/** `fan-out-page.test.ts` runs the first of these pages in jobs, and `packages.test.ts` the second with a package. */
-const ELSEWHERE = ['docs/guides/fan-out.md', 'docs/tutorial.md'];
+/** These pages run in `fan-out-page.test.ts`, `packages.test.ts` and `forges/guide.test.ts`. */
+const ELSEWHERE = ['docs/guides/fan-out.md', 'docs/tutorial.md', 'docs/guides/repositories.md'];
 
 const pages = PAGES.filter((name) => !ELSEWHERE.includes(name))
   .map((name) => ({ name, blocks: fencedBlocks(name), reader: READERS[name] ?? {} }))

@@ -341,12 +341,20 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'backup prune': 'test/e2e/cluster/backup-schedule.test.ts',
   'backup schedule': 'test/e2e/cluster/backup-schedule.test.ts',
   'backup verify': 'test/e2e/cluster/full-backup.test.ts',
+  'repo approve': 'test/e2e/forges/gitea.test.ts',
+  'repo connect': 'test/e2e/forges/gitea.test.ts',
+  'repo disconnect': 'test/e2e/forges/gitea.test.ts',
+  'repo list': 'test/e2e/forges/gitea.test.ts',
+  'repo retry': 'test/e2e/forges/gitea.test.ts',
+  'repo run': 'test/e2e/forges/gitea.test.ts',
+  'repo show': 'test/e2e/forges/gitea.test.ts',
   restore: 'test/e2e/cluster/backup.test.ts',
   recover: 'test/e2e/cluster/recover.test.ts',
   rejoin: 'test/e2e/cluster/damaged-log.test.ts',
 };
 const WITHOUT: Readonly<Record<string, string>> = {
   completion: 'prints a script, which is no data',
+  'repo prepare': 'is run only by the cluster',
 };
 
 function documentsOf(text: string): readonly unknown[] {

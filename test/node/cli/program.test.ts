@@ -119,6 +119,7 @@ describe('the commands', () => {
         ],
         ['get', 'list', 'put', 'delete'].map((name) => `cache ${name}`),
         ['connect', 'disconnect', 'list'].map((name) => `gitlab ${name}`),
+        ['approve', 'connect', 'disconnect', 'list', 'prepare', 'retry', 'run', 'show'].map((name) => `repo ${name}`),
         ['list', 'delete', 'set'].map((name) => `identity-provider ${name}`),
         [
           'secret list',

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { DEFAULT_PATH } from '../../../node/runner/launch/job-environment.ts';
-import { PYTHON } from './tools-folder.ts';
+import { PYTHON, TOOLS } from './tools-folder.ts';
 
 export type Source = 'apt' | 'npm' | 'pip' | 'conda';
 
@@ -88,6 +88,11 @@ export const REQUIREMENTS = {
   dpkg: program('dpkg-deb', 'apt', 'dpkg'),
   faketime: { probe: 'ls /usr/lib/*/faketime/libfaketime.so.1', packages: { apt: 'libfaketime' } },
   gcc: program('gcc c++', 'apt', 'g++'),
+  gitea: program('gitea', 'conda', 'gitea=1.25.5'),
+  githubDescription: {
+    probe: `test -d "${TOOLS}/node_modules/@octokit/webhooks-examples"`,
+    packages: { npm: '@octokit/openapi@24.0.0 @octokit/webhooks-examples@7.6.1' },
+  },
   helm: program('helm', 'conda', 'kubernetes-helm=4.2.0'),
   make: program('make', 'apt'),
   minio: program('minio', 'conda', 'minio-server=2025.01.20.14.49.07'),

@@ -21,6 +21,8 @@ export const REFUSING = [
   'schedules',
   'secrets',
   'runningPipelines',
+  'repositories',
+  'allRepositoryRefs',
   'contentNames',
   'allContentParts',
   'tokens',
@@ -72,6 +74,9 @@ const SEPARATE = [
   'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
+  'repositoryRefs', 'repositoryBacklog', 'repositoryEvents', 'repositoryVariablesLength', 'protectedTags', 'forgeNewTags',
+  'forgeDeliveryBytes', 'forgeDeliveriesPerMinute', 'forgeAnswerBytes', 'forgeFetchBytes', 'forgeJobStatuses',
+  'repositoryUnreported', 'forgeSecretLength', 'deployments', 'alerts', 'unsentNotifications',
   'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
   'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes', 'testReusedBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
@@ -151,6 +156,10 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ...explained(
     ['allPipelineSettingsLength', 'pipelineCounters', 'cacheDiscards'],
     'It has a reserve for projects that hold less, like `secrets`.',
+  ),
+  ...explained(
+    ['allDeployments', 'allAlerts'],
+    'It has a reserve for projects that hold less. A project without room loses its own oldest record.',
   ),
   ...explained(
     ['auditReserve'],

@@ -4,7 +4,8 @@ import type { TokenId } from '../../../src/base/ids.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { Command, CommandResult } from '../../../src/state/proposal.ts';
 import { bearer, changeNames, createGroup, createSchedule, jobId, submit, TestReplica } from '../../src/builders.ts';
-import { createPipeline } from '../../src/pipeline-builders.ts';
+import { createPipeline, setPipelineSettings } from '../../src/pipeline-builders.ts';
+import { commitId, connectRepository } from '../../src/repository-builders.ts';
 import type { Contest } from './contest.ts';
 
 /** A cluster in which each project has a token. */
@@ -75,6 +76,18 @@ function keyed(project: string, n: number): Command {
   return { ...createGroup(n, { project }), idempotency } as Command;
 }
 
+function connect(teams: Teams, project: string, id: string): CommandResult {
+  teams.replica.local(setPipelineSettings(project, { allowHosts: ['git.example'] }));
+  return teams.as(project, connectRepository(id, project));
+}
+
+function addRef(teams: Teams, project: string, n: number): CommandResult {
+  const id = project.replaceAll('/', '-');
+  connect(teams, project, id);
+  const heads = [{ ref: `refs/heads/b${n}`, commit: commitId(n) }];
+  return only(teams.replica.system({ kind: 'noteRepositoryRefs', id, heads, isComplete: true }));
+}
+
 const ASKS = {
   liveJobs: byTeam((project, n) => submit(n, { spec: { project } })),
   idempotencyKeys: byTeam(keyed),
@@ -82,6 +95,8 @@ const ASKS = {
   schedules: byTeam((project, n) => createSchedule(`s${n}`, { spec: { command: ['true'], project } })),
   secrets: byTeam(setSecret),
   runningPipelines: byTeam((project, n) => createPipeline(n, { project })),
+  repositories: (teams, project, n) => connect(teams, project, `r${n}`),
+  allRepositoryRefs: addRef,
   contentNames: byTeam((project, n) => changeNames(['files', project, `n${n}`])),
   allContentParts: byTeam((project, n) => changeNames(['files', project, `n${n}`], { parts: [`sha256:${n}`] })),
   tokens: ({ replica }, project, n) => only(replica.local(tokenFor(project, `t${n}`))),

@@ -57,7 +57,7 @@ function fetchHandlers({ host, sections, hosts }: FetchDependencies): GrpcHandle
     async fetchBlob({ instanceName, qualifiers, digestFunction, timeout, ...request }, { signal, identity }) {
       if (hosts.length === 0) throw new Rejection('notSupported', 'this node does not fetch files: see --allow-fetch');
       const by = readDigestFunction(digestFunction);
-      const section = await sections.ofCaller(identity);
+      const section = await sections.ofCaller(identity, instanceName);
       const wanted = { instance: instanceName, section, checksum: checksumOf(qualifiers, by), by };
       const uris = request.uris.slice(0, GRPC_LIMITS.fetchUris);
       const headers = requestHeaders(uris, qualifiers);

@@ -27,6 +27,8 @@ export interface DriveTask {
   readonly observes?: { readonly problem: string | null };
   /** The log index that the node has applied. */
   readonly index: number;
+  /** Set if the pipeline runs the code of a fork. */
+  readonly isOfFork?: true;
   /** The level of the cluster at that index. */
   readonly level: number;
 }
@@ -56,6 +58,7 @@ export interface ThreadCalls {
   listJobs(access: PipelineAccess, page: JobsPage): Promise<PipelineJobsView>;
   jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;
   decide(access: PipelineAccess, action: PipelineAction): Promise<StoredDecisions>;
+  interrupt(access: PipelineAccess): Promise<void>;
 }
 
 /** The calls from the pipeline thread to the main thread. The first argument is the number of a task that drives. */

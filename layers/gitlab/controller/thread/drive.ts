@@ -2,13 +2,15 @@ import { addAbortListener } from 'node:events';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
+import { levelHas } from '../../../../src/base/features.ts';
+import { noRoomProblem } from '../../rules/pipelines/pipeline.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
 import type { CiVariable } from '../../rules/job/variables.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { download } from '../../pipelines/project/download.ts';
 import { advance, observe } from '../../pipelines/run/advance.ts';
 import { JobStarter } from '../../pipelines/run/job-starter.ts';
-import { needsUserProblem, noRoomProblem } from '../../pipelines/run/pipeline-event.ts';
+import { needsUserProblem } from '../../pipelines/run/pipeline-event.ts';
 import {
   allJobs,
   fullName,
@@ -76,7 +78,7 @@ export class Drive {
       start: (due) => this.#start(starter, due),
       changes: (state) => this.#nextChanges(state),
     });
-    this.#reports.record(last);
+    this.#recordReports(last);
     await this.#reports.finished();
     return this.#progressOf(last);
   }
@@ -112,7 +114,7 @@ export class Drive {
     const { node } = this.#dependencies;
     const { number, observes, signal } = this.#options;
     // Reports are recorded only here, after the jobs that were due have been submitted.
-    if (observes === undefined) this.#reports.record(state);
+    if (observes === undefined) this.#recordReports(state);
     void node.progress(number, { ...this.#progressOf(state), ...observes });
     const wake = this.#wake;
     // The task counts as waiting only once its reports are recorded, because parsing a report can end the thread too.
@@ -134,6 +136,11 @@ export class Drive {
     return [...changed].flatMap(([id, index]) => (id !== null && index > (known.get(id) ?? 0) ? [id] : []));
   }
 
+  /** Records the JUnit reports, unless they are those of a fork, which must not change the history of tests. */
+  #recordReports(state: PipelineState): void {
+    if (!this.#options.isOfFork) this.#reports.record(state);
+  }
+
   #progressOf(state: PipelineState): DriveProgress {
     const jobs = allJobs(state);
     const counts: Partial<Record<Status, number>> = {};
@@ -144,7 +151,9 @@ export class Drive {
     const problem = this.#overQuota ?? needsUser;
     // Check the counts too, because `state.status` ignores child pipelines that no trigger job waits for.
     const isActive = problem !== null || counts.running !== undefined || counts.ready !== undefined;
-    const progress = { counts, problem, asOf: this.#asOf };
+    const allowedFailures = jobs.filter(({ status, optional }) => status === 'failed' && optional).length;
+    const isCounted = allowedFailures > 0 && levelHas(this.#options.level, 'repositories');
+    const progress = { counts, ...(isCounted && { allowedFailures }), problem, asOf: this.#asOf };
     if (isActive || state.status === 'ready') return { status: 'running', ...progress };
     return { status: state.status === 'blocked' ? 'manual' : state.status, ...progress };
   }

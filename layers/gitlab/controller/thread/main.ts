@@ -7,6 +7,8 @@ import type { Fetch } from '../../../../src/client/http/transport.ts';
 import { createLightFetch } from '../../../../node/client/light-fetch.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { connectToParent } from '../../../../node/platform/threads/thread-calls.ts';
+import { StoredRun } from '../../pipelines/run/stored-run.ts';
+import { interrupt } from '../../pipelines/run/supersede.ts';
 import type { PipelineAccess, NodeCalls, ThreadCalls, ThreadData } from './calls.ts';
 import { decide } from './decide.ts';
 import { Drive } from './drive.ts';
@@ -41,6 +43,9 @@ parent.serve<ThreadCalls>({
   listJobs: (access, page) => lists.page(clientFor(access), access.pipeline, page).catch(rethrow),
   jobDefinition: (access, job) => readJobDefinition(clientFor(access), access.pipeline, job).catch(rethrow),
   decide: (access, action) => decide(clientFor(access), access.pipeline, action).catch(rethrow),
+  async interrupt(access) {
+    await StoredRun.open(clientFor(access), access.pipeline).then(interrupt).catch(rethrow);
+  },
 });
 
 /**

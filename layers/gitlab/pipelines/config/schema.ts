@@ -85,6 +85,9 @@ const CORRECTIONS: Readonly<Record<string, unknown>> = {
   [`${REPORTS}/performance`]: STRING_OR_STRINGS,
   [`${REPORTS}/requirements_v2`]: STRING_OR_STRINGS,
 
+  // Only Quorate accepts this.
+  'definitions/retry/oneOf/2': { ...STRING, enum: ['never'] },
+
   // The remaining corrections only improve messages. A `reason` explains the `pattern` next to it.
   'definitions/cache_item/properties/key/oneOf/0/reason': 'cannot contain the "/" character and cannot be "." or ".."',
   'definitions/cache_item/properties/policy/reason': 'should be a variable or one of: pull-push, push, pull',

@@ -41,7 +41,7 @@ export interface JobKeywords {
   readonly services?: readonly (string | ImageKeyword)[];
   readonly tags?: readonly string[];
   readonly timeout?: string;
-  readonly retry?: number | RetryKeyword;
+  readonly retry?: number | 'never' | RetryKeyword;
   readonly artifacts?: ArtifactsKeyword;
   readonly cache?: OneOrMany<CacheKeyword>;
   readonly id_tokens?: ByName<{ readonly aud: OneOrMany<string> }>;

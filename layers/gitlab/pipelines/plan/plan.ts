@@ -92,7 +92,13 @@ export interface ScriptJob extends AnyJob {
   readonly tags: readonly string[];
   readonly timeoutMs: number | null;
   /** The conditions for retrying. `when` is `['always']` if the configuration has neither `when` nor `exit_codes`. */
-  readonly retry: { readonly max: number; readonly when: readonly string[]; readonly exitCodes: readonly number[] };
+  readonly retry: {
+    readonly max: number;
+    readonly when: readonly string[];
+    readonly exitCodes: readonly number[];
+    /** Set if the job is not repeated even after the loss of its machine. */
+    readonly isNever?: true;
+  };
   readonly artifacts: KeptFiles | null;
   /** The duration of `artifacts:expire_in`. Without it, the artifacts are kept as long as the job. */
   readonly artifactsTtlMs?: number;

@@ -74,6 +74,7 @@ function serviceOf(service: string | ImageKeyword): CiService {
 }
 
 function retryOf({ retry = 0 }: JobKeywords): ScriptJob['retry'] {
+  if (retry === 'never') return { ...retryOf({}), isNever: true };
   if (typeof retry === 'number') return retryOf({ retry: { max: retry } });
   const exitCodes = listOf(retry.exit_codes);
   return { max: retry.max ?? 0, when: listOf(retry.when ?? (exitCodes.length > 0 ? [] : 'always')), exitCodes };

@@ -29,6 +29,11 @@ const MODES = { file: '100644', executable: '100755' };
 /** The size limit of a pointer file, from the specification of Git LFS. */
 const LFS_POINTER_BYTES = 1024;
 const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
+const ONLY_POINTER = 'jobs get only the LFS pointer of';
+
+export function isLfsWarning(message: string): boolean {
+  return message.startsWith(ONLY_POINTER);
+}
 
 /**
  * Checks out the files as a new clone has them: only the `.gitattributes` of the tree convert them. A file whose digest
@@ -122,7 +127,7 @@ async function withLfsFiles(
     return entry;
   });
   const others = missing.length > 1 ? ` and ${missing.length - 1} more` : '';
-  const warning = `jobs get only the LFS pointer of ${missing[0]}${others}; run git lfs fetch`;
+  const warning = `${ONLY_POINTER} ${missing[0]}${others}; run git lfs fetch`;
   return { entries: replaced, warnings: missing.length > 0 ? [warning] : [] };
 }
 

@@ -301,7 +301,7 @@ async function findSubmodulesIn(cleanup: AsyncDisposableStack, parent: Available
  * Returns the name of the submodule at a path, or null. Like git, it ignores a name that would lead out of
  * `.git/modules`.
  */
-function submoduleName(settings: ReadonlyMap<string, string>, path: string): string | null {
+export function submoduleName(settings: ReadonlyMap<string, string>, path: string): string | null {
   for (const [key, value] of settings) {
     const [, name] = /^submodule\.(.+)\.path$/.exec(key) ?? [];
     if (name !== undefined && value === path && !name.split('/').includes('..')) return posix.normalize(name);

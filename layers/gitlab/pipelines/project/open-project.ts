@@ -11,6 +11,7 @@ import { withRegistry } from '../variables/registry-variables.ts';
 import { changesOf } from './changes.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, eventVariables, EVENT_VARIABLE } from './event-variables.ts';
+import { findLocalChanges, type LocalChanges } from './local-changes.ts';
 import { openOtherSources } from './other-sources.ts';
 import { workflowVariables } from './workflow-event.ts';
 
@@ -45,6 +46,12 @@ export interface OpenProjectOptions extends SourceSettings {
   /** The values for `spec:inputs`. */
   readonly inputs?: VariableValues;
   readonly images?: PlanRequest['images'];
+  /** Set if the commit comes from the forge, so that it has no local changes. */
+  readonly isPushed?: true;
+  /** Set if the project lets only its connected repositories run as a protected ref. */
+  readonly isNeverProtected?: boolean;
+  /** Asks whether local changes may have these protected variables. Without it, they may. */
+  readonly confirmProtected?: ((changes: LocalChanges, keys: readonly string[]) => Promise<boolean>) | undefined;
 }
 
 /** A project and the event that triggers its pipeline. Disposing it removes its temporary files. */
@@ -53,6 +60,7 @@ export interface Project extends AsyncDisposable {
   readonly event: VariableValues;
   /** Whether the message of the commit asks for no pipeline. */
   readonly isSkipped: boolean;
+  readonly localChanges: LocalChanges | null;
   readonly request: PlanRequest;
   /** The variables of the project: from its settings and from files, and those that refer to secrets of the cluster. */
   readonly variables: { readonly files: readonly CiVariable[]; readonly secrets: readonly CiVariable[] };
@@ -74,7 +82,7 @@ export interface Project extends AsyncDisposable {
 export async function openProject(settings: OpenProjectOptions, env: NodeJS.ProcessEnv): Promise<Project> {
   const { storedVariables = [], variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
-  const { checkout, path, repository } = await openCheckout(cleanup, settings);
+  const { checkout, path, repository, isIgnored } = await openCheckout(cleanup, settings);
   const remote = await checkout.remote();
   const ofFiles = variablesFiles.flatMap(({ variables }) => variables);
   const read = [...storedVariables, ...ofFiles];
@@ -82,7 +90,12 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
   const warn = (message: string): void => void warnings.push(message);
   const ofUser = givenEvent([...read, ...given], settings);
   const described = { CI_CONFIG_PATH: path, ...(await workflowVariables(checkout, env, ofUser, warn)), ...ofUser };
-  const event = await eventVariables(checkout, remote, described);
+  const claimed = await eventVariables(checkout, remote, described);
+  const hasLocalConfig = isIgnored || Object.keys(settings.projectFolders ?? {}).length > 0;
+  let localChanges: LocalChanges | null = hasLocalConfig ? 'uncommitted files' : null;
+  if (!settings.isPushed) localChanges ??= await findLocalChanges(checkout, claimed, env);
+  const mayBeProtected = await allowsProtection(settings, { claimed, ofUser, localChanges, read });
+  const event: VariableValues = mayBeProtected ? claimed : { ...claimed, CI_COMMIT_REF_PROTECTED: 'false' };
   // The message of the last commit does not apply to uncommitted changes, which would get a message of their own.
   const isSkipped = asksToSkip(event) && ('CI_COMMIT_MESSAGE' in described || !(await checkout.hasChanges()));
   const withheld = read.filter((variable) => variable.protected && event['CI_COMMIT_REF_PROTECTED'] !== 'true');
@@ -113,6 +126,7 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
     checkout,
     event,
     isSkipped,
+    localChanges,
     request,
     variables: { files, secrets },
     withheld: withheld.map(({ key }) => key),
@@ -131,22 +145,51 @@ export function otherSourcesOf(
   return openOtherSources({ allowed, server: remote?.server ?? null, folders }, env);
 }
 
-/** Returns the checkout, the path of the configuration in it, and the files that the configuration can include. */
+interface ProtectionFacts {
+  /** The variables of the event, and those of them that the user has set. */
+  readonly claimed: VariableValues;
+  readonly ofUser: VariableValues;
+  readonly localChanges: LocalChanges | null;
+  readonly read: readonly ProjectVariable[];
+}
+
+async function allowsProtection(
+  { isNeverProtected, confirmProtected }: OpenProjectOptions,
+  { claimed, ofUser, localChanges, read }: ProtectionFacts,
+): Promise<boolean> {
+  if (isNeverProtected) return false;
+  const keys = new Set(read.filter((variable) => variable.protected).map(({ key }) => key));
+  const isImplied = claimed['CI_COMMIT_REF_PROTECTED'] === 'true' && !('CI_COMMIT_REF_PROTECTED' in ofUser);
+  if (!isImplied || localChanges === null || keys.size === 0) return true;
+  return (await confirmProtected?.(localChanges, [...keys])) ?? true;
+}
+
+interface OpenedCheckout {
+  readonly checkout: Checkout;
+  /** The path of the configuration. */
+  readonly path: string;
+  /** The files that the configuration can include. */
+  readonly repository: RepositoryFiles;
+  /** Whether git ignores the configuration. */
+  readonly isIgnored: boolean;
+}
+
 async function openCheckout(
   cleanup: AsyncDisposableStack,
   { directory, file = CONFIG_FILE, ref }: OpenProjectOptions,
-): Promise<{ readonly checkout: Checkout; readonly path: string; readonly repository: RepositoryFiles }> {
+): Promise<OpenedCheckout> {
   const folder = await findProject(directory, file);
   const path = relative(folder, resolve(folder, file));
   const checkout = cleanup.use(await Checkout.open(folder, ref ?? null));
   const files = await checkout.files();
   // Fall back to the file on disk, because a configuration for local runs may be ignored by git.
-  const config = (await files.read(path)) ?? (checkout.ref === null ? await folderRepository(folder).read(path) : null);
+  const tracked = await files.read(path);
+  const config = tracked ?? (checkout.ref === null ? await folderRepository(folder).read(path) : null);
   const repository: RepositoryFiles = {
     paths: () => files.paths(),
     read: async (other) => (other === path ? config : files.read(other)),
   };
-  if (config !== null) return { checkout, path, repository };
+  if (config !== null) return { checkout, path, repository, isIgnored: tracked === null };
   throw new UsageError(
     `there is no ${path} in ${ref ?? folder}`,
     'specify the project with -C DIR, and a file in it with --file',

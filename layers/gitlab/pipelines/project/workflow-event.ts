@@ -6,37 +6,17 @@ import { z } from 'zod';
 import { errorMessage } from '../../../../src/base/errors.ts';
 import { askGit, parseRemote } from '../../../../node/client/git.ts';
 import { readText } from '../../../../node/client/read-input.ts';
+import { type PullRequest, pullRequestSchema, pullRequestVariables } from '../../rules/forges/pull-request.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
 import { type Checkout, commitOf } from './checkout.ts';
-
-const side = z.object({
-  ref: z.string(),
-  sha: z.string(),
-  /** The repository, or null if the fork was deleted. */
-  repo: z.object({ full_name: z.string(), html_url: z.string() }).nullish(),
-});
-
-const pullRequest = z.object({
-  id: z.number(),
-  number: z.number(),
-  title: z.string(),
-  body: z.string().nullish(),
-  draft: z.boolean().nullish(),
-  merged: z.boolean().nullish(),
-  labels: z.array(z.object({ name: z.string() })).nullish(),
-  milestone: z.object({ title: z.string() }).nullish(),
-  head: side,
-  base: side,
-});
 
 const payload = z.object({
   before: z.string().nullish(),
   repository: z.object({ default_branch: z.string().nullish() }).nullish(),
-  pull_request: pullRequest.nullish(),
+  pull_request: pullRequestSchema.nullish(),
 });
 
 type Payload = z.infer<typeof payload>;
-type PullRequest = z.infer<typeof pullRequest>;
 
 /** GitLab's sources by the names of events. Any other event of a branch or tag counts as a push. */
 const SOURCES: ReadonlyMap<string | undefined, string> = new Map([
@@ -57,9 +37,6 @@ const DECIDING_VARIABLES = [
   'CI_MERGE_REQUEST_SOURCE_BRANCH_NAME',
   'CI_MERGE_REQUEST_TARGET_BRANCH_NAME',
 ];
-
-/** GitLab cuts the description of a merge request after this many characters. */
-const DESCRIPTION_LENGTH = 2700;
 
 /**
  * How the project relates to the event. `eventCommit` is what a workflow checks out by default, `sameRepository` is any
@@ -156,30 +133,7 @@ function refVariables(
 }
 
 async function mergeRequestVariables(checkout: Checkout, request: PullRequest): Promise<VariableValues> {
-  const { head, base, labels, milestone } = request;
-  const description = Array.from(request.body ?? '');
-  const isFork = head.repo?.full_name !== base.repo?.full_name;
-  return {
-    CI_PIPELINE_SOURCE: 'merge_request_event',
-    CI_COMMIT_REF_NAME: head.ref,
-    CI_MERGE_REQUEST_ID: String(request.id),
-    CI_MERGE_REQUEST_IID: String(request.number),
-    CI_MERGE_REQUEST_TITLE: request.title,
-    CI_MERGE_REQUEST_DESCRIPTION: description.slice(0, DESCRIPTION_LENGTH).join(''),
-    CI_MERGE_REQUEST_DESCRIPTION_IS_TRUNCATED: String(description.length > DESCRIPTION_LENGTH),
-    CI_MERGE_REQUEST_DRAFT: String(request.draft === true),
-    CI_MERGE_REQUEST_REF_PATH: `refs/pull/${request.number}/head`,
-    CI_MERGE_REQUEST_SOURCE_BRANCH_NAME: head.ref,
-    CI_MERGE_REQUEST_TARGET_BRANCH_NAME: base.ref,
-    ...(labels?.length && { CI_MERGE_REQUEST_LABELS: labels.map(({ name }) => name).join(',') }),
-    ...(milestone && { CI_MERGE_REQUEST_MILESTONE: milestone.title }),
-    ...(isFork && {
-      CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: head.repo?.full_name ?? '',
-      CI_MERGE_REQUEST_SOURCE_PROJECT_URL: head.repo?.html_url ?? '',
-      CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED: 'false',
-    }),
-    ...(await comparedCommits(checkout, request)),
-  };
+  return { ...pullRequestVariables(request), ...(await comparedCommits(checkout, request)) };
 }
 
 /**

@@ -2,7 +2,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
-import type { PipelinePlan, PlanningResult, PlanRequest, TriggerJob } from '../plan/plan.ts';
+import type { PipelinePlan, PlannedJob, PlanningResult, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
 import { rawOnlyIfNeeded, Variables, type GivenVariables, type CiVariable } from '../../rules/job/variables.ts';
@@ -95,4 +95,13 @@ export function isGenerated(target: TriggerJob['target']): boolean {
     target.kind === 'child' &&
     [target.include].flat().some((include) => typeof include === 'object' && include !== null && 'artifact' in include)
   );
+}
+
+/** Returns the names of the jobs whose artifacts have the configuration of a trigger job's child. */
+export function generatorsOf(job: PlannedJob): readonly string[] {
+  if (job.kind !== 'trigger' || job.target.kind !== 'child') return [];
+  return [job.target.include].flat().flatMap((include) => {
+    const name: unknown = typeof include === 'object' && include !== null && 'job' in include && include['job'];
+    return typeof name === 'string' ? [name] : [];
+  });
 }

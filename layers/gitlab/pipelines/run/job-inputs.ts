@@ -20,7 +20,8 @@ const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
 const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, SYSTEM, FRESH]);
 
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
-const OF_EVENT = /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_ID$)|GITLAB_USER_)/;
+const OF_EVENT =
+  /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_(?:ID|URL)$)|GITLAB_USER_)/;
 /** Matches the key of a cache that is named after its job. */
 const OF_JOB = /\$\{?CI_JOB_NAME/;
 /** Matches the end of a key from `key:files`. */
@@ -77,6 +78,8 @@ export function declaredInputsOf(
   const isGiven = (variable: CiVariable): boolean =>
     !variable.private || earlierSecrets?.has(secretLocationOf(variable).secret) === true;
   const defined = [...job.variables, ...dotenv, ...given.project.filter(isGiven), ...given.pipeline.filter(isGiven)];
+  // A nightly pipeline exists to notice what no key covers. A child pipeline has its parent's variables too.
+  const isScheduled = given.predefined.some(({ key, value }) => key === 'CI_PIPELINE_SOURCE' && value === 'schedule');
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
@@ -85,7 +88,7 @@ export function declaredInputsOf(
     reuse: {
       ...(read(MAX_AGE) !== '' && { maxAge: read(MAX_AGE) }),
       ...(read(SYSTEM) !== '' && { system: read(SYSTEM) }),
-      ...((generation > 0 || parseFresh(read(FRESH))) && { fresh: true }),
+      ...((generation > 0 || isScheduled || parseFresh(read(FRESH))) && { fresh: true }),
     },
     listedVariables: [...namesWith(''), ...defined.map(({ key }) => key)],
     withheldVariables: new Set(namesWith('!')),

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
+import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
 import type { JobInputs, JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
@@ -11,6 +12,7 @@ import { type ArtifactTime, type CiJob, FOLDERS, SCRIPT_TIMED_OUT, MODES_SUFFIX 
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
+import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
@@ -30,7 +32,9 @@ const NOT_REUSED =
 
 /** Everything that the spec of a due job is built from. */
 export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
-  readonly run: Pick<RunRecord, 'settings' | 'sources'>;
+  readonly run: Pick<RunRecord, 'settings' | 'sources' | 'localChanges'>;
+  /** The page of the pipeline in the console. */
+  readonly pipelineUrl?: string | undefined;
   readonly job: Job;
   readonly path: readonly string[];
   readonly given: GivenVariables;
@@ -233,7 +237,11 @@ export function failureSpec(start: Pick<PipelineJobStart, 'run' | 'job' | 'path'
 function commonFields({ run, job, path }: Pick<PipelineJobStart, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {
   const { access: _, ...template } = run.settings.template;
   const { infeasible } = run.settings;
-  const labels = { stage: shorten(job.stage), ...(job.environment && { environment: shorten(job.environment.name) }) };
+  const labels = {
+    stage: shorten(job.stage),
+    ...environmentLabels(job),
+    ...(run.localChanges && { [LOCAL_CHANGES_LABEL]: 'true' }),
+  };
   // Copy only these fields: a client wrote the template, and the cluster submits with rights that the client may lack.
   const { project, queue, priority, isolation, constraints } = template;
   return {
@@ -246,6 +254,15 @@ function commonFields({ run, job, path }: Pick<PipelineJobStart, 'run' | 'job' |
     name: shorten(fullName({ path })),
     labels,
     infeasible,
+  };
+}
+
+function environmentLabels({ environment }: PlannedJob): JobSpec['labels'] {
+  if (environment === null) return {};
+  const { name, action } = environment;
+  return {
+    [ENVIRONMENT_LABELS.name]: shorten(name),
+    ...(action !== 'start' && { [ENVIRONMENT_LABELS.action]: action }),
   };
 }
 
@@ -263,9 +280,14 @@ export function derivedNumericId({ predefined }: GivenVariables, name: string): 
   return String(hash('sha256', `${pipeline} ${name}`, 'buffer').readUIntBE(0, 5));
 }
 
-function variablesOf({ given, job, dotenv }: PipelineJobStart<ScriptJob>): Variables {
+function variablesOf({ given, job, path, dotenv, pipelineUrl }: PipelineJobStart<ScriptJob>): Variables {
+  const isUrlGiven = given.predefined.some(({ key }) => key === 'CI_PIPELINE_URL');
   const own = {
     CI_JOB_ID: derivedNumericId(given, job.name),
+    ...(pipelineUrl !== undefined && !isUrlGiven && { CI_PIPELINE_URL: pipelineUrl }),
+    ...(pipelineUrl !== undefined && {
+      CI_JOB_URL: `${pipelineUrl}?job=${encodeURIComponent(fullName({ path }).toWellFormed())}`,
+    }),
     ...(job.image && { CI_JOB_IMAGE: job.image.name }),
     ...(job.environment?.url && { CI_ENVIRONMENT_URL: job.environment.url }),
   };
@@ -297,10 +319,12 @@ function cacheName(key: string, isProtected: boolean, { predefined }: GivenVaria
 
 /**
  * Translates `retry` for script failures and timeouts. GitLab's other reasons are faults of the system, after which the
- * cluster runs a job again in any case.
+ * cluster runs a job again, unless that has `retry: never`.
  * @param timeoutCodes the exit codes that mean a timeout
  */
-function retryOf({ retry: { max, when, exitCodes } }: ScriptJob, timeoutCodes: readonly number[]): JobSpec['retry'] {
+function retryOf({ retry }: ScriptJob, timeoutCodes: readonly number[]): JobSpec['retry'] {
+  const { max, when, exitCodes, isNever } = retry;
+  if (isNever) return 'never';
   const has = (reason: string): boolean => when.includes('always') || when.includes(reason);
   const codes = [...exitCodes, ...(has('job_execution_timeout') ? timeoutCodes : [])];
   const on = [

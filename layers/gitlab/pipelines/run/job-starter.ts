@@ -14,7 +14,7 @@ import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
 import { type ArtifactProducer, startOrder } from './artifact-times.ts';
-import { planChild } from './child-pipeline.ts';
+import { generatorsOf, planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
@@ -75,13 +75,15 @@ export class JobStarter {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
-    const common = { run: this.#run.record, job, path, generation, given };
+    const { record, group } = this.#run;
+    const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
+    const common = { run: record, job, path, generation, given, pipelineUrl };
     try {
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
       const inputs = await this.#inputsFrom(dependencies);
-      const root = this.#run.state();
+      const root = path.length === 1 && foreign.length === 0 ? pipeline : this.#run.state();
       const earlierSecrets = secretsOf([...dependencies, ...dependenciesOfTriggers(root, path)]);
       const start = {
         ...common,
@@ -228,7 +230,8 @@ function secretsOf(jobs: readonly PipelineJobState[]): ReadonlySet<string> {
 function dependenciesOfTriggers({ jobs }: PipelineState, [name, ...below]: readonly string[]): PipelineJobState[] {
   const trigger = jobs.find(({ planned }) => planned.name === name);
   if (!trigger?.child || below.length === 0) return [];
-  const own = jobs.filter(({ planned }) => trigger.planned.dependencies.includes(planned.name));
+  const names = [...trigger.planned.dependencies, ...generatorsOf(trigger.planned)];
+  const own = jobs.filter(({ planned }) => names.includes(planned.name));
   return [...own, ...dependenciesOfTriggers(trigger.child, below)];
 }
 

@@ -24,18 +24,8 @@ export interface PipelineOptions {
   readonly onEvent: PipelineListener;
 }
 
-/** The leader writes the message of a `problem`, and a watching command recognises two kinds by these words. */
-const NO_ROOM = 'it waits until its project has room: ';
+/** The leader writes the message of a `problem`, and a watching command recognises this kind by these words. */
 const NEEDS_USER = ': the child pipeline needs ';
-
-/** Returns the problem of a pipeline that waits until its project has room. The leader keeps trying meanwhile. */
-export function noRoomProblem(reason: string): string {
-  return NO_ROOM + reason;
-}
-
-export function waitsForRoom(problem: string): boolean {
-  return problem.startsWith(NO_ROOM);
-}
 
 /**
  * Returns the problem of a trigger job that only the command line can start, on the user's machine.

@@ -76,7 +76,7 @@ function reasonOf(error: unknown): string {
 }
 
 /** Cancels as much of a run as its `on_new_commit` allows, and returns whether anything was cancelled. */
-async function interrupt(run: StoredRun): Promise<boolean> {
+export async function interrupt(run: StoredRun): Promise<boolean> {
   const jobs = allJobs(run.state());
   switch (run.record.plan.onNewCommit) {
     case 'none':

@@ -11,6 +11,10 @@ export interface PipelineSettings {
   readonly allowIncludes: readonly string[];
   /** The image for jobs that specify none. */
   readonly defaultImage: string | null;
+  /** The hosts that members may contact for the project's repositories and notifications, like `allowIncludes`. */
+  readonly allowHosts?: readonly string[];
+  /** Set if only the protected refs of connected repositories get the protected variables, caches and results. */
+  readonly protectedBy?: 'forge';
   readonly changedAt: Timestamp;
 }
 
@@ -57,8 +61,23 @@ export function secretsOfSettings(settings: PipelineSettings | undefined): reado
 const OVERHEAD = 64;
 
 /** Returns the size of the settings in characters. Private values are left out, because they count as secrets. */
-export function sizeOfSettings({ project, variables, allowIncludes, defaultImage }: PipelineSettings): number {
-  const texts = [project, defaultImage ?? '', ...allowIncludes];
+export function sizeOfSettings(settings: PipelineSettings): number {
+  const { project, variables, allowIncludes, allowHosts = [], defaultImage } = settings;
+  const texts = [project, defaultImage ?? '', ...allowIncludes, ...allowHosts];
   for (const { key, scope, value } of variables) texts.push(key, scope, value ?? '');
   return texts.reduce((sum, text) => sum + text.length, OVERHEAD * (1 + variables.length));
+}
+
+/**
+ * Returns whether members may contact a host for a project.
+ * @param host a name or address, with its port unless that is the default
+ */
+export function allowsHost(settings: PipelineSettings | undefined, host: string): boolean {
+  const names = [host, host.replace(/:\d+$/, '')];
+  return settings?.allowHosts?.some((allowed) => names.includes(allowed.toLowerCase())) === true;
+}
+
+export function hostNotAllowed(project: string, host: string): string {
+  const command = `quorate pipeline settings --project ${project} --allow-host ${host}`;
+  return `members may not contact ${host}; an administrator can run: ${command}`;
 }

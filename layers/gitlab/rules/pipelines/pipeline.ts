@@ -22,6 +22,8 @@ export const OWN_SECRET = /^PIPELINE_[0-9a-f]{16}$/;
 export interface PipelineSummary {
   readonly status: PipelineStatus;
   readonly counts: PipelineCounts;
+  /** How many of the failed jobs were allowed to fail. It is absent if there are none, and below level 6. */
+  readonly allowedFailures?: number;
   /** The reason why the pipeline cannot advance, or null if it can. */
   readonly problem: string | null;
 }
@@ -45,6 +47,12 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
    */
   readonly number?: number;
   readonly title?: string;
+  /** The path of its repository, as in `CI_PROJECT_PATH`. It is absent if a client before version 0.6 has started it. */
+  readonly repository?: string;
+  /** Set if it runs on files or commits that have not been pushed. */
+  readonly localChanges?: true;
+  /** The id of the event of a connected repository that has started it. */
+  readonly event?: string;
   /** The digest of the blob with its plan. */
   readonly record: string;
   /** The root digests of the trees that the jobs get, if the client has named them. */
@@ -91,6 +99,18 @@ export interface Lineage {
   readonly root: string;
   /** The level of nesting below the root, counted from 1. */
   readonly depth: number;
+}
+
+/** The leader writes the message of a `problem`, and its readers recognise this kind by these words. */
+const NO_ROOM = 'it waits until its project has room: ';
+
+/** Returns the problem of a pipeline that waits until its project has room. The leader keeps trying meanwhile. */
+export function noRoomProblem(reason: string): string {
+  return NO_ROOM + reason;
+}
+
+export function waitsForRoom(problem: string): boolean {
+  return problem.startsWith(NO_ROOM);
 }
 
 export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean {

@@ -37,6 +37,7 @@ export const revokeToken: Action<typeof TOKEN>['revoke'] = async (context, { id:
 function describeUses({
   schedules = [],
   gitlabConnections = [],
+  repositories = [],
   pipelines = [],
   runners = [],
 }: Partial<TokenUsesView> = {}) {
@@ -48,6 +49,10 @@ function describeUses({
     ...gitlabConnections.map((name) => ({
       what: `the connection ${name} to GitLab`,
       next: 'connect it again: quorate gitlab connect',
+    })),
+    ...repositories.map((name) => ({
+      what: `the repository ${name}`,
+      next: 'connect it again: quorate repo connect',
     })),
     ...pipelines.map((id) => ({
       what: `the pipeline ${id}`,

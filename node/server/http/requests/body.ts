@@ -27,7 +27,8 @@ export function hasBody(raw: IncomingMessage): boolean {
 
 /** @throws HttpError `unsupportedMediaType` */
 export function checkMediaType(rule: BodyRule, raw: IncomingMessage): void {
-  if (raw.headers['content-encoding'] !== undefined && raw.headers['content-encoding'] !== 'identity') {
+  const isEncoded = (raw.headers['content-encoding'] ?? 'identity') !== 'identity';
+  if (isEncoded && !('encoding' in rule)) {
     throw new HttpError('unsupportedMediaType', 'the body must be sent without a content encoding');
   }
   const type = mediaType(raw);

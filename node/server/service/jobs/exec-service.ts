@@ -13,10 +13,11 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
+import { isOfProtectedRef } from '../../../../src/jobs/caches.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
 import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import { isWithinReusableJob, resultKeyOf, whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
-import { type Command, isLive } from '../../../../src/state/index.ts';
+import { type Command, isLive, requiresVerifiedRefs } from '../../../../src/state/index.ts';
 import type { ExecRole, Terminal } from '../../../runner/index.ts';
 import { EXEC, type ExecHere, type ProcessChannel, processChannel } from '../../../worker/index.ts';
 import type { Member } from '../../member/member.ts';
@@ -76,6 +77,8 @@ export class ExecService {
     const { job: own } = identity.principal;
     if (own === undefined) expectWithinLimits(identity, job);
     else await expectDescendant(jobs, own.id, job);
+    if (own === undefined && requiresVerifiedRefs(replica.state, job.plan.project))
+      expectMayUseVariables(identity, job);
     const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
     const needed = levelNeededFor(['port' in wanted && 'portForwarding', resumable !== undefined && 'resumableExec']);
     const tooOld = refuseBelowLevel(needed, replica.state);
@@ -164,6 +167,15 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
     'forbidden',
     'this job has more permissions than jobs submitted with this token, so the token cannot run commands in it',
   );
+}
+
+/**
+ * Checks that only a maintainer enters a job that has the protected variables, caches or results of its project.
+ * @throws Rejection `forbidden`
+ */
+function expectMayUseVariables(identity: Identity, { spec, plan, trust }: Job): void {
+  if ((trust !== 'protected' && !isOfProtectedRef(spec)) || allowsIn(identity, 'secrets:write', plan.project)) return;
+  throw new Rejection('forbidden', 'this job belongs to a protected ref, so entering it needs the role maintainer');
 }
 
 /**

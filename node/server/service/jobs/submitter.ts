@@ -135,14 +135,20 @@ export class Submitter {
     return { ...item, id: item.id ?? (newId() as JobId), spec, ...origin };
   }
 
-  async #propose({ principal }: Identity, jobs: readonly NewJob[], ends: KnownEnds): Promise<readonly SubmitResult[]> {
+  async #propose(identity: Identity, jobs: readonly NewJob[], ends: KnownEnds): Promise<readonly SubmitResult[]> {
+    const { principal, isLent } = identity;
     const commands = jobs.map((job): Command => {
       const placement = jobs.length === 1 ? this.#suggestPlacement(job.spec) : null;
       const outcomes = job.spec.dependsOn?.flatMap((dependency) => ends.get(dependency.job) ?? []) ?? [];
-      return { kind: 'submit', ...job, placement, ...(outcomes.length > 0 && { outcomes }) };
+      const origin = isLent && this.#isForVerifiedGroup(job.spec) && ({ byCluster: true } as const);
+      return { kind: 'submit', ...job, placement, ...(outcomes.length > 0 && { outcomes }), ...origin };
     });
     const proposals = splitBySize(commands).map((part) => this.#member.replica.propose(principal, part));
     return (await Promise.all(proposals)).flat().map((result, i) => toSubmitResult(result, jobs[i] as NewJob));
+  }
+
+  #isForVerifiedGroup({ group }: JobSpec): boolean {
+    return group !== undefined && this.#member.replica.state.groups.get(group)?.trust !== undefined;
   }
 
   /** Chooses a runner by the state of this node. If it has no room when the command is applied, the job is queued. */

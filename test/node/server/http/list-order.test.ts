@@ -7,7 +7,7 @@ import { listPipelines } from '../../../../layers/gitlab/api/pipeline-endpoints.
 import { listTestRuns } from '../../../../layers/test-runs/api/endpoints.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { Table } from '../../../../src/state/tables/table.ts';
-import { bearer, changeNames, I2, R2, register, setQueue } from '../../../src/builders.ts';
+import { bearer, changeNames, groupId, I2, jobId, R2, register, setQueue } from '../../../src/builders.ts';
 import { ENDPOINTS } from '../../../support/api-layers.ts';
 import { RoleCore } from './role-core.ts';
 import { serve } from './serving.ts';
@@ -51,6 +51,10 @@ it('no list depends on the order in which a member has loaded or received its re
   core.replica.propose(bearer('admin'), [
     { kind: 'setBackupSchedule', ...schedule, hasPassphrase: false, hasCredentials: false },
   ]);
+  for (const project of ['b', 'a']) {
+    const deployment = { project, environment: 'production', ref: null, commit: null, endedAt: 1 };
+    state.of(GitlabTables).deployments.set(project, { ...deployment, pipeline: groupId(1), job: jobId(1) });
+  }
   const { ask } = await serve(core);
   const readAll = async (): Promise<Record<string, { readonly items?: readonly unknown[] }>> => {
     const answers = LISTS.map(async ({ path }) => {
@@ -63,7 +67,7 @@ it('no list depends on the order in which a member has loaded or received its re
   const before = await readAll();
   const tooShort = Object.keys(before).filter((path) => (before[path]?.items?.length ?? Infinity) < 2);
   expect(tooShort, 'the state needs two items for each list').toEqual([]);
-  const tables = [...Object.values(state), ...Object.values(state.of(GitlabTables).gitlab)].filter(
+  const tables = [...Object.values(state), ...Object.values(state.of(GitlabTables))].filter(
     (part) => part instanceof Table,
   );
   for (const table of tables) reverse(table);

@@ -6,6 +6,7 @@ import { type Identity, jobPrincipal } from '../../../../src/access/auth.ts';
 import type { Scope } from '../../../../src/access/grants.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import type { GroupId, JobId } from '../../../../src/base/ids.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import {
   assign,
@@ -24,6 +25,7 @@ import {
   TestReplica,
 } from '../../../src/builders.ts';
 import { announceEngines, setPool } from '../../../src/machine-builders.ts';
+import { connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 import { createTestRun, updateTestRun } from '../../../src/test-run-builders.ts';
 import { JOB_ROLES, PROJECTS, type Project, tokenIdentity, TOKENS } from '../../../support/roles.ts';
 import { FakeCore, jobView } from './fake-core.ts';
@@ -141,6 +143,11 @@ function filledReplica(access: 'own' | 'project'): TestReplica {
   replica.propose(jobPrincipal(OWN_ATTEMPT), [createGroup(1, { project: 'own', labels })]);
   const resume = (project: Project): Command => ({ kind: 'resumePipeline', id: groupIn(project), ifEnded: 'keep' });
   expectDone(replica, 'admin', PROJECTS.map(resume));
+  for (let level = 4; level <= LATEST_LEVEL; level += 1) replica.system({ kind: 'raiseLevel', level });
+  for (const id of PROJECTS) {
+    expectDone(replica, 'admin', [connectRepository(id, id)]);
+    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, id, event: id });
+  }
   return replica;
 }
 

@@ -22,9 +22,9 @@ const blobs = new FakeBlobs();
 const HASH = blobs.add(Buffer.from('x'));
 blobs.add(Buffer.from('{}'));
 const layerRoutes = httpRoutes({ core, blobs: blobs as never, mirror: NO_MIRROR, logger: { debug() {} } });
-/** This route is only for jobs, whatever a token may do. See job-identities.test.ts. */
-const FOR_JOBS = 'POST /v1/identity-tokens';
-const routes = [...routesOfApp(), ...layerRoutes].filter((route) => nameOf(route) !== FOR_JOBS);
+/** These routes are only for jobs, whatever a token may do, or need a forge. See job-identities.test.ts and e2e/forges. */
+const ELSEWHERE = /^POST \/v1\/(?:identity-tokens|repositories)$| \/(?:git|webhooks)\//;
+const routes = [...routesOfApp(), ...layerRoutes].filter((route) => !ELSEWHERE.test(nameOf(route)));
 
 /** The parameters of paths, by what precedes them. */
 const PARAMETERS: Readonly<Record<string, (project: Project) => string>> = {
@@ -32,6 +32,8 @@ const PARAMETERS: Readonly<Record<string, (project: Project) => string>> = {
   'jobs/:job': jobIn,
   'groups/:id': groupIn,
   'pipelines/:id': groupIn,
+  'repositories/:id': (project) => project,
+  'repository-events/:id': (project) => project,
   'schedules/:name': (project) => project,
   'invocations/:id': (project) => project,
   'test-runs/:id': (project) => project,
@@ -75,6 +77,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'GET /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
   'PATCH /v1/pipeline-settings': (project) => ({ json: { project, defaultImage: 'debian' } }),
   'DELETE /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),
+  'POST /v1/repositories/:id/events': () => ({ json: { id: jobIn('own'), ref: 'refs/heads/main' } }),
   'POST /v1/capacity': (project) => ({ json: { command: ['true'], project } }),
   'POST /v1/test-runs': (project) => ({ json: { project, key: 'x', suite: 'x' } }),
   // A repetition, which is answered alike for callers who have not created the run.

@@ -52,7 +52,10 @@ test('many requests with unknown tokens do not all ask the leader', async () => 
 test("the token of a job that a worker has handed back is refused, also without the worker's name", async () => {
   const id = '019a0000-0000-7000-8000-000000000001' as never;
   const job = { id, state: 'assigned', spec: {}, plan: { project: 'p' }, current: { attempt: 1, runner: 'first' } };
-  const replica = { state: { jobs: new Map([[id, job]]), runners: new Map(), cluster: {} }, barrier: async () => {} };
+  const replica = {
+    state: { jobs: new Map([[id, job]]), runners: new Map(), cluster: {}, layers: [] },
+    barrier: async () => {},
+  };
   const jobTokens = new JobTokens({ clusterKey: new Uint8Array(32), clusterId: 'one' });
   const service = new TokenService({ replica: replica as never, jobTokens }, () => '');
   const token = jobTokens.format({ id, attempt: 1, worker: 'first' });

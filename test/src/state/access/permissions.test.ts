@@ -29,6 +29,7 @@ import {
 } from '../../builders.ts';
 import { setPool } from '../../machine-builders.ts';
 import { createPipeline, setPipelineSettings } from '../../pipeline-builders.ts';
+import { REPOSITORY_COMMANDS } from '../../repository-builders.ts';
 import { resultKey, sourceAttempt } from '../../reuse-builders.ts';
 import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
@@ -37,6 +38,7 @@ const FORBIDDEN = refused('forbidden');
 
 /** One well-formed command of each kind. */
 const COMMANDS: Readonly<Record<CommandKind, Command>> = {
+  ...REPOSITORY_COMMANDS,
   submit: submit(1),
   assign: assign(1, 1),
   handBack: { kind: 'handBack', job: jobId(1), index: 1 },

@@ -23,7 +23,8 @@ export function actionCacheService(
   return {
     async getActionResult({ instanceName, actionDigest, digestFunction, ...wanted }, { identity }) {
       const digest = readDigest(actionDigest, readDigestFunction(digestFunction), 'action_digest');
-      const result = await cache.get({ instance: instanceName, section: await sections.ofCaller(identity) }, digest);
+      const section = await sections.ofCaller(identity, instanceName);
+      const result = await cache.get({ instance: instanceName, section }, digest);
       if (result === null) throw new Rejection('notFound', 'there is no cached result for this action');
       return await withContents(store, result, { ...wanted, by: digest.function });
     },
@@ -31,7 +32,8 @@ export function actionCacheService(
       const digest = readDigest(actionDigest, readDigestFunction(digestFunction), 'action_digest');
       if (actionResult === undefined) throw new Rejection('invalidRequest', 'action_result is missing');
       checkResult(actionResult, digest.function);
-      await cache.put({ instance: instanceName, section: await sections.ofCaller(identity) }, digest, actionResult);
+      const section = await sections.ofCaller(identity, instanceName);
+      await cache.put({ instance: instanceName, section }, digest, actionResult);
       return actionResult;
     },
   };

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import { type Identity, jobOfPrincipal } from '../../../../../src/access/auth.ts';
 import type { CacheSection } from '../../../../../src/access/cache-section.ts';
 import type { JobView } from '../../../../../src/api/views/views.ts';
@@ -22,22 +23,29 @@ export function entryName({ instance, section }: CachePartition, subject: string
   return { project, key: hash('sha256', `${project}\n${prefix}${subject}`) };
 }
 
+type SectionCalls = Pick<CoreCalls, 'clusterHas' | 'requiresVerifiedRefs'>;
+
+/** How long the setting of a project is remembered. Asking the main thread would double the cost of a cache hit. */
+const SETTINGS = { max: 1000, ttl: 1000 };
+
 /** Decides to which section of the action cache an entry belongs. */
 export class CacheSections {
-  readonly #core: Pick<CoreCalls, 'clusterHas'>;
+  readonly #core: SectionCalls;
   /**
    * Whether the cluster's level has separate sections. A level never falls, so once this is true the main thread is not
    * asked again.
    */
   #isSeparated = false;
+  readonly #requiresVerifiedRefs = new LRUCache<string, boolean>(SETTINGS);
 
-  constructor(core: Pick<CoreCalls, 'clusterHas'>) {
+  constructor(core: SectionCalls) {
     this.#core = core;
   }
 
   /** Returns the section for the entries that this caller uploads. */
-  async ofCaller({ isUnprotectedJob }: Identity): Promise<CacheSection> {
-    return isUnprotectedJob === true ? await this.#forUntrusted() : 'protected';
+  async ofCaller({ principal, isUnprotectedJob, hasLocalChanges }: Identity, instance: string): Promise<CacheSection> {
+    if (principal.job === undefined) return await this.#forTokens(instance);
+    return isUnprotectedJob || hasLocalChanges ? await this.#forUntrusted() : 'protected';
   }
 
   /**
@@ -46,9 +54,20 @@ export class CacheSections {
    * known only during its own calls, so the job counts as untrusted when another caller asks for the result.
    * @param reader the caller who has asked for the result
    */
-  async ofExecution({ submittedBy }: Pick<JobView, 'submittedBy'>, reader: Identity): Promise<CacheSection> {
-    if (jobOfPrincipal(submittedBy) === null) return 'protected';
-    return reader.principal.id === submittedBy ? await this.ofCaller(reader) : await this.#forUntrusted();
+  async ofExecution(job: Pick<JobView, 'submittedBy' | 'project'>, reader: Identity): Promise<CacheSection> {
+    const { submittedBy, project } = job;
+    if (jobOfPrincipal(submittedBy) === null) return await this.#forTokens(project);
+    return reader.principal.id === submittedBy ? await this.ofCaller(reader, project) : await this.#forUntrusted();
+  }
+
+  async #forTokens(instance: string): Promise<CacheSection> {
+    const project = instance || DEFAULT_NAME;
+    let isRestricted = this.#requiresVerifiedRefs.get(project);
+    if (isRestricted === undefined) {
+      isRestricted = await this.#core.requiresVerifiedRefs(project);
+      this.#requiresVerifiedRefs.set(project, isRestricted);
+    }
+    return isRestricted ? 'unprotected' : 'protected';
   }
 
   /**

@@ -81,7 +81,8 @@ export class Executions {
   async *execute(request: ExecuteRequest, call: AuthenticatedCall): Operations {
     const { instanceName, skipCacheLookup } = request;
     const digest = readDigest(request.actionDigest, readDigestFunction(request.digestFunction), 'action_digest');
-    const place = { instance: instanceName, section: await this.#dependencies.sections.ofCaller(call.identity) };
+    const section = await this.#dependencies.sections.ofCaller(call.identity, instanceName);
+    const place = { instance: instanceName, section };
     const known = skipCacheLookup ? null : await this.#dependencies.cache.get(place, digest, 'again');
     if (known !== null) {
       const result = await withContents(this.#dependencies.store, known, { ...request, by: digest.function });

@@ -53,7 +53,7 @@ async function startCluster() {
     blobs: a.store,
     results: a.results,
     core: core as unknown as CoreCalls,
-    sections: new CacheSections({ clusterHas: async () => true }),
+    sections: new CacheSections({ clusterHas: async () => true, requiresVerifiedRefs: async () => false }),
     logger: pino({ level: 'silent' }),
     cacheProperties: [],
   });

@@ -65,7 +65,7 @@ async function responseWith(
     changedJob: async () => job,
     output: async () => ({ stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) }),
   };
-  const sections = new CacheSections({ clusterHas: async () => true });
+  const sections = new CacheSections({ clusterHas: async () => true, requiresVerifiedRefs: async () => false });
   const dependencies = {
     core,
     store,

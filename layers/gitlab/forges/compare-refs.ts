@@ -1,0 +1,77 @@
+import { newId } from '../../../node/platform/new-id.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { Command } from '../../../src/state/index.ts';
+import { hasMoved, parseRef, refOfPullRequest, type RefPosition, type Repository } from '../rules/forges/repository.ts';
+import { refuseMoreRefs } from '../state/repository-commands.ts';
+import { GitlabTables } from '../state/tables.ts';
+import type { ForgeClient } from './forge-client.ts';
+import type { ForgeContext } from './forge-context.ts';
+import { positionOfPullRequest } from './look-at-ref.ts';
+import { OutsideFailure } from './outside-requests.ts';
+
+type Refs = ReadonlyMap<string, RefPosition>;
+
+/** The events that one comparison makes, so that deliveries still have room. The next comparison finds the others. */
+const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
+
+/**
+ * Compares all refs of a repository with the forge, and makes an event of each difference. The first comparison only
+ * records the refs, so that connecting a repository starts nothing.
+ * @throws OutsideFailure
+ */
+export async function compareRefs(context: ForgeContext, repository: Repository, signal: AbortSignal): Promise<void> {
+  const { id, knowsRefs } = repository;
+  const current = await readRefs(context.forges.clientOf(repository), signal);
+  if (!knowsRefs) return await recordRefs(context, id, current);
+  const heads = context.replica.state.of(GitlabTables).repositoryHeads.by.repository.of(id).from();
+  const known = new Map(heads.map((head) => [head.ref, head]));
+  // Without room for its head, a new ref would fail again in every comparison. Its delivery has shown the reason.
+  const hasRoom = refuseMoreRefs(context.replica.state, repository, 1) === null;
+  const moved = [...current].filter(([ref, at]) => (hasRoom || known.has(ref)) && hasMoved(known.get(ref), at));
+  const newTags = new Map(moved.filter(([ref]) => parseRef(ref).kind === 'tag' && !known.has(ref)));
+  // So many tags come from an import, and their pipelines would release old versions.
+  const isImport = newTags.size > LIMITS.forgeNewTags;
+  const common = { kind: 'receiveRepositoryEvent', id, cause: 'poll', commit: null } as const;
+  if (isImport) {
+    await recordRefs(context, id, newTags);
+    const ignored = `${newTags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
+    await propose(context, [{ ...common, event: newId(), ref: null, ignored }]);
+  }
+  const changed = [
+    ...moved.flatMap(([ref]) => (isImport && newTags.has(ref) ? [] : ref)),
+    ...known.keys().filter((ref) => !current.has(ref)),
+  ];
+  const events = changed.slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...common, event: newId(), ref }));
+  if (events.length > 0) await propose(context, events);
+}
+
+/** Returns the open pull requests, and then the branches and tags. A push must find the pull requests of its branch. */
+async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
+  const { commits } = await forge.listRefs(['refs/heads/', 'refs/tags/'], signal);
+  // Gitea answers with 404 if the repository is empty or has no pull requests.
+  const requests = await forge.openPullRequests(signal).catch((error: unknown) => {
+    if (error instanceof OutsideFailure && error.status === 404) return [];
+    throw error;
+  });
+  const refs = new Map<string, RefPosition>();
+  for (const request of requests) {
+    const position = positionOfPullRequest(request, commits);
+    if (position !== null) refs.set(refOfPullRequest(request.number), position);
+  }
+  for (const [ref, commit] of commits) refs.set(ref, { commit });
+  return refs;
+}
+
+async function recordRefs(context: ForgeContext, id: string, refs: Refs): Promise<void> {
+  const all = Array.from(refs, ([ref, position]) => ({ ref, ...position }));
+  do {
+    const heads = all.splice(0, LIMITS.listMax);
+    await propose(context, [{ kind: 'noteRepositoryRefs', id, heads, isComplete: all.length === 0 }]);
+  } while (all.length > 0);
+}
+
+async function propose({ replica }: ForgeContext, commands: readonly Command[]): Promise<void> {
+  const refusal = (await replica.propose(SYSTEM, commands)).find((result) => !result.ok);
+  if (refusal !== undefined) throw new OutsideFailure(refusal.message);
+}

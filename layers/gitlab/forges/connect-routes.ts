@@ -1,0 +1,148 @@
+import { randomBytes } from 'node:crypto';
+import type { z } from 'zod';
+import { newId } from '../../../node/platform/new-id.ts';
+import { handle, type HttpRoute, json } from '../../../node/server/index.ts';
+import type { Identity } from '../../../src/access/auth.ts';
+import { allows, allowsIn } from '../../../src/access/grants.ts';
+import { Fault, Rejection } from '../../../src/base/errors.ts';
+import { FEATURES } from '../../../src/base/features.ts';
+import { toRejection } from '../../../src/base/refusal.ts';
+import type { ClusterState } from '../../../src/state/index.ts';
+import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
+import { connectRepository, disconnectRepository, readRepository } from '../api/repository-endpoints.ts';
+import { type ConnectedRepositoryView, type repositoryRequest, toRepositoryView } from '../api/repository-view.ts';
+import { forgeSecretsName, type Repository, type RepositoryAddress } from '../rules/forges/repository.ts';
+import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
+import { GitlabTables } from '../state/tables.ts';
+import { describeFailure } from './forge-access.ts';
+import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
+import type { ForgeContext } from './forge-context.ts';
+import { OutsideFailure } from './outside-requests.ts';
+import { webhookPath } from './webhook-route.ts';
+
+type ConnectRequest = z.output<typeof repositoryRequest>;
+
+/** Returns the routes that connect and disconnect a repository, both of which also change its webhook at the forge. */
+export function connectRoutes(context: ForgeContext): readonly HttpRoute[] {
+  return [
+    handle(connectRepository, async ({ identity, body, signal }) =>
+      json(await connect(context, identity, body, signal())),
+    ),
+    handle(disconnectRepository, async ({ identity, params: { id }, query: { force }, signal }) => {
+      const sees = (project: string): boolean => allowsIn(identity, 'secrets:write', project);
+      const repository = await context.core.state.read('linearizable', (state) => readRepository(state, id, sees));
+      await context.core.state.propose(
+        identity,
+        { kind: 'disconnectRepository', id, force: force === 'true' },
+        () => null,
+      );
+      const remove = (): Promise<void> => context.forges.clientOf(repository).deleteWebhooks(webhookPath(id), signal());
+      return json({ webhookProblem: await problemOf(remove) });
+    }),
+  ];
+}
+
+async function connect(
+  { core, sealer, forges }: ForgeContext,
+  identity: Identity,
+  request: ConnectRequest,
+  signal: AbortSignal,
+): Promise<ConnectedRepositoryView> {
+  const { project, url, token, forge: givenForge, ca: givenCa, clusterUrl: givenUrl, settings } = request;
+  const known = await core.state.read('linearizable', (state) => findConnection(state, identity, request));
+  const clusterUrl = givenUrl ?? known?.clusterUrl;
+  if (clusterUrl === undefined) throw new Rejection('invalidRequest', 'clusterUrl: is needed', { field: 'clusterUrl' });
+  const { host } = new URL(url);
+  const ca = givenCa ?? known?.ca;
+  const forge = givenForge ?? known?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
+  const address: RepositoryAddress = { forge, url: known?.url ?? url, ...(ca !== undefined && { ca }) };
+  const client = new ForgeClient(address, token);
+  const { default_branch: defaultBranch } = await checkToken(client, signal);
+  const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
+
+  const id = known?.id ?? newId();
+  const webhookSecret = (known && forges.secretsOf(known))?.webhookSecret ?? randomBytes(32).toString('hex');
+  const sealed = sealer.seal(forgeSecretsName(id), JSON.stringify({ token, webhookSecret }));
+  const job = { ...known?.settings.job, ...settings.job };
+  const merged = JSON.parse(JSON.stringify({ ...known?.settings, ...settings, job })) as Repository['settings'];
+  const command = {
+    kind: 'connectRepository',
+    id,
+    project,
+    ...address,
+    host,
+    sealed,
+    clusterUrl,
+    settings: merged,
+  } as const;
+  const repository = await core.state.propose(identity, command, (state) =>
+    toRepositoryView(readRepository(state, id, () => true)),
+  );
+
+  const webhookUrl = clusterUrl + webhookPath(id);
+  const problem = await problemOf(async () => {
+    await client.deleteWebhooks(webhookPath(id), signal);
+    await client.createWebhook(webhookUrl, webhookSecret, signal);
+  });
+  const webhook = { url: webhookUrl, ...(problem !== null && { problem, secret: webhookSecret }) };
+  return { repository, webhook, defaultBranch, isDefaultBranchProtected };
+}
+
+/**
+ * Returns the project's connection to a repository, if there is one. It makes the checks that must precede the first
+ * request to the forge. `apply` repeats them.
+ * @throws Rejection `forbidden`, `needsUpgrade`
+ */
+function findConnection(
+  state: ClusterState,
+  identity: Identity,
+  { project, url }: ConnectRequest,
+): Repository | undefined {
+  const tooOld = refuseBelowLevel(FEATURES.repositories, state);
+  if (tooOld !== null) throw toRejection(tooOld);
+  if (!allowsIn(identity, 'secrets:write', project))
+    throw new Rejection('forbidden', `connecting a repository needs the role maintainer in the project ${project}`);
+  const { pipelineSettings, repositories } = state.of(GitlabTables);
+  const { host } = new URL(url);
+  if (!allows(identity.scopes, 'admin') && !allowsHost(pipelineSettings.get(project), host))
+    throw new Rejection('forbidden', hostNotAllowed(project, host), { field: 'url' });
+  return repositories.by.project
+    .of(project)
+    .from()
+    .find((one) => one.url.toLowerCase() === url.toLowerCase());
+}
+
+/**
+ * Checks that a token can do all that the cluster needs.
+ * @throws Rejection `invalidRequest`
+ */
+async function checkToken(client: ForgeClient, signal: AbortSignal): Promise<RepositoryFacts> {
+  const facts = await client.describe(signal).catch(refuseToken);
+  await client.listRefs(['HEAD'], signal).catch(refuseToken);
+  // Both forges check the permission first, and then find that this commit does not exist.
+  const probe = { context: 'quorate', state: 'pending', description: '', page: '' } as const;
+  const refusal = await client.postStatus('0'.repeat(40), probe, 'https://localhost', signal).then(
+    () => null,
+    (error: unknown) => (error instanceof OutsideFailure && error.status === 403 ? error : null),
+  );
+  if (refusal === null && facts.permissions?.push !== false) return facts;
+  throw new Rejection('invalidRequest', 'the token may read the repository, but not post statuses', { field: 'token' });
+}
+
+function refuseToken(error: unknown): never {
+  if (!(error instanceof OutsideFailure)) throw error;
+  // Gitea answers with 500 while it is still recording the first push.
+  if ((error.status ?? 0) >= 500) throw new Fault('peerUnreachable', describeFailure(error));
+  throw new Rejection('invalidRequest', describeFailure(error));
+}
+
+/** Runs a step that a user can also do at the forge, and returns why it has failed, or null. */
+async function problemOf(step: () => Promise<void>): Promise<string | null> {
+  try {
+    await step();
+    return null;
+  } catch (error) {
+    if (error instanceof OutsideFailure) return describeFailure(error);
+    throw error;
+  }
+}

@@ -1,0 +1,199 @@
+import { newId } from '../../../node/platform/new-id.ts';
+import { SYSTEM } from '../../../src/access/auth.ts';
+import type { JobView } from '../../../src/api/views/views.ts';
+import { assert, Rejection } from '../../../src/base/errors.ts';
+import type { JobId } from '../../../src/base/ids.ts';
+import { shorten } from '../../../src/base/text.ts';
+import { judgeEvent } from '../rules/forges/judge-event.ts';
+import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
+import { headKey, nameOfRepository, parseRef, type Repository } from '../rules/forges/repository.ts';
+import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import type { VariableValues } from '../rules/job/variables.ts';
+import type { EventStep } from '../state/event-commands.ts';
+import { GitlabTables } from '../state/tables.ts';
+import { compareRefs } from './compare-refs.ts';
+import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
+import { lookAtRef, type SeenRef } from './look-at-ref.ts';
+import { OutsideFailure } from './outside-requests.ts';
+import { Pause } from './pause.ts';
+
+/** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
+const OPEN_REQUESTS_NAMED = 4;
+
+/** Takes the events of one repository up to their pipelines, one at a time. repository-event.ts has an overview. */
+export class EventIntake {
+  readonly #context: ForgeContext;
+  readonly #id: string;
+  readonly #pause: Pause;
+  /** The events about which the forge has not answered. Each pauses for longer, so that it cannot hold up the others. */
+  readonly #failing = new Map<string, Pause>();
+  /** When all refs are next compared with the forge. A new leader does that at once. */
+  #pollAt = -Infinity;
+
+  constructor(context: ForgeContext, repository: string) {
+    this.#context = context;
+    this.#id = repository;
+    this.#pause = new Pause(context.monotonicNow);
+  }
+
+  get hasWork(): boolean {
+    if (this.#nextEnded() !== undefined) return true;
+    return this.#pause.isOver && (this.#nextReceived() !== undefined || this.#context.monotonicNow() >= this.#pollAt);
+  }
+
+  async work(signal: AbortSignal): Promise<void> {
+    const { forges, monotonicNow } = this.#context;
+    for (;;) {
+      signal.throwIfAborted();
+      const repository = this.#tables.repositories.get(this.#id);
+      if (repository === undefined || !this.hasWork) return;
+      const ended = this.#nextEnded();
+      if (ended !== undefined) {
+        await this.#endPreparation(ended, signal);
+        continue;
+      }
+      const received = this.#nextReceived();
+      try {
+        if (received !== undefined) await this.#examine(repository, received, signal);
+        else {
+          await compareRefs(this.#context, repository, signal);
+          this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
+        }
+        this.#pause.reset();
+        for (const id of this.#failing.keys())
+          if (this.#tables.repositoryEvents.get(id)?.stage.kind !== 'received') this.#failing.delete(id);
+        if (this.#failing.size === 0) await forges.noteProblem(this.#id, 'reading', null);
+      } catch (error) {
+        if (!(error instanceof OutsideFailure) || signal.aborted) throw error;
+        this.#pause.begin(error);
+        if (received !== undefined) this.#failing.getOrInsert(received.id, new Pause(monotonicNow)).begin(error, 2);
+        await forges.noteProblem(this.#id, 'reading', error);
+      }
+    }
+  }
+
+  get #tables(): GitlabTables {
+    return this.#context.replica.state.of(GitlabTables);
+  }
+
+  #nextReceived(): EventWithRef | undefined {
+    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from().filter(hasRef);
+    return received.find(({ id }) => this.#failing.get(id)?.isOver !== false);
+  }
+
+  /** Returns an event whose job has ended without a pipeline. */
+  #nextEnded(): EventWithRef | undefined {
+    const { jobs } = this.#context.replica.state;
+    const preparing = this.#tables.repositoryEvents.by.preparing.of(this.#id).from().filter(hasRef);
+    return preparing.find(({ job }) => job !== undefined && !jobs.has(job));
+  }
+
+  async #examine(repository: Repository, event: EventWithRef, signal: AbortSignal): Promise<void> {
+    const { repositoryHeads, repositoryEvents, pipelines } = this.#tables;
+    const head = repositoryHeads.get(headKey(event));
+    const seen = await lookAtRef(this.#context.forges.clientOf(repository), repository, event.ref, signal);
+    const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
+    const previous = repositoryEvents.get(head?.event ?? '');
+    const judgement = judgeEvent(event, {
+      current: seen?.position ?? null,
+      head,
+      previous,
+      previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
+      isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
+    });
+    if (judgement.kind === 'end') {
+      // The delivery of the newer commit may have been lost.
+      if (judgement.stage.kind === 'superseded') this.#pollAt = -Infinity;
+      return await this.#advance(event, head?.event ?? null, judgement);
+    }
+    assert(seen !== null, 'an accepted ref exists');
+    await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before));
+  }
+
+  #stepFor(repository: Repository, event: EventWithRef, seen: SeenRef, before: string | null): EventStep {
+    const { position, trust } = seen;
+    if (trust === 'fork' && !event.isApproved) return { kind: 'awaitApproval', position, before };
+    const { project, url, clusterUrl, settings } = repository;
+    const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
+    const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
+    const preparation: Preparation = {
+      project,
+      url,
+      clusterUrl,
+      settings,
+      event: event.id,
+      ref: event.ref,
+      commit: position.commit,
+      trust,
+      predefined: {
+        CI_PIPELINE_SOURCE: isOfForge(event) ? 'push' : event.cause,
+        CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
+        CI_COMMIT_BEFORE_SHA: (isOfPush ? before : null) ?? '0'.repeat(position.commit.length),
+        ...this.#openRequestsOf(repository, position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH']),
+        ...seen.variables,
+      },
+      variables: event.variables ?? {},
+      readable: Array.from(others, (other) => other.url),
+    };
+    return {
+      kind: 'prepare',
+      position,
+      before,
+      trust,
+      job: newId() as JobId,
+      spec: preparationSpec(repository, preparation),
+    };
+  }
+
+  /** Returns the variable that names the open pull requests of a branch, if it has any. */
+  #openRequestsOf(repository: Repository, branch: string | undefined): VariableValues {
+    const names = this.#tables.repositoryHeads.by.pullRequests
+      .of(repository.id)
+      .from()
+      .filter(({ branches }) => branches?.source === branch)
+      .map(({ ref }) => `${nameOfRepository(repository)}!${ref.replaceAll(/\D/g, '')}`)
+      .take(OPEN_REQUESTS_NAMED)
+      .toArray();
+    return names.length === 0 ? {} : { CI_OPEN_MERGE_REQUESTS: names.join(',') };
+  }
+
+  async #endPreparation(event: EventWithRef, signal: AbortSignal): Promise<void> {
+    const job = await this.#context.core.jobs.get(event.job as JobId, 'stale').catch((error: unknown) => {
+      if (error instanceof Rejection) return null;
+      throw error;
+    });
+    const kind = job?.exitCode === PREPARATION_EXITS.noJobs ? 'noJobs' : 'failed';
+    const reason = shorten(job === null ? 'its job was deleted' : await this.#reasonOf(job, signal));
+    const head = this.#tables.repositoryHeads.get(headKey(event));
+    await this.#advance(event, head?.event ?? null, { kind: 'end', stage: { kind, reason }, isRefGone: false });
+  }
+
+  async #reasonOf({ id, state, exitCode, reason }: JobView, signal: AbortSignal): Promise<string> {
+    const fallback = `the job that prepares it has ended as ${state}${reason ? `: ${reason}` : ''}`;
+    if (exitCode === null) return fallback;
+    try {
+      const query = { stream: 'stdout', follow: false, tail: 1, attempt: null } as const;
+      const pieces = await Array.fromAsync(await this.#context.core.logs.read(id as JobId, query, signal));
+      return (
+        Buffer.concat(pieces.map(({ data }) => data))
+          .toString()
+          .trim() || fallback
+      );
+    } catch {
+      // A log that cannot be read must not hold up the status.
+      return fallback;
+    }
+  }
+
+  /** Proposes a step. If the event has changed since it was read, the step is refused and the event is read again. */
+  async #advance({ id: event, index }: RepositoryEvent, previous: string | null, step: EventStep): Promise<void> {
+    const command = { kind: 'advanceRepositoryEvent', event, index, previous, step } as const;
+    const [result] = await this.#context.replica.propose(SYSTEM, [command]);
+    if (result?.ok === false && result.code !== 'conflict' && result.code !== 'notFound')
+      throw new OutsideFailure(result.message);
+  }
+}
+
+function hasRef(event: RepositoryEvent): event is EventWithRef {
+  return event.ref !== null;
+}

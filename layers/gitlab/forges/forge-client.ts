@@ -1,0 +1,176 @@
+import { z } from 'zod';
+import type { HttpAnswer } from '../../../node/platform/http/http-answer.ts';
+import type { HttpRequest } from '../../../node/platform/http/http-transport.ts';
+import { VERSION } from '../../../node/platform/version.ts';
+import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
+import type { CommitStatus, ShownStatus } from '../rules/forges/commit-statuses.ts';
+import { type PullRequest, pullRequestSchema } from '../rules/forges/pull-request.ts';
+import { type ListedRefs, listRefsRequest, parseListedRefs } from '../rules/forges/list-refs.ts';
+import { nameOfRepository, type RepositoryAddress } from '../rules/forges/repository.ts';
+import { OutsideFailure, OutsideRequests } from './outside-requests.ts';
+
+/** The largest page that Gitea serves by default. */
+const PAGE_SIZE = 50;
+const PAGES_MAX = 40;
+
+const repositorySchema = z.object({
+  html_url: z.string(),
+  default_branch: z.string(),
+  permissions: z.object({ push: z.boolean().nullish() }).nullish(),
+});
+const hooksSchema = z.array(z.object({ id: z.number(), config: z.object({ url: z.string().nullish() }) }));
+/** Gitea has the state of a status in `status`. */
+const combinedStatusSchema = z.object({
+  statuses: z
+    .array(
+      z.object({
+        context: z.string(),
+        state: z.string().nullish(),
+        status: z.string().nullish(),
+        description: z.string().nullish(),
+      }),
+    )
+    .nullish(),
+});
+
+export type RepositoryFacts = z.infer<typeof repositorySchema>;
+
+/**
+ * Calls the API and the git server of one repository. Gitea and Forgejo have copied these parts of GitHub's API, so the
+ * three differ only in details. All methods throw `OutsideFailure`.
+ */
+export class ForgeClient {
+  readonly #address: RepositoryAddress;
+  readonly #token: string;
+  readonly #requests: OutsideRequests;
+
+  constructor(address: RepositoryAddress, token: string) {
+    this.#address = address;
+    this.#token = token;
+    this.#requests = new OutsideRequests([address.url, apiUrlOf(address)], address.ca);
+  }
+
+  describe(signal: AbortSignal): Promise<RepositoryFacts> {
+    return this.#read('', repositorySchema, signal);
+  }
+
+  /** Returns the refs whose names begin with one of the prefixes. */
+  async listRefs(prefixes: readonly string[], signal: AbortSignal): Promise<ListedRefs> {
+    const headers = { 'content-type': 'application/x-git-upload-pack-request', 'git-protocol': 'version=2' };
+    const request = { method: 'POST', headers, body: listRefsRequest(prefixes), signal } as const;
+    const body = await this.#requests.call(this.#gitUrl('git-upload-pack'), this.#forGit(request));
+    const refs = parseListedRefs(body);
+    if (refs === null) throw new OutsideFailure('the answer of the forge is no list of refs in version 2 of git');
+    return refs;
+  }
+
+  /** Sends a request of a git client that fetches, and returns the answer whatever its status. */
+  forwardFetch(
+    path: 'info/refs?service=git-upload-pack' | 'git-upload-pack',
+    request: HttpRequest,
+  ): Promise<HttpAnswer> {
+    return this.#requests.open(this.#gitUrl(path), this.#forGit(request));
+  }
+
+  async isProtected(branch: string, signal: AbortSignal): Promise<boolean> {
+    const path = `/branches/${branch.split('/').map(encodeURIComponent).join('/')}`;
+    const found = await this.#read(path, z.object({ protected: z.boolean() }), signal).catch(nullIfMissing);
+    return found?.protected === true;
+  }
+
+  /** Returns a pull request, or null unless it is open. */
+  async openPullRequest(number: number, signal: AbortSignal): Promise<PullRequest | null> {
+    const found = await this.#read(`/pulls/${number}`, pullRequestSchema, signal).catch(nullIfMissing);
+    return found?.state === 'open' ? found : null;
+  }
+
+  openPullRequests(signal: AbortSignal): Promise<readonly PullRequest[]> {
+    return readPages((page) => this.#read(`/pulls?state=open&${page}`, z.array(pullRequestSchema), signal));
+  }
+
+  /** Returns the latest status of each context. */
+  async statusesOf(commit: string, signal: AbortSignal): Promise<readonly ShownStatus[]> {
+    const statuses = await readPages(async (page) => {
+      const combined = await this.#read(`/commits/${commit}/status?${page}`, combinedStatusSchema, signal);
+      return combined.statuses ?? [];
+    });
+    return statuses.map(({ context, state, status, description }) => ({
+      context,
+      state: state ?? status ?? '',
+      description: description ?? '',
+    }));
+  }
+
+  async postStatus(commit: string, status: CommitStatus, clusterUrl: string, signal: AbortSignal): Promise<void> {
+    const { context, state, description, page } = status;
+    const content = { context, state, description, target_url: `${clusterUrl}/ui/${page}` };
+    await this.#call('POST', `/statuses/${commit}`, signal, content);
+  }
+
+  /** Deletes the webhooks whose URL ends with this path, whichever address of the cluster they have. */
+  async deleteWebhooks(path: string, signal: AbortSignal): Promise<void> {
+    const hooks = await readPages((page) => this.#read(`/hooks?${page}`, hooksSchema, signal));
+    for (const { id, config } of hooks)
+      if (config.url?.endsWith(path)) await this.#call('DELETE', `/hooks/${id}`, signal);
+  }
+
+  async createWebhook(url: string, secret: string, signal: AbortSignal): Promise<void> {
+    await this.#call('POST', '/hooks', signal, {
+      ...(this.#address.forge === 'github' ? { name: 'web' } : { type: 'gitea' }),
+      active: true,
+      events: ['push', 'delete', 'pull_request'],
+      config: { url, secret, content_type: 'json' },
+    });
+  }
+
+  async #read<Value>(path: string, schema: z.ZodType<Value>, signal: AbortSignal): Promise<Value> {
+    const parsed = schema.safeParse(parseJsonOrNull((await this.#call('GET', path, signal)).toString()));
+    if (parsed.success) return parsed.data;
+    throw new OutsideFailure(
+      `the answer of the forge has an unexpected value at "${parsed.error.issues[0]?.path.join('.')}"`,
+    );
+  }
+
+  async #call(method: 'GET' | 'POST' | 'DELETE', path: string, signal: AbortSignal, content?: object): Promise<Buffer> {
+    const url = new URL(`${apiUrlOf(this.#address)}/repos/${nameOfRepository(this.#address)}${path}`);
+    const headers = {
+      accept: 'application/json',
+      authorization: `token ${this.#token}`,
+      'user-agent': `quorate/${VERSION}`,
+      ...(content && { 'content-type': 'application/json' }),
+    };
+    const body = content && { body: Buffer.from(JSON.stringify(content)) };
+    return await this.#requests.call(url, { method, headers, ...body, signal });
+  }
+
+  #gitUrl(path: string): URL {
+    return new URL(`${this.#address.url}.git/${path}`);
+  }
+
+  #forGit(request: HttpRequest): HttpRequest {
+    const authorization = `Basic ${Buffer.from(`x-access-token:${this.#token}`).toString('base64')}`;
+    return { ...request, headers: { 'user-agent': `git/quorate-${VERSION}`, ...request.headers, authorization } };
+  }
+}
+
+function apiUrlOf({ forge, url }: RepositoryAddress): string {
+  const server = url.split('/').slice(0, -2).join('/');
+  if (forge === 'gitea') return `${server}/api/v1`;
+  return server === 'https://github.com' ? 'https://api.github.com' : `${server}/api/v3`;
+}
+
+/** Reads the pages of a list. GitHub has their size in `per_page`, and Gitea in `limit`. */
+async function readPages<Item>(read: (query: string) => Promise<readonly Item[]>): Promise<readonly Item[]> {
+  const all: Item[] = [];
+  for (let page = 1; page <= PAGES_MAX; page += 1) {
+    const items = await read(`per_page=${PAGE_SIZE}&limit=${PAGE_SIZE}&page=${page}`);
+    all.push(...items);
+    if (items.length < PAGE_SIZE) break;
+  }
+  return all;
+}
+
+function nullIfMissing(error: unknown): null {
+  if (error instanceof OutsideFailure && error.status === 404) return null;
+  throw error;
+}

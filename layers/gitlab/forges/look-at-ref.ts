@@ -1,0 +1,73 @@
+import { shorten } from '../../../src/base/text.ts';
+import type { RefTrust } from '../../../src/jobs/ref-trust.ts';
+import { trustOfRef } from '../rules/forges/preparation.ts';
+import { isFromOtherRepository, type PullRequest, pullRequestVariables } from '../rules/forges/pull-request.ts';
+import { COMMIT_ID, parseRef, type RefPosition, type Repository } from '../rules/forges/repository.ts';
+import type { VariableValues } from '../rules/job/variables.ts';
+import type { ForgeClient } from './forge-client.ts';
+
+/** What the forge says about a ref now. */
+export interface SeenRef {
+  readonly position: RefPosition;
+  readonly trust: RefTrust;
+  /** The predefined variables that describe the ref. */
+  readonly variables: VariableValues;
+}
+
+/**
+ * Asks the forge about a ref. Returns null if it is deleted or closed.
+ * @throws OutsideFailure
+ */
+export async function lookAtRef(
+  forge: ForgeClient,
+  { settings }: Repository,
+  ref: string,
+  signal: AbortSignal,
+): Promise<SeenRef | null> {
+  const parsed = parseRef(ref);
+  if (parsed.kind === 'pullRequest') return await lookAtPullRequest(forge, parsed.number, signal);
+  const { kind, name } = parsed;
+  const { commits, defaultBranch } = await forge.listRefs(['HEAD', ref], signal);
+  const commit = commits.get(ref);
+  if (commit === undefined) return null;
+  const isProtectedBranch = kind === 'branch' && (await forge.isProtected(name, signal));
+  return {
+    position: { commit },
+    trust: trustOfRef(parsed, settings, isProtectedBranch),
+    variables: {
+      ...(defaultBranch !== null && { CI_DEFAULT_BRANCH: defaultBranch }),
+      CI_COMMIT_REF_NAME: name,
+      [kind === 'tag' ? 'CI_COMMIT_TAG' : 'CI_COMMIT_BRANCH']: name,
+    },
+  };
+}
+
+async function lookAtPullRequest(forge: ForgeClient, number: number, signal: AbortSignal): Promise<SeenRef | null> {
+  const request = await forge.openPullRequest(number, signal);
+  const source = `refs/heads/${request?.head.ref}`;
+  // The refs are read even for a closed request, because a token that has lost its access gets 404 for every one.
+  const { commits, defaultBranch } = await forge.listRefs(['HEAD', ...(request === null ? [] : [source])], signal);
+  const position = request && positionOfPullRequest(request, commits);
+  if (request === null || position === null) return null;
+  return {
+    position,
+    trust: position.branches?.source === null ? 'fork' : 'unprotected',
+    variables: {
+      ...(defaultBranch !== null && { CI_DEFAULT_BRANCH: defaultBranch }),
+      ...pullRequestVariables(request),
+    },
+  };
+}
+
+/**
+ * Returns where a pull request is, or null if it has no commit. It counts as one of the repository only if a branch
+ * there has its commit, because Gitea lets every reader open one with a push to `refs/for/`.
+ * @param commits the commits of the repository's branches
+ */
+export function positionOfPullRequest(request: PullRequest, commits: ReadonlyMap<string, string>): RefPosition | null {
+  const { head, base } = request;
+  if (!COMMIT_ID.test(head.sha)) return null;
+  const ofBranch = isFromOtherRepository(request) ? undefined : commits.get(`refs/heads/${head.ref}`);
+  const source = ofBranch === undefined ? null : shorten(head.ref);
+  return { commit: ofBranch ?? head.sha, branches: { source, target: shorten(base.ref) } };
+}

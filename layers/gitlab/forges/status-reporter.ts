@@ -1,0 +1,185 @@
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { Rejection } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { Unevaluable } from '../controller/pipeline-threads.ts';
+import {
+  type EventFacts,
+  isAtRest,
+  jobStatuses,
+  missingStatuses,
+  overallStatus,
+  type ShownStatus,
+  type WantedStatus,
+} from '../rules/forges/commit-statuses.ts';
+import { headKey, type Repository } from '../rules/forges/repository.ts';
+import { commitKey } from '../rules/forges/repository-event.ts';
+import { GitlabTables } from '../state/tables.ts';
+import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
+import { OutsideFailure } from './outside-requests.ts';
+import { Pause } from './pause.ts';
+
+/** What the leader remembers about a commit whose statuses are not yet known to be right. */
+interface Progress {
+  /** What the forge shows, or null if it has to be asked. */
+  shown: readonly ShownStatus[] | null;
+  /** Identifies the facts for which the statuses were last posted. */
+  postedFor: string | null;
+  /** When the statuses are read back. It is infinite while the commit's pipelines run. */
+  verifyAt: number;
+  readonly pause: Pause;
+  failure: OutsideFailure | null;
+  /** Since when the forge has failed for this commit although it can be read. */
+  goneSince: number | null;
+}
+
+/** GitHub's answer if a commit does not exist or has too many statuses, neither of which will change. */
+const UNPROCESSABLE = 422;
+/** The answers of Gitea for a commit that it has deleted. Both can have other causes. */
+const COMMIT_MAY_BE_GONE: readonly unknown[] = [404, 500];
+
+/**
+ * Makes a forge show the statuses of one repository's commits. Only `isReported` is replicated, and it is set once the
+ * forge has shown the right statuses a while after the last request. So no lost, repeated or late request lasts.
+ */
+export class StatusReporter {
+  readonly #context: ForgeContext;
+  readonly #id: string;
+  /** The pause of the whole repository. A commit that fails pauses for longer, so that it cannot hold up the others. */
+  readonly #pause: Pause;
+  readonly #commits = new Map<string, Progress>();
+
+  constructor(context: ForgeContext, repository: string) {
+    this.#context = context;
+    this.#id = repository;
+    this.#pause = new Pause(context.monotonicNow);
+  }
+
+  get hasWork(): boolean {
+    return this.#pause.isOver && this.#unreported().some((commit) => this.#isDue(commit));
+  }
+
+  async work(signal: AbortSignal): Promise<void> {
+    const unreported = new Set(this.#unreported());
+    for (const commit of this.#commits.keys()) if (!unreported.has(commit)) this.#commits.delete(commit);
+    for (const commit of unreported) {
+      const repository = this.#tables.repositories.get(this.#id);
+      if (repository === undefined || !this.#pause.isOver) break;
+      if (this.#isDue(commit)) await this.#tryToReport(repository, commit, signal);
+    }
+    const failure = this.#commits.values().find((progress) => progress.failure !== null)?.failure ?? null;
+    await this.#context.forges.noteProblem(this.#id, 'reporting', failure);
+  }
+
+  get #tables(): GitlabTables {
+    return this.#context.replica.state.of(GitlabTables);
+  }
+
+  #unreported(): IteratorObject<string> {
+    const events = this.#tables.repositoryEvents.by.unreported.of(this.#id).from();
+    return events.flatMap(({ commit }) => (commit === null ? [] : [commit]));
+  }
+
+  #isDue(commit: string): boolean {
+    const progress = this.#commits.get(commit);
+    if (progress === undefined) return true;
+    const hasChanged = progress.postedFor !== versionOf(this.#factsOf(commit));
+    return progress.pause.isOver && (hasChanged || this.#context.monotonicNow() >= progress.verifyAt);
+  }
+
+  #factsOf(commit: string): readonly EventFacts[] {
+    const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
+    const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    return Array.from(events, (event) => ({
+      event,
+      pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
+      isCurrent: repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }))?.commit === commit,
+    }));
+  }
+
+  async #tryToReport(repository: Repository, commit: string, signal: AbortSignal): Promise<void> {
+    const progress = this.#commits.getOrInsertComputed(commit, () => ({
+      shown: null,
+      postedFor: null,
+      verifyAt: Infinity,
+      pause: new Pause(this.#context.monotonicNow),
+      failure: null,
+      goneSince: null,
+    }));
+    const facts = this.#factsOf(commit);
+    try {
+      await this.#report(repository, commit, { facts, progress }, signal);
+      progress.failure = null;
+      progress.goneSince = null;
+      progress.pause.reset();
+      this.#pause.reset();
+    } catch (error) {
+      // The forge may have stored a status although the request has failed.
+      progress.shown = null;
+      progress.postedFor = null;
+      if (!(error instanceof OutsideFailure) || signal.aborted) throw error;
+      const isReadable = repository.problems.reading === null && COMMIT_MAY_BE_GONE.includes(error.status);
+      progress.goneSince = isReadable ? (progress.goneSince ?? this.#context.monotonicNow()) : null;
+      const isGone = this.#context.monotonicNow() - (progress.goneSince ?? Infinity) > FORGE_TIMES.giveUpMs;
+      if (error.status === UNPROCESSABLE || isGone) {
+        this.#context.logger.warn({ url: repository.url, commit }, 'the forge accepts no status for a commit');
+        return await this.#noteReported(facts);
+      }
+      progress.failure = error;
+      progress.pause.begin(error, 2);
+      this.#pause.begin(error);
+    }
+  }
+
+  async #report(
+    repository: Repository,
+    commit: string,
+    { facts, progress }: { readonly facts: readonly EventFacts[]; readonly progress: Progress },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const forge = this.#context.forges.clientOf(repository);
+    const version = versionOf(facts);
+    const isCheck = progress.postedFor === version;
+    const overall = overallStatus(facts, Date.now());
+    const wanted = [...(overall === null ? [] : [overall]), ...(await this.#statusesOfJobs(facts, signal))];
+    const shown = [...((isCheck ? null : progress.shown) ?? (await forge.statusesOf(commit, signal)))];
+    const missing = missingStatuses(wanted, shown, isCheck ? ['state'] : ['state', 'description']);
+    if (isCheck && missing.length === 0) return await this.#noteReported(facts);
+    for (const status of missing) {
+      await forge.postStatus(commit, status, repository.clusterUrl, signal);
+      shown.push(status);
+    }
+    progress.shown = shown;
+    progress.postedFor = version;
+    progress.verifyAt = facts.every(isAtRest) ? this.#context.monotonicNow() + FORGE_TIMES.verifyMs : Infinity;
+  }
+
+  async #statusesOfJobs(facts: readonly EventFacts[], signal: AbortSignal): Promise<readonly WantedStatus[]> {
+    const statuses: WantedStatus[] = [];
+    for (const { event, pipeline } of facts) {
+      if (pipeline === undefined) continue;
+      // The overall status must reach the forge even if the plan or the jobs of the pipeline are gone.
+      const listed = await this.#context.evaluation().readJobs(pipeline, signal).catch(nullIfRejected);
+      const jobs = (listed?.items ?? []).flatMap(({ job: id, path, name, status, allowFailure }) =>
+        id === null || path.length > 1 ? [] : [{ id, name, status, allowFailure }],
+      );
+      statuses.push(...jobStatuses(event, jobs));
+    }
+    return statuses;
+  }
+
+  async #noteReported(facts: readonly EventFacts[]): Promise<void> {
+    const unreported = facts.filter(({ event }) => !event.isReported).slice(0, LIMITS.listMax);
+    const events = unreported.map(({ event: { id, index } }) => ({ id, index }));
+    await this.#context.replica.propose(SYSTEM, [{ kind: 'noteEventsReported', events }]);
+  }
+}
+
+/** Returns a text that changes whenever the statuses may. Each change of a pipeline also changes its event. */
+function versionOf(facts: readonly EventFacts[]): string {
+  return JSON.stringify([facts.map(({ event }) => event.index), overallStatus(facts, Date.now())]);
+}
+
+function nullIfRejected(error: unknown): null {
+  if (error instanceof Rejection || error instanceof Unevaluable) return null;
+  throw error;
+}

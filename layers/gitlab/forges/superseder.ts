@@ -1,0 +1,62 @@
+import { Rejection } from '../../../src/base/errors.ts';
+import { isOfForge } from '../rules/forges/repository-event.ts';
+import type { Pipeline } from '../rules/pipelines/pipeline.ts';
+import { GitlabTables } from '../state/tables.ts';
+import type { ForgeContext } from './forge-context.ts';
+
+/** Interrupts the pipelines of one repository when a later push to their ref has started one. */
+export class Superseder {
+  readonly #context: ForgeContext;
+  readonly #id: string;
+  /** The new pipelines whose predecessors have been interrupted. */
+  #done = new Set<Pipeline['id']>();
+
+  constructor(context: ForgeContext, repository: string) {
+    this.#context = context;
+    this.#id = repository;
+  }
+
+  get hasWork(): boolean {
+    return this.#newPipelines().some(({ id }) => !this.#done.has(id));
+  }
+
+  async work(signal: AbortSignal): Promise<void> {
+    const pipelines = this.#newPipelines().toArray();
+    for (const pipeline of pipelines.filter(({ id }) => !this.#done.has(id))) {
+      for (const earlier of this.#supersededBy(pipeline)) {
+        await this.#context
+          .evaluation()
+          .interrupt(earlier, signal)
+          .catch((err: unknown) => {
+            if (!(err instanceof Rejection)) throw err;
+            this.#context.logger.warn({ err, pipeline: earlier.id }, 'a superseded pipeline could not be interrupted');
+          });
+      }
+    }
+    this.#done = new Set(pipelines.map(({ id }) => id));
+  }
+
+  /** Returns the pipelines whose statuses are still being posted, which includes all new ones except manual runs. */
+  #newPipelines(): IteratorObject<Pipeline> {
+    const { repositoryEvents, pipelines } = this.#context.replica.state.of(GitlabTables);
+    return repositoryEvents.by.unreported
+      .of(this.#id)
+      .from()
+      .map(({ stage }) => (stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined))
+      .filter((pipeline) => pipeline !== undefined);
+  }
+
+  /** Returns the earlier pipelines of a ref that still run. One that a user has played or retried is spared. */
+  #supersededBy(newer: Pipeline): readonly Pipeline[] {
+    const { pipelines, repositoryEvents } = this.#context.replica.state.of(GitlabTables);
+    const refOf = ({ event = '' }: Pipeline): string | null => {
+      const found = repositoryEvents.get(event);
+      return found?.repository === this.#id && isOfForge(found) ? found.ref : null;
+    };
+    return pipelines.by.status
+      .of('running')
+      .from()
+      .filter((other) => other.createdAt < newer.createdAt && other.epoch === 0 && refOf(other) === refOf(newer))
+      .toArray();
+  }
+}

@@ -1,0 +1,37 @@
+import { git } from '../../../../node/client/git.ts';
+import type { VariableValues } from '../../rules/job/variables.ts';
+import type { Checkout } from './checkout.ts';
+
+/** What a pipeline runs on that the server of its repository does not have. */
+export type LocalChanges = 'uncommitted files' | 'unpushed commits';
+
+/**
+ * Returns the kind of local changes that a checkout has, or null if it has none. In a repository that tracks no
+ * branches of `origin`, as one on a server, every commit counts as pushed.
+ */
+export async function findLocalChanges(
+  checkout: Checkout,
+  { CI_COMMIT_BRANCH: branch }: VariableValues,
+  env: NodeJS.ProcessEnv,
+): Promise<LocalChanges | null> {
+  const { commit } = checkout;
+  if (commit === null || (await checkout.hasChanges()) || (await hasChangedSubmodule(checkout)))
+    return 'uncommitted files';
+  // A workflow runs for a commit of its forge, which need not be on a branch.
+  if (env['GITHUB_SHA'] === commit) return null;
+  const firstRef = (...filters: readonly string[]): Promise<string | null> =>
+    checkout.query('for-each-ref', '--count=1', ...filters);
+  const own = `refs/remotes/origin/${branch}`;
+  const pushed = branch && (await checkout.query('show-ref', '--verify', own)) !== null ? own : 'refs/remotes/origin';
+  if ((await firstRef(pushed)) === null) return null;
+  return (await firstRef(`--contains=${commit}`, pushed)) === null ? 'unpushed commits' : null;
+}
+
+/** Jobs get the working copies of submodules, whose changes the tree of the project does not show. */
+async function hasChangedSubmodule(checkout: Checkout): Promise<boolean> {
+  if (checkout.ref !== null || (await (await checkout.snapshot())?.gitlinks())?.length === 0) return false;
+  const status = 'git status --porcelain --untracked-files=normal --ignore-submodules=none';
+  // Git fails for a nested repository that is no submodule, and jobs do not get that.
+  const printed = await git(checkout.folder, ['submodule', '--quiet', 'foreach', status]).catch(() => '');
+  return printed.length > 0;
+}

@@ -1,0 +1,159 @@
+import { glob, mkdir, readdir, rm } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { git, parseRemote } from '../../../../node/client/git.ts';
+import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import { nameOfRepository } from '../../rules/forges/repository.ts';
+import type { Preparation } from '../../rules/forges/preparation.ts';
+import { commitOf } from './checkout.ts';
+import { submoduleName } from './job-trees.ts';
+import { GitSnapshot } from './snapshot.ts';
+
+// The job that prepares an event fetches into a bare repository, its mirror, which later jobs on its machine use again.
+
+/** The error for a fetch that may succeed later. */
+export class ForgeUnreachable extends Error {}
+
+const BRANCHES_AND_TAGS = ['+refs/heads/*:refs/remotes/origin/*', '+refs/tags/*:refs/tags/*'];
+/** The ref that keeps the latest commit that was fetched by its id, so that the next fetch builds on it. */
+const FETCHED_REF = 'refs/quorate/fetched';
+const FETCH = [
+  ...[
+    // A submodule may name any URL, including one that runs a program or reads a folder.
+    'protocol.allow=never',
+    'protocol.http.allow=always',
+    'protocol.https.allow=always',
+    'protocol.version=2',
+    'gc.autoDetach=false',
+    'maintenance.autoDetach=false',
+    'core.hooksPath=/dev/null',
+  ].flatMap((setting) => ['-c', setting]),
+  'fetch',
+  '--quiet',
+  '--no-tags',
+  '--no-recurse-submodules',
+];
+
+/**
+ * Returns the variables with which git reaches the connected repositories through the cluster.
+ * @param node the URL of a node, and the token of the job
+ */
+export function gitVariablesFor(
+  { event, readable }: Pick<Preparation, 'event' | 'readable'>,
+  node: { readonly url: string; readonly token: string },
+): Readonly<Record<string, string>> {
+  const proxy = `${node.url}/git/${event}/`;
+  const settings = [
+    [`http.${proxy}.extraHeader`, `Authorization: Bearer ${node.token}`],
+    [`http.${proxy}.proxy`, ''],
+    ...readable.map((url) => [`url.${proxy}${nameOfRepository({ url })}.insteadOf`, `${url}.git`]),
+  ];
+  const variables = settings.flatMap(([key = '', value = ''], at) => [
+    [`GIT_CONFIG_KEY_${at}`, key] as const,
+    [`GIT_CONFIG_VALUE_${at}`, value] as const,
+  ]);
+  return { ...Object.fromEntries(variables), GIT_CONFIG_COUNT: String(settings.length) };
+}
+
+/**
+ * Fetches the branches and tags of a repository, the commit of an event, and its submodules.
+ * @returns why submodules are missing. Only the jobs that ask for those fail.
+ * @throws ForgeUnreachable; Rejection if the forge lacks the commit
+ */
+export async function updateMirror(
+  folder: string,
+  { url, commit, readable }: Pick<Preparation, 'url' | 'commit' | 'readable'>,
+): Promise<readonly string[]> {
+  await mkdir(folder, { recursive: true });
+  // Only one job uses a mirror at a time, so any lock is that of a job that was killed.
+  for await (const lock of glob(['*.lock', 'refs/**/*.lock'], { cwd: folder }))
+    await rm(join(folder, lock), { force: true });
+  const fetchAll = async (): Promise<void> => {
+    await initialize(folder, url, commit);
+    await git(folder, [...FETCH, '--prune', 'origin', ...BRANCHES_AND_TAGS]);
+    await fetchCommit(folder, commit);
+  };
+  try {
+    await fetchAll();
+  } catch {
+    await expectReachable(folder, url);
+    // The mirror may be damaged.
+    for (const name of await readdir(folder)) await rm(join(folder, name), { recursive: true });
+    await fetchAll().catch((error: unknown) => {
+      throw commitIsRefused(error) ? error : new ForgeUnreachable(errorMessage(error));
+    });
+  }
+  return await fetchSubmodules({ folder, url, commit }, readable);
+}
+
+interface Source {
+  /** The bare repository. */
+  readonly folder: string;
+  /** The URL without `.git`. */
+  readonly url: string;
+  readonly commit: string;
+}
+
+async function initialize(folder: string, url: string, commit: string): Promise<void> {
+  const format = `--object-format=${commit.length > 40 ? 'sha256' : 'sha1'}`;
+  await git(folder, ['init', '--quiet', '--bare', '--template=', format]);
+  await git(folder, ['config', 'remote.origin.url', `${url}.git`]);
+}
+
+async function fetchCommit(folder: string, commit: string, signal?: AbortSignal): Promise<void> {
+  if ((await commitOf(folder, commit)) !== null) return;
+  await git(folder, [...FETCH, 'origin', `+${commit}:${FETCHED_REF}`], signal && { signal });
+}
+
+/** @throws ForgeUnreachable */
+async function expectReachable(folder: string, url: string): Promise<void> {
+  // The command runs outside of the mirror, which may be damaged.
+  await git(join(folder, '..'), ['ls-remote', `${url}.git`, 'HEAD']).catch((error: unknown) => {
+    throw new ForgeUnreachable(errorMessage(error));
+  });
+}
+
+function commitIsRefused(error: unknown): boolean {
+  return error instanceof Rejection && /not our ref|unadvertised object/.test(error.message);
+}
+
+/** Fetches the submodules into the folders in which git keeps them. */
+async function fetchSubmodules(parent: Source, readable: readonly string[]): Promise<readonly string[]> {
+  const snapshot = await GitSnapshot.ofCommit(parent.folder, parent.commit);
+  if ((await snapshot.read('.gitmodules')) === null) return [];
+  const settings = await snapshot.settingsIn('.gitmodules');
+  const problems: string[] = [];
+  for (const { path, commit } of await snapshot.gitlinks()) {
+    const name = submoduleName(settings, path);
+    if (name === null || posix.isAbsolute(name) || settings.get(`submodule.${name}.update`) === 'none') continue;
+    const address = webAddressOf(settings.get(`submodule.${name}.url`) ?? '', parent.url);
+    const connected = readable.find((url) => isSameRepository(url, address));
+    const source = { folder: join(parent.folder, 'modules', name), url: connected ?? address, commit };
+    try {
+      await mkdir(source.folder, { recursive: true });
+      await initialize(source.folder, source.url, commit);
+      await fetchCommit(source.folder, commit, connected ? undefined : AbortSignal.timeout(LIMITS.pipelineFetchMs));
+    } catch (error) {
+      if (connected !== undefined) await expectReachable(parent.folder, connected);
+      await rm(source.folder, { recursive: true, force: true });
+      const advice = connected === undefined ? '; if it is private, connect its repository too' : '';
+      problems.push(`the submodule ${path} could not be fetched${advice}: ${errorMessage(error)}`);
+      continue;
+    }
+    problems.push(...(await fetchSubmodules(source, readable)));
+  }
+  return problems;
+}
+
+/** Returns the URL of a submodule for HTTP, without `.git` and without credentials. */
+function webAddressOf(written: string, parent: string): string {
+  const remote = parseRemote(/^\.\.?\//.test(written) ? new URL(written, `${parent}/`).href : written);
+  return remote === null ? written : `${remote.web}/${remote.path}`;
+}
+
+/** Ports and prefixes are ignored, because a URL for SSH has others. */
+function isSameRepository(url: string, address: string): boolean {
+  const keyOf = (text: string): string =>
+    `${URL.parse(text)?.hostname}/${nameOfRepository({ url: text })}`.toLowerCase();
+  return keyOf(url) === keyOf(address);
+}

@@ -1,0 +1,102 @@
+import { resolve } from 'node:path';
+import { Rejection } from '../../../src/base/errors.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import type { PipelineSettingsView } from '../api/pipeline-view.ts';
+import { MIRROR_FOLDER, type Preparation } from '../rules/forges/preparation.ts';
+import { nameOfRepository } from '../rules/forges/repository.ts';
+import { Variables } from '../rules/job/variables.ts';
+import { formatProblem } from './config/problem.ts';
+import { planRun } from './plan-run.ts';
+import { isDaemonWarning } from './plan/daemon-warnings.ts';
+import { isLfsWarning } from './project/check-out-files.ts';
+import { CONFIG_FILE } from './project/checkout.ts';
+import { EVENT_VARIABLE } from './project/event-variables.ts';
+import { gitVariablesFor, updateMirror } from './project/mirror.ts';
+import { openProject, type OpenProjectOptions } from './project/open-project.ts';
+import { GitSnapshot } from './project/snapshot.ts';
+import type { PipelineListener } from './run/pipeline-event.ts';
+import type { JobSettings } from './run/record.ts';
+import { startPipeline } from './start-pipeline.ts';
+import { variablesOfSettings } from './variables/project-variables.ts';
+
+export type EventOutcome = { readonly pipeline: string } | { readonly pipeline: null; readonly reason: string };
+
+const NO_LFS = 'files of Git LFS are not fetched; if jobs need only their pointers, set GIT_LFS_SKIP_SMUDGE to 1';
+
+/**
+ * Fetches the commit of an event, and starts its pipeline. This is the work of the job of `preparation.ts`.
+ * @throws ForgeUnreachable, InvalidConfig, Rejection, and the errors of the client
+ */
+export async function startEventPipeline(
+  client: QuorateClient,
+  preparation: Preparation,
+  env: NodeJS.ProcessEnv,
+  warn: (message: string) => void,
+): Promise<EventOutcome> {
+  const { event, project, commit, clusterUrl } = preparation;
+  const [stored, { pipeline: ofEarlierAttempt }] = await Promise.all([
+    client.pipelines.settings({ project }),
+    client.call('GET /v1/repository-events/:id', { params: { id: event } }),
+  ]);
+  if (ofEarlierAttempt !== null) return { pipeline: ofEarlierAttempt };
+  // Every call of git in this process needs these, including those that fetch included projects.
+  Object.assign(process.env, gitVariablesFor(preparation, { url: client.url, token: env['QUORATE_TOKEN'] ?? '' }));
+  const directory = resolve(MIRROR_FOLDER, 'git');
+  for (const problem of await updateMirror(directory, preparation)) warn(problem);
+  if ((await (await GitSnapshot.ofCommit(directory, commit)).read(CONFIG_FILE)) === null)
+    return { pipeline: null, reason: `the commit has no ${CONFIG_FILE}` };
+
+  const withCache = { ...env, XDG_CACHE_HOME: resolve(MIRROR_FOLDER, 'cache') };
+  await using source = await openProject({ ...projectOptions(preparation, stored), directory }, withCache);
+  if (source.isSkipped) return { pipeline: null, reason: 'the commit message has [skip ci]' };
+  const { plan, played, reason, warnings } = await planRun(source);
+  for (const warning of warnings) if (!isDaemonWarning(warning)) warn(formatProblem(warning));
+  if (plan === null) return { pipeline: null, reason };
+
+  const refusal = new AbortController();
+  const wantsLfs = plan.jobs.some(
+    (job) => !/^(?:1|true)$/i.test(Variables.ofJob(source.request.variables, job).expand('$GIT_LFS_SKIP_SMUDGE')),
+  );
+  const onEvent: PipelineListener = (reported) => {
+    if (reported.kind !== 'warning') return;
+    if (!isLfsWarning(reported.message)) warn(reported.message);
+    else if (wantsLfs) refusal.abort(new Rejection('invalidRequest', NO_LFS));
+  };
+  const settings = jobSettingsOf(preparation, stored);
+  const request = { plan, played, settings, detached: true, event, clusterUrl } as const;
+  const { run } = await startPipeline(client, source, request, { signal: refusal.signal, onEvent });
+  return { pipeline: run.group.id };
+}
+
+/** @throws Rejection if a variable of the user would change the event */
+function projectOptions(preparation: Preparation, stored: PipelineSettingsView): Omit<OpenProjectOptions, 'directory'> {
+  const { project, url, commit, trust, settings, variables } = preparation;
+  const reserved = Object.keys(variables).find((key) => EVENT_VARIABLE.test(key));
+  if (reserved !== undefined)
+    throw new Rejection('invalidRequest', `${reserved} describes the event, so it cannot be set`);
+  const predefined = {
+    ...preparation.predefined,
+    CI_COMMIT_SHA: commit,
+    CI_PROJECT_PATH: nameOfRepository({ url }),
+    CI_PROJECT_URL: url,
+  };
+  return {
+    project,
+    ref: commit,
+    isPushed: true,
+    images: settings.images,
+    allowedHosts: [...stored.allowIncludes, new URL(url).host],
+    storedVariables: variablesOfSettings(stored).filter((variable) => trust !== 'fork' || !variable.private),
+    variables: Object.entries({ ...variables, ...predefined }).map(([key, value]) => ({ key, value })),
+  };
+}
+
+function jobSettingsOf({ project, trust, settings }: Preparation, { defaultImage }: PipelineSettingsView): JobSettings {
+  const ofFork = trust === 'fork' && ({ isolation: 'sandbox', access: 'own' } as const);
+  return {
+    template: { project, isolation: 'sandbox', ...settings.job, ...ofFork },
+    images: settings.images ?? 'use',
+    defaultImage,
+    infeasible: 'refuse',
+  };
+}

@@ -1,0 +1,214 @@
+import { unreachable } from '../../../../src/base/errors.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
+import { type Pipeline, waitsForRoom } from '../pipelines/pipeline.ts';
+import type { PipelineJobStatus } from '../pipelines/statuses.ts';
+import { parseRef } from './repository.ts';
+import { pageOfEvent, type RepositoryEvent } from './repository-event.ts';
+
+// This module computes what a forge should show for a commit. One status stands for all pipelines of the commit, so that
+// a team can require it whether its jobs run for pushes, for pull requests or for both.
+
+/** The name of the status that stands for all pipelines of a commit. */
+export const OVERALL_CONTEXT = 'quorate';
+
+/** How long a push is prepared before it shows as pending. A push that starts no job should leave no mark. */
+const QUIET_MS = 10_000;
+/** GitHub refuses longer descriptions. */
+const DESCRIPTION_LENGTH = 140;
+const JOB_NAME_LENGTH = 200;
+
+/** The states of a status, each of which outweighs those after it. */
+const STATES = ['failure', 'error', 'pending', 'success'] as const;
+export type StatusState = (typeof STATES)[number];
+
+export interface CommitStatus {
+  readonly context: string;
+  readonly state: StatusState;
+  readonly description: string;
+  /** The page of the console with the details, without `/ui/`. */
+  readonly page: string;
+}
+
+/** A status at the forge. Its state may be one that the cluster never posts. */
+export interface ShownStatus {
+  readonly context: string;
+  readonly state: string;
+  readonly description: string;
+}
+
+export interface WantedStatus extends CommitStatus {
+  /** Whether the status only replaces an existing one. */
+  readonly isOptional?: boolean;
+}
+
+/** A job of a pipeline that was submitted. */
+export interface ReportedJob {
+  readonly id: string;
+  readonly name: string;
+  readonly status: PipelineJobStatus;
+  readonly allowFailure: boolean;
+}
+
+/** An event that has a status, with what follows from it. */
+export interface EventFacts {
+  readonly event: RepositoryEvent;
+  readonly pipeline: Pipeline | undefined;
+  /** Whether the event's ref still points to the commit. */
+  readonly isCurrent: boolean;
+}
+
+interface Verdict extends Omit<WantedStatus, 'context'> {
+  /** Only the events of a commit with the highest weight count. */
+  readonly weight: number;
+}
+
+/** Anyone can open a pull request for a commit that has passed, so waiting for approval does not outweigh a result. */
+const WEIGHTS = { outdated: 0, withoutJobs: 1, unapproved: 2, tested: 3 } as const;
+
+/**
+ * Returns the status that stands for all events of a commit, or null if there are none.
+ * @param all the events, the oldest first
+ */
+export function overallStatus(all: readonly EventFacts[], now: Timestamp): WantedStatus | null {
+  const verdicts = latestOfEachRef(all).map((facts) => verdictOf(facts, now));
+  const [first] = verdicts.toSorted((a, b) => b.weight - a.weight || STATES.indexOf(a.state) - STATES.indexOf(b.state));
+  if (first === undefined) return null;
+  const { state, description, page, weight } = first;
+  const isOptional = verdicts.every((verdict) => verdict.weight < weight || verdict.isOptional === true);
+  return { context: OVERALL_CONTEXT, state, description: clip(description, DESCRIPTION_LENGTH), page, isOptional };
+}
+
+/** Returns whether the statuses of a commit can only change by an action of a user. */
+export function isAtRest({ event, pipeline }: EventFacts): boolean {
+  if (pipeline !== undefined) return pipeline.status !== 'running' && pipeline.isEstimate !== true;
+  return event.stage.kind !== 'received' && event.stage.kind !== 'preparing';
+}
+
+export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob[]): readonly CommitStatus[] {
+  const trigger = { branch: 'push', tag: 'tag', pullRequest: 'pull request' }[parseRef(ref ?? '').kind];
+  return jobs.slice(0, LIMITS.forgeJobStatuses).map((job) => ({
+    context: `${OVERALL_CONTEXT} / ${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
+    ...verdictOfJob(job),
+    page: `jobs/${job.id}`,
+  }));
+}
+
+/**
+ * Returns the statuses to post, so that the forge shows the wanted ones and no other stays pending.
+ * @param wanted the overall status, and then those of jobs. Of several with one context, the last counts.
+ * @param compared the fields that must be equal. A forge may change a description, so a check compares only states.
+ */
+export function missingStatuses(
+  wanted: readonly WantedStatus[],
+  shown: readonly ShownStatus[],
+  compared: readonly ('state' | 'description')[],
+): readonly CommitStatus[] {
+  const byContext = <Status extends ShownStatus>(statuses: readonly Status[]): ReadonlyMap<string, Status> =>
+    new Map(statuses.map((status) => [status.context.toLowerCase(), status]));
+  const known = byContext(shown);
+  const goal = byContext(wanted);
+  const missing = [...goal].flatMap(([context, status]) => {
+    const present = known.get(context);
+    const differs = present === undefined ? !status.isOptional : compared.some((key) => present[key] !== status[key]);
+    return differs ? [status] : [];
+  });
+  const overall = goal.get(OVERALL_CONTEXT);
+  if (overall === undefined || overall.state === 'pending') return missing;
+  const abandoned = [...known].filter(
+    ([context, { state }]) => context.startsWith(`${OVERALL_CONTEXT} / `) && state === 'pending' && !goal.has(context),
+  );
+  const ended = { state: 'error', description: 'Did not run', page: overall.page } as const;
+  return [...missing, ...abandoned.map(([, { context }]) => ({ context, ...ended }))];
+}
+
+function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
+  return [...new Map(all.map((facts) => [facts.event.ref, facts])).values()];
+}
+
+function verdictOf({ event, pipeline, isCurrent }: EventFacts, now: Timestamp): Verdict {
+  if (pipeline !== undefined) return verdictOfPipeline(pipeline, isCurrent);
+  const { stage, ref, createdAt } = event;
+  const page = pageOfEvent(event);
+  const isOfPush = parseRef(ref ?? '').kind !== 'pullRequest';
+  switch (stage.kind) {
+    case 'received':
+    case 'preparing':
+    case 'started': {
+      const isOptional = isOfPush && now < createdAt + QUIET_MS;
+      return { state: 'pending', description: 'Preparing the pipeline', page, weight: WEIGHTS.tested, isOptional };
+    }
+    case 'needsApproval':
+      return {
+        state: 'pending',
+        description: 'A maintainer must approve this commit',
+        page,
+        weight: WEIGHTS.unapproved,
+      };
+    case 'failed':
+      return { state: 'error', description: `No pipeline: ${stage.reason}`, page, weight: WEIGHTS.tested };
+    case 'noJobs': {
+      const description = `No job ran: ${stage.reason}`;
+      return { state: 'error', description, page, weight: WEIGHTS.withoutJobs, isOptional: isOfPush };
+    }
+    case 'ignored':
+    case 'superseded':
+      return { state: 'error', description: `Not tested: ${stage.reason}`, page, weight: WEIGHTS.outdated };
+    default:
+      return unreachable(stage);
+  }
+}
+
+function verdictOfPipeline({ id, status, problem, counts }: Pipeline, isCurrent: boolean): Verdict {
+  const common = { page: `pipelines/${id}`, weight: WEIGHTS.tested };
+  switch (status) {
+    case 'running':
+      if (problem === null) return { ...common, state: 'pending', description: 'Running' };
+      return { ...common, state: waitsForRoom(problem) ? 'pending' : 'error', description: `Stuck: ${problem}` };
+    case 'manual':
+      return { ...common, state: 'pending', description: 'Waits for a manual job' };
+    case 'failed':
+      return { ...common, state: 'failure', description: 'Failed' };
+    case 'canceled':
+      return { ...common, state: 'error', description: 'Cancelled', ...(!isCurrent && { weight: WEIGHTS.outdated }) };
+    case 'success':
+    case 'skipped':
+      if (status === 'success' && (counts.success ?? 0) + (counts.failed ?? 0) > 0)
+        return { ...common, state: 'success', description: 'Passed' };
+      return { ...common, state: 'error', description: 'No job ran', weight: WEIGHTS.withoutJobs };
+    default:
+      return unreachable(status);
+  }
+}
+
+function verdictOfJob({ status, allowFailure }: ReportedJob): Pick<CommitStatus, 'state' | 'description'> {
+  switch (status) {
+    case 'success':
+      return { state: 'success', description: 'Passed' };
+    case 'failed':
+      return allowFailure
+        ? { state: 'success', description: 'Failed, which is allowed' }
+        : { state: 'failure', description: 'Failed' };
+    case 'canceled':
+      return { state: 'error', description: 'Cancelled' };
+    case 'skipped':
+      return { state: 'error', description: 'Did not run' };
+    case 'manual':
+      return { state: 'pending', description: 'Waits for a manual job' };
+    case 'blocked':
+    case 'ready':
+    case 'running':
+      return { state: 'pending', description: 'Running' };
+    default:
+      return unreachable(status);
+  }
+}
+
+/** Makes a text one short line. GitHub refuses characters outside of the Basic Multilingual Plane. */
+function clip(text: string, length: number): string {
+  const line = text
+    .replaceAll(/[\s\p{Cc}]+/gu, ' ')
+    .replaceAll(/[\u{10000}-\u{10ffff}\p{Cs}]/gu, '?')
+    .trim();
+  return line.length <= length ? line : `${line.slice(0, length - 1)}…`;
+}

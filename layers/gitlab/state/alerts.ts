@@ -1,0 +1,95 @@
+import { isCount, isKeyPart, isString, orNull, textUpTo } from '../../../src/base/checks.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { FinalJob } from '../../../src/jobs/job.ts';
+import type { ChangeSet } from '../../../src/state/index.ts';
+import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
+import { alertKey, type RunResult } from '../rules/pipelines/alert.ts';
+import type { Pipeline } from '../rules/pipelines/pipeline.ts';
+import { putNewest } from './put-newest.ts';
+import { GitlabTables } from './tables.ts';
+
+// A notification is stored in the entry that ends its run, and removed after its receiver has accepted it. So it is sent
+// at least once.
+
+/** Queues a notification if the run has failed, or has succeeded after a failure. */
+export function noteResult(changes: ChangeSet, { name, page, ...result }: RunResult): void {
+  const { notifyTargets, alerts } = changes.state.of(GitlabTables);
+  if (!notifyTargets.has(result.project)) return;
+  const known = alerts.get(alertKey(result));
+  // An earlier run that ends late says nothing about the present.
+  if (known !== undefined && result.createdAt < known.createdAt) return;
+  if (!result.hasFailed && known?.hasFailed !== true) return;
+  const { index, at: changedAt } = changes.now;
+  const notification = { index, kind: result.hasFailed ? 'failed' : 'recovered', name, page } as const;
+  const unsent = [...(known?.unsent ?? []), notification].slice(-LIMITS.unsentNotifications);
+  const limits = { ofProject: LIMITS.alerts, shared: 'allAlerts' } as const;
+  putNewest(changes, alerts, { ...result, unsent, changedAt }, alertKey, limits);
+}
+
+/** Returns what is equal for the pipelines of one ref and kind of event. */
+export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' | 'source'>): string {
+  return JSON.stringify([pipeline.repository ?? null, pipeline.ref, pipeline.source]);
+}
+
+/** Notes the end of a pipeline, unless it has run a user's unpushed work or the code of a fork. */
+export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
+  const { id, project, status, localChanges, createdAt, number, repository, ref, commit } = pipeline;
+  if ((status !== 'success' && status !== 'failed') || localChanges) return;
+  if (changes.state.groups.get(id)?.trust === 'fork') return;
+  const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
+  noteResult(changes, {
+    project,
+    // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
+    subject: subjectOfPipeline(pipeline) + (pipeline.event === undefined ? ' local' : ''),
+    hasFailed: status === 'failed',
+    createdAt,
+    name: words.filter(Boolean).join(' '),
+    page: `pipelines/${id}`,
+  });
+}
+
+export function noteScheduledResult(changes: ChangeSet, { id, schedule, plan, state, submittedAt }: FinalJob): void {
+  if (schedule === undefined || state === 'cancelled') return;
+  noteResult(changes, {
+    project: plan.project,
+    subject: schedule.name,
+    hasFailed: state !== 'succeeded',
+    createdAt: submittedAt,
+    name: `schedule ${schedule.name} of ${plan.project}`,
+    page: `jobs/${id}`,
+  });
+}
+
+/** Removes a project's URL for notifications, together with its alerts. */
+export function removeNotifyTarget(changes: ChangeSet, project: string): void {
+  const { notifyTargets, alerts } = changes.state.of(GitlabTables);
+  if (notifyTargets.has(project)) changes.put(notifyTargets, project, null);
+  for (const alert of alerts.by.project.of(project).from().toArray()) changes.put(alerts, alertKey(alert), null);
+}
+
+/** Records how the sending of a notification has ended. The leader proposes this. */
+export const noteNotification = defineLogCommand({
+  kind: 'noteNotification',
+  fields: {
+    project: isKeyPart,
+    subject: isString,
+    /** The `index` of the notification. */
+    index: isCount,
+    /** Why it could not be sent, or null if its receiver has accepted it. */
+    problem: orNull(textUpTo(LIMITS.nameLength)),
+  },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { index, problem, ...subject }) {
+    const { notifyTargets, alerts } = changes.state.of(GitlabTables);
+    const target = notifyTargets.get(subject.project);
+    if (target !== undefined && target.problem !== problem)
+      changes.put(notifyTargets, target.project, { ...target, problem });
+    const alert = alerts.get(alertKey(subject));
+    if (alert === undefined || problem !== null) return DONE;
+    const unsent = alert.unsent.filter((notification) => notification.index > index);
+    changes.put(alerts, alertKey(alert), unsent.length === 0 && !alert.hasFailed ? null : { ...alert, unsent });
+    return DONE;
+  },
+});

@@ -1,0 +1,338 @@
+import { describeRef } from '../../../src/api/wording/describe-repository-event.ts';
+import {
+  type Checked,
+  isBoolean,
+  isCount,
+  isKeyPart,
+  isName,
+  isNewJobId,
+  isString,
+  listOf,
+  matching,
+  oneOf,
+  optional,
+  orNull,
+  recordOf,
+  shape,
+  variants,
+} from '../../../src/base/checks.ts';
+import { unreachable } from '../../../src/base/errors.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { shorten } from '../../../src/base/text.ts';
+import { REF_TRUSTS } from '../../../src/jobs/ref-trust.ts';
+import {
+  type Caller,
+  type ChangeSet,
+  type ClusterState,
+  type CommandResult,
+  identify,
+  limitJob,
+  mayIn,
+} from '../../../src/state/index.ts';
+import {
+  defineLogCommand,
+  DONE,
+  isSpec,
+  permit,
+  permitWithAccess,
+  submit,
+  submitAs,
+} from '../../../src/state/layer.ts';
+import {
+  COMMIT_ID,
+  FULL_REF,
+  headKey,
+  nameOfRepository,
+  parseRef,
+  type Repository,
+} from '../rules/forges/repository.ts';
+import {
+  EVENT_ENDS,
+  type EventWithRef,
+  isOfForge,
+  pageOfEvent,
+  type RepositoryEvent,
+} from '../rules/forges/repository-event.ts';
+import { noteResult, subjectOfPipeline } from './alerts.ts';
+import { GitlabTables } from './tables.ts';
+import { abandonEvent, findEvent, putEvent } from './repository-events.ts';
+import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
+
+// These commands move events through their stages. rules/forges/repository-event.ts has an overview.
+
+type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'stage' | 'variables'>;
+
+/** Stores a delivery, or a change of a ref that the leader has found. */
+export const receiveRepositoryEvent = defineLogCommand({
+  kind: 'receiveRepositoryEvent',
+  fields: {
+    /** The id of the repository. */
+    id: isKeyPart,
+    event: isKeyPart,
+    cause: oneOf('delivery', 'poll'),
+    ref: orNull(matching(FULL_REF)),
+    commit: orNull(matching(COMMIT_ID)),
+    /** Why the event starts nothing, if that is already known. */
+    ignored: optional(isName),
+  },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { id, event, cause, ref, commit, ignored = ref === null ? 'it names no ref' : undefined }) {
+    const stage =
+      ignored === undefined ? ({ kind: 'received' } as const) : ({ kind: 'ignored', reason: ignored } as const);
+    return addEvent(changes, id, { id: event, cause, ref, commit, stage });
+  },
+});
+
+/** Asks for a pipeline of the commit at which a branch or tag is now. */
+export const runRepository = defineLogCommand({
+  kind: 'runRepository',
+  fields: {
+    id: isKeyPart,
+    /** The id of the new event. A client chooses it, so that it can repeat its request. */
+    event: isKeyPart,
+    ref: matching(FULL_REF),
+    variables: recordOf(isString),
+  },
+  feature: 'repositories',
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfRepository,
+  permitJob(state, caller) {
+    // The pipeline has the rights of the repository, which the code of a branch must not borrow.
+    if (caller.job.inCi) return refuse('forbidden', 'a job of a pipeline cannot run a connected repository');
+    return permitWithAccess(state, caller);
+  },
+  audit: ({ event }) => ({ action: 'runRepository', kind: 'repository', objects: [event], effect: 'createOnly' }),
+  apply(changes, { id, event, ref, variables }, caller) {
+    if (parseRef(ref).kind === 'pullRequest') return refuse('invalidRequest', 'ref: must be a branch or tag', 'ref');
+    const hasVariables = Object.keys(variables).length > 0;
+    const [project = ''] = projectsOfRepository(changes.state, { id });
+    // A variable such as `BASH_ENV` runs code, and the pipeline has the rights of the connection.
+    if (hasVariables && !isMaintainer(changes, caller, project))
+      return refuse('forbidden', 'variables: setting them needs the role maintainer', 'variables');
+    const cause = caller.kind === 'job' && caller.job.schedule !== undefined ? 'schedule' : 'web';
+    const request = { id: event, cause, ref, commit: null, ...(hasVariables && { variables }) } as const;
+    return addEvent(changes, id, { ...request, stage: { kind: 'received' } });
+  },
+});
+
+/** Returns whether a caller, or for a job its submitter, may change the variables of a project. */
+function isMaintainer({ state, now }: ChangeSet, caller: Caller, project: string): boolean {
+  if (caller.kind !== 'job') return mayIn(caller, 'secrets:write', project);
+  const submitter = caller.access?.state === 'granted' ? identify(state, caller.access.submitter, now.at) : null;
+  return submitter !== null && !isRefusal(submitter) && mayIn(submitter, 'secrets:write', project);
+}
+
+function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResult {
+  const repository = findRepository(changes.state, id);
+  if (isRefusal(repository)) return repository;
+  const { repositoryEvents } = changes.state.of(GitlabTables);
+  const known = repositoryEvents.get(event.id);
+  if (known !== undefined)
+    return known.repository === id ? { ok: true, existed: true } : refuse('conflict', 'the id is already in use');
+  const limit = { name: 'repositoryBacklog', value: LIMITS.repositoryBacklog };
+  if (event.stage.kind === 'received' && repositoryEvents.by.received.of(id).size >= limit.value)
+    return refuseOver('tooManyRequests', limit, `${limit.value} events of the repository wait (${limit.name})`);
+  putEvent(changes, { ...event, repository: id, project: repository.project, createdAt: changes.now.at });
+  return DONE;
+}
+
+/** Lets the commit of a fork run. */
+export const approveRepositoryEvent = defineLogCommand({
+  kind: 'approveRepositoryEvent',
+  fields: { event: isKeyPart },
+  feature: 'repositories',
+  scope: 'secrets:write',
+  system: 'mayNot',
+  projectsOf: projectsOfEvent,
+  audit: ({ event }) => ({ action: 'approveRepositoryEvent', kind: 'repository', objects: [event] }),
+  apply(changes, { event: id }, caller) {
+    const event = findEvent(changes.state, id);
+    if (isRefusal(event)) return event;
+    if (event.isApproved) return DONE;
+    if (event.stage.kind !== 'needsApproval') return refuseStage(event, 'does not wait for approval');
+    putEvent(changes, { ...event, isApproved: true, restartedBy: caller.id, stage: { kind: 'received' } });
+    return DONE;
+  },
+});
+
+/** Repeats an event whose preparation has failed. */
+export const retryRepositoryEvent = defineLogCommand({
+  kind: 'retryRepositoryEvent',
+  fields: { event: isKeyPart },
+  feature: 'repositories',
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfEvent,
+  audit: ({ event }) => ({ action: 'retryRepositoryEvent', kind: 'repository', objects: [event] }),
+  apply(changes, { event: id }, caller) {
+    const event = findEvent(changes.state, id);
+    if (isRefusal(event)) return event;
+    if (event.stage.kind !== 'failed') return refuseStage(event, 'has not failed');
+    putEvent(changes, { ...event, restartedBy: caller.id, stage: { kind: 'received' } });
+    return DONE;
+  },
+});
+
+function projectsOfEvent(state: ClusterState, { event: id }: { readonly event: string }): readonly string[] {
+  const event = findEvent(state, id);
+  return isRefusal(event) ? [] : [event.project];
+}
+
+function refuseStage({ stage }: RepositoryEvent, problem: string): Refusal {
+  return refuse('wrongState', `the event ${problem}${'reason' in stage ? `: ${stage.reason}` : ''}`);
+}
+
+const ACCEPTED_FIELDS = { position: shape(POSITION_FIELDS), before: orNull(matching(COMMIT_ID)) };
+
+const isStep = variants({
+  /** The event starts no pipeline. With `isRefGone`, the head of its ref is removed. */
+  end: { stage: shape({ kind: oneOf('ignored', ...EVENT_ENDS), reason: isName }), isRefGone: isBoolean },
+  awaitApproval: ACCEPTED_FIELDS,
+  prepare: { ...ACCEPTED_FIELDS, trust: oneOf(...REF_TRUSTS), job: isNewJobId, spec: isSpec },
+});
+export type EventStep = Checked<typeof isStep>;
+
+/** Takes the next step of an event. The leader proposes this. */
+export const advanceRepositoryEvent = defineLogCommand({
+  kind: 'advanceRepositoryEvent',
+  fields: {
+    event: isKeyPart,
+    /** The `index` of the event, and the event of its ref's head, as they were before the leader asked the forge. */
+    index: isCount,
+    previous: orNull(isKeyPart),
+    step: isStep,
+  },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { event: id, index, previous, step }): CommandResult {
+    const { state } = changes;
+    const event = findEvent(state, id);
+    if (isRefusal(event)) return event;
+    const repository = findRepository(state, event.repository);
+    if (isRefusal(repository)) return repository;
+    const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
+    const { ref } = event;
+    const head = ref === null ? undefined : repositoryHeads.get(headKey({ repository: repository.id, ref }));
+    if (ref === null || event.index !== index || (head?.event ?? null) !== previous)
+      return refuse('conflict', 'the event or its ref has changed');
+    const waiting = previous === null || previous === id ? undefined : repositoryEvents.get(previous);
+    switch (step.kind) {
+      case 'end':
+        if (step.isRefGone && head !== undefined) {
+          changes.put(repositoryHeads, headKey(head), null);
+          abandonEvent(changes, waiting, step.stage.reason);
+        }
+        endEvent(changes, repository, { ...event, ref }, step.stage);
+        return DONE;
+      case 'awaitApproval':
+      case 'prepare':
+        return acceptEvent(changes, repository, { ...event, ref }, step, waiting);
+      default:
+        return unreachable(step);
+    }
+  },
+});
+
+function acceptEvent(
+  changes: ChangeSet,
+  repository: Repository,
+  { before: _, ...received }: EventWithRef,
+  step: Exclude<EventStep, { readonly kind: 'end' }>,
+  waiting: RepositoryEvent | undefined,
+): CommandResult {
+  const { position, before } = step;
+  const event = { ...received, commit: position.commit, ...(before !== null && { before }) };
+  if (isOfForge(event)) {
+    const { repositoryHeads } = changes.state.of(GitlabTables);
+    const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
+    const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
+    if (full !== null) return failEvent(changes, repository, event, full);
+    changes.put(repositoryHeads, headKey(head), head);
+    abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
+  }
+  if (step.kind === 'awaitApproval') {
+    putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
+    return DONE;
+  }
+  const submitted = submitPreparation(changes, repository, step);
+  if (!submitted.ok) return failEvent(changes, repository, event, submitted);
+  putEvent(changes, { ...event, job: step.job, stage: { kind: 'preparing', trust: step.trust } });
+  return DONE;
+}
+
+function submitPreparation(
+  changes: ChangeSet,
+  { owner }: Repository,
+  { job, spec: given, trust }: Extract<EventStep, { readonly kind: 'prepare' }>,
+): CommandResult {
+  const { state, now } = changes;
+  const caller = identify(state, owner, now.at);
+  if (isRefusal(caller))
+    return refuse(caller.code, 'the token that connected the repository has ended: connect it again');
+  const command = { kind: 'submit', id: job, spec: given, placement: null, idempotency: null } as const;
+  const limited = permit(state, caller, submit, command, 'founded') ?? limitJob(caller, given);
+  if (isRefusal(limited)) return limited;
+  if (state.jobs.has(job)) return refuse('conflict', 'the id is already in use');
+  const { spec, ...origin } = limited;
+  // The job runs none of the commit's code, so it is trusted one step more than that. `preparationSpec` has the reason.
+  return submitAs(changes, { ...command, spec }, caller, {
+    ...origin,
+    trust: trust === 'fork' ? 'unprotected' : 'protected',
+  });
+}
+
+function failEvent(
+  changes: ChangeSet,
+  repository: Repository,
+  event: EventWithRef,
+  { message }: Refusal,
+): CommandResult {
+  endEvent(changes, repository, event, { kind: 'failed', reason: shorten(message) });
+  return DONE;
+}
+
+/** Ends an event. The failure of a branch or tag is reported like that of its pipeline, whose success makes up for it. */
+function endEvent(
+  changes: ChangeSet,
+  repository: Repository,
+  event: EventWithRef,
+  stage: Extract<EventStep, { readonly kind: 'end' }>['stage'],
+): void {
+  putEvent(changes, { ...event, stage });
+  const ref = parseRef(event.ref);
+  if (stage.kind !== 'failed' || ref.kind === 'pullRequest') return;
+  const name = nameOfRepository(repository);
+  noteResult(changes, {
+    project: event.project,
+    subject: subjectOfPipeline({ repository: name, ref: ref.name, source: isOfForge(event) ? 'push' : event.cause }),
+    hasFailed: true,
+    createdAt: changes.now.at,
+    name: `the start of a pipeline for ${name} ${ref.name}`,
+    page: pageOfEvent(event),
+  });
+}
+
+/** Records that the forge shows the statuses of events. The leader proposes this. */
+export const noteEventsReported = defineLogCommand({
+  kind: 'noteEventsReported',
+  fields: {
+    /** The events, each with the `index` for which its statuses were computed. One that has changed since is skipped. */
+    events: listOf(LIMITS.listMax, shape({ id: isKeyPart, index: isCount })),
+  },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { events }) {
+    const { repositoryEvents } = changes.state.of(GitlabTables);
+    for (const { id, index } of events) {
+      const event = repositoryEvents.get(id);
+      if (event?.index === index) changes.put(repositoryEvents, id, { ...event, isReported: true });
+    }
+    return DONE;
+  },
+});

@@ -1,0 +1,224 @@
+import { areLimitsWithin, submissionGrants } from '../../../src/access/grants.ts';
+import {
+  type Check,
+  isBoolean,
+  isKeyPart,
+  isName,
+  isObject,
+  listOf,
+  matching,
+  oneOf,
+  optional,
+  orNull,
+  partialShape,
+  shape,
+  textUpTo,
+} from '../../../src/base/checks.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { type Caller, type ClusterState, limitJob } from '../../../src/state/index.ts';
+import {
+  cancelWithChildren,
+  defineLogCommand,
+  DONE,
+  isSealed,
+  refuseLoginAsOwner,
+  refuseOverShare,
+  toPrincipal,
+} from '../../../src/state/layer.ts';
+import {
+  COMMIT_ID,
+  FORGE_ACTIVITIES,
+  FORGES,
+  FULL_REF,
+  headKey,
+  nameOfRepository,
+  type Repository,
+  type RepositorySettings,
+} from '../rules/forges/repository.ts';
+import type { RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { allowHost } from './settings-commands.ts';
+import { GitlabTables } from './tables.ts';
+
+export const POSITION_FIELDS = {
+  commit: matching(COMMIT_ID),
+  branches: optional(shape({ source: orNull(isName), target: isName })),
+};
+
+const isSettings: Check<RepositorySettings> = partialShape({
+  // The fields are validated as a part of each spec that they go into.
+  job: isObject,
+  images: oneOf('use', 'ignore'),
+  protectedTags: listOf(LIMITS.protectedTags, isName),
+  forkPool: isName,
+  forkNetwork: oneOf('outgoing', 'none'),
+});
+
+/** Connects a repository, or replaces the token, the owner and the settings of its connection. */
+export const connectRepository = defineLogCommand({
+  kind: 'connectRepository',
+  fields: {
+    id: isKeyPart,
+    project: isKeyPart,
+    forge: oneOf(...FORGES),
+    url: isName,
+    /** The host of `url`, with its port unless that is the default. */
+    host: isName,
+    ca: optional(textUpTo(LIMITS.identityKeysLength)),
+    sealed: isSealed,
+    clusterUrl: isName,
+    settings: isSettings,
+  },
+  feature: 'repositories',
+  // Everyone who pushes to the repository gets the protected variables, so this needs the right to set them.
+  scope: 'secrets:write',
+  system: 'mayNot',
+  projectsOf: (_, { project }) => [project],
+  audit: ({ url }) => ({ action: 'connectRepository', kind: 'repository', objects: [url], chain: 'secrets' }),
+  apply(changes, { kind: _, host, ...given }, caller) {
+    const { state } = changes;
+    const { repositories } = state.of(GitlabTables);
+    const known = repositories.get(given.id);
+    const refusal =
+      refuseLoginAsOwner(state, caller) ??
+      refuseSecondConnection(state, given) ??
+      refuseSettings(caller, given) ??
+      (known === undefined ? refuseOverShare(state, 'repositories', [given.project, 1]) : null) ??
+      allowHost(changes, caller, given.project, host);
+    if (refusal !== null) return refusal;
+    const fresh = { owner: toPrincipal(caller), problems: { reading: null, reporting: null } };
+    changes.put(repositories, given.id, { ...given, ...fresh, knowsRefs: known?.knowsRefs ?? false });
+    return known === undefined ? DONE : { ok: true, existed: true };
+  },
+});
+
+/** Refuses a second connection of a repository, whose statuses would replace those of the first. */
+function refuseSecondConnection(
+  state: ClusterState,
+  { id, project, url }: Pick<Repository, 'id' | 'project' | 'url'>,
+): Refusal | null {
+  const { repositories } = state.of(GitlabTables);
+  const isSame = (other: Repository): boolean => other.url.toLowerCase() === url.toLowerCase();
+  const conflicts = (other: Repository): boolean =>
+    other.id === id
+      ? other.project !== project
+      : isSame(other) || (other.project === project && nameOfRepository(other) === nameOfRepository({ url }));
+  if (!repositories.values().some(conflicts)) return null;
+  return refuse('conflict', `${nameOfRepository({ url })} is already connected: disconnect it first`, 'url');
+}
+
+/** Refuses settings with which the caller could not submit the jobs. */
+function refuseSettings(
+  caller: Caller,
+  { project, settings }: Pick<Repository, 'project' | 'settings'>,
+): Refusal | null {
+  const limited = limitJob(caller, { command: ['true'], ...settings.job, project, access: 'project' });
+  if (isRefusal(limited)) return limited;
+  const { forkPool } = settings;
+  const grants = caller.kind === 'system' ? null : submissionGrants(caller, project);
+  if (forkPool === undefined || grants === null) return null;
+  if (grants.every((grant) => areLimitsWithin(grant, { ...grant, pools: [forkPool] }))) return null;
+  return refuse('forbidden', `forkPool: this token may not use the pool ${forkPool}`, 'forkPool');
+}
+
+/** Removes a repository with its events. Its pipelines continue. */
+export const disconnectRepository = defineLogCommand({
+  kind: 'disconnectRepository',
+  fields: {
+    id: isKeyPart,
+    /** Whether to disconnect although the forge lacks statuses, which then stay pending. */
+    force: isBoolean,
+  },
+  feature: 'repositories',
+  scope: 'secrets:write',
+  system: 'mayNot',
+  projectsOf: projectsOfRepository,
+  audit: ({ id }, state) => ({
+    action: 'disconnectRepository',
+    kind: 'repository',
+    objects: [state.of(GitlabTables).repositories.get(id)?.url ?? id],
+    chain: 'secrets',
+  }),
+  apply(changes, { id, force }) {
+    const repository = findRepository(changes.state, id);
+    if (isRefusal(repository)) return repository;
+    const { repositories, repositoryEvents, repositoryHeads, pipelines } = changes.state.of(GitlabTables);
+    const events = repositoryEvents.by.repository.of(id).from().toArray();
+    const isPending = ({ isReported, stage }: RepositoryEvent): boolean =>
+      !isReported ||
+      stage.kind === 'needsApproval' ||
+      (stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'manual');
+    if (!force && events.some(isPending))
+      return refuse('wrongState', 'some statuses would stay pending at the forge: try again later, or add --force');
+    for (const event of events) {
+      changes.put(repositoryEvents, event.id, null);
+      if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the disconnection of its repository');
+    }
+    for (const head of repositoryHeads.by.repository.of(id).from().toArray())
+      changes.put(repositoryHeads, headKey(head), null);
+    changes.put(repositories, id, null);
+    return DONE;
+  },
+});
+
+/** Records refs that start no pipeline, such as those from before the connection. The leader proposes this. */
+export const noteRepositoryRefs = defineLogCommand({
+  kind: 'noteRepositoryRefs',
+  fields: {
+    id: isKeyPart,
+    /** The refs. One that already has a head keeps it. */
+    heads: listOf(LIMITS.listMax, shape({ ref: matching(FULL_REF), ...POSITION_FIELDS })),
+    /** Whether all refs of the repository are recorded after this command. */
+    isComplete: isBoolean,
+  },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { id, heads, isComplete }) {
+    const repository = findRepository(changes.state, id);
+    if (isRefusal(repository)) return repository;
+    const { repositories, repositoryHeads } = changes.state.of(GitlabTables);
+    const added = heads
+      .map((head) => ({ ...head, repository: id, project: repository.project, event: null }))
+      .filter((head) => !repositoryHeads.has(headKey(head)));
+    const refusal = refuseMoreRefs(changes.state, repository, added.length);
+    if (refusal !== null) return refusal;
+    for (const head of added) changes.put(repositoryHeads, headKey(head), head);
+    if (isComplete) changes.put(repositories, id, { ...repository, knowsRefs: true });
+    return DONE;
+  },
+});
+
+/** Records why the cluster cannot work with a forge, or with null that it can again. The leader proposes this. */
+export const noteRepositoryProblem = defineLogCommand({
+  kind: 'noteRepositoryProblem',
+  fields: { id: isKeyPart, activity: oneOf(...FORGE_ACTIVITIES), problem: orNull(isName) },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { id, activity, problem }) {
+    const repository = findRepository(changes.state, id);
+    if (isRefusal(repository)) return repository;
+    const problems = { ...repository.problems, [activity]: problem };
+    changes.put(changes.state.of(GitlabTables).repositories, id, { ...repository, problems });
+    return DONE;
+  },
+});
+
+export function findRepository(state: Pick<ClusterState, 'of'>, id: string): Repository | Refusal {
+  return state.of(GitlabTables).repositories.get(id) ?? refuse('notFound', `no repository has the id ${id}`);
+}
+
+export function projectsOfRepository(state: ClusterState, { id }: { readonly id: string }): readonly string[] {
+  const repository = findRepository(state, id);
+  return isRefusal(repository) ? [] : [repository.project];
+}
+
+export function refuseMoreRefs(state: ClusterState, { id, project }: Repository, added: number): Refusal | null {
+  if (added === 0) return null;
+  const limit = { name: 'repositoryRefs', value: LIMITS.repositoryRefs };
+  if (state.of(GitlabTables).repositoryHeads.by.repository.of(id).size + added <= limit.value)
+    return refuseOverShare(state, 'allRepositoryRefs', [project, added]);
+  const message = `the repository has more than ${limit.value} branches, tags and open pull requests (${limit.name})`;
+  return refuseOver('tooLarge', limit, message);
+}

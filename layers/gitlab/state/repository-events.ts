@@ -1,0 +1,47 @@
+import { LIMITS } from '../../../src/base/limits.ts';
+import { type Refusal, refuse } from '../../../src/base/refusal.ts';
+import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
+import { cancelWithChildren } from '../../../src/state/layer.ts';
+import { type EventStage, hasStatus, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { isFinished, type Pipeline } from '../rules/pipelines/pipeline.ts';
+import { GitlabTables } from './tables.ts';
+
+/** Stores a changed event, whose statuses then have to be posted again. */
+export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index' | 'isReported'>): void {
+  const { repositoryEvents } = changes.state.of(GitlabTables);
+  changes.put(repositoryEvents, event.id, { ...event, isReported: !hasStatus(event), index: changes.now.index });
+  if (!isPast(event)) return;
+  const past = repositoryEvents.by.past.of(event.repository);
+  if (past.size <= LIMITS.repositoryEvents) return;
+  // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort.
+  const isOverfull = past.size > LIMITS.repositoryUnreported;
+  const oldest = past.from().find(({ id, isReported }) => id !== event.id && (isReported || isOverfull));
+  if (oldest !== undefined) changes.put(repositoryEvents, oldest.id, null);
+}
+
+export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {
+  return state.of(GitlabTables).repositoryEvents.get(id) ?? refuse('notFound', `no event has the id ${id}`);
+}
+
+/** Ends an event that still waits for its pipeline, and cancels its job. Any other event stays as it is. */
+export function abandonEvent(changes: ChangeSet, event: RepositoryEvent | undefined, reason: string): void {
+  if (event === undefined || !hasStatus(event) || isPast(event) || event.stage.kind === 'started') return;
+  const stage: EventStage = { kind: 'superseded', reason };
+  putEvent(changes, { ...event, stage });
+  if (event.job !== undefined) cancelWithChildren(changes, event.job, 'a later change of its repository');
+}
+
+/** Makes the leader post the statuses of a pipeline that has changed. */
+export function reportAgain(changes: ChangeSet, { event: id }: Pick<Pipeline, 'event'>): void {
+  const event = id === undefined ? undefined : changes.state.of(GitlabTables).repositoryEvents.get(id);
+  if (event !== undefined && hasStatus(event)) putEvent(changes, event);
+}
+
+/** Removes the event of a pipeline that is removed, unless the forge still has to learn that it has no result. */
+export function removeEventOf(changes: ChangeSet, pipeline: Pipeline): void {
+  const { repositoryEvents } = changes.state.of(GitlabTables);
+  const event = pipeline.event === undefined ? undefined : repositoryEvents.get(pipeline.event);
+  if (event === undefined) return;
+  if (event.isReported && isFinished(pipeline)) changes.put(repositoryEvents, event.id, null);
+  else putEvent(changes, { ...event, stage: { kind: 'superseded', reason: 'its pipeline has expired' } });
+}

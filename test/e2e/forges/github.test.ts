@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+import { startGithub, TOKEN } from '../../support/forges/github.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { CHECK, createTeam } from './connected.ts';
+
+const cluster = useCluster({ size: 1 });
+
+it('runs the pushes and pull requests of GitHub, each once', needs('githubDescription', 'sandboxes'), async () => {
+  const github = await startGithub();
+  await cluster().untilOffered('sandbox');
+  const { quorate, client } = await createTeam(cluster(), 'shop', github.url);
+  const copy = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ check: CHECK }), result: 'pass' });
+  copy.commit();
+  copy.git('push', github.folder, 'main');
+  const connect = (token: string) =>
+    quorate(['repo', 'connect', github.url, '--forge', 'github', '--cpu', '0.1', '--json'], `${token}\n`);
+  expect((await connect('another')).stderr).toContain('401');
+  expect(JSON.parse((await connect(TOKEN)).stdout)).toMatchObject({ isDefaultBranchProtected: true });
+
+  copy.write({ result: 'fail' });
+  const commit = copy.commit();
+  copy.git('push', github.folder, 'main:work');
+  const push = { ref: 'refs/heads/work', after: commit };
+  expect(await github.deliver('push', push, 'another secret')).toBe(403);
+  for (const [event, fields] of [
+    ['ping', {}],
+    ['push', push],
+    ['push', push],
+    ['pull_request', github.openPullRequest('work')],
+  ] as const)
+    expect(await github.deliver(event, fields)).toBeLessThan(300);
+
+  const expected = {
+    quorate: 'failure',
+    'quorate / check (push)': 'failure',
+    'quorate / check (pull request)': 'failure',
+  };
+  await waitUntil('the statuses', () => (expect(github.statusesOf(commit)).toEqual(expected), true), {
+    timeoutMs: 100_000,
+  });
+  expect((await client.pipelines.list({ commit })).items.map(({ source }) => source)).toEqual([
+    'merge_request_event',
+    'push',
+  ]);
+  expect(github.violations).toEqual([]);
+});

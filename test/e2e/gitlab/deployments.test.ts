@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+
+const cluster = useSharedCluster({ size: 1 });
+
+async function pushedProject(project: string, config: object) {
+  const client = await cluster().client(...cluster().nodes);
+  const env = { QUORATE_URL: client.url, QUORATE_TOKEN: await cluster().adminToken() };
+  const copy = await projectFolder({ '.gitlab-ci.yml': JSON.stringify(config) });
+  const push = () => copy.git('update-ref', 'refs/remotes/origin/main', copy.commit());
+  push();
+  const quorate = (args: readonly string[], typed?: string) =>
+    startHere(['pipeline', ...args, '-C', copy.path], env, typed).ended;
+  const run = (flags: readonly string[] = [], typed?: string) =>
+    quorate(['run', '--project', project, '--cpu', '0.1', ...flags], typed);
+  return { client, copy, push, quorate, run };
+}
+
+it('asks before local changes get protected variables, but only in a terminal', async () => {
+  const { client, copy, run } = await pushedProject('asking', { deploy: { script: 'echo "key: ${KEY:+given}."' } });
+  const setVariables = [{ key: 'KEY', value: 'key-of-production', private: true, protected: true }];
+  await client.pipelines.changeSettings({ project: 'asking', setVariables });
+  const pushed = await run([], 'n\n');
+  expect(pushed.stdout).toContain('key: given.');
+  expect(pushed.stdout + pushed.stderr).not.toContain('local changes');
+
+  copy.write({ page: 'half-finished' });
+  const declined = await run([], 'n\n');
+  expect(declined.stderr).toContain('This run has uncommitted files. Give it the protected variables KEY?');
+  expect(declined.stdout).toContain('key: .');
+  expect((await run([], 'y\n')).stdout).toContain('key: given.');
+  copy.commit();
+  const scripted = await run();
+  expect(scripted.stderr).toContain('this run has local changes: unpushed commits');
+  expect(scripted.stdout).toContain('key: given.');
+  const { items } = await client.pipelines.list({ project: 'asking' });
+  expect(items.map(({ localChanges }) => localChanges)).toEqual([true, true, true, undefined]);
+});
+
+it('warns before an outdated deployment, never repeats it, and records it', async () => {
+  const deploy = { script: 'true', when: 'manual', environment: 'production', retry: 'never' };
+  const { client, push, quorate, run } = await pushedProject('outdated', { build: { script: 'true' }, deploy });
+  const idOfRun = async () => JSON.parse((await run(['--json'])).stdout).pipeline.id as string;
+  const older = await idOfRun();
+  push();
+  expect((await quorate(['play', 'deploy', await idOfRun()])).stderr).not.toContain('is outdated');
+  expect((await quorate(['play', 'deploy', older])).stderr).toContain('is outdated: main has moved on');
+  const { items } = await client.call('GET /v1/deployments', { query: { project: 'outdated' } });
+  expect(items).toMatchObject([{ environment: 'production', pipeline: older, localChanges: false }]);
+  expect((await client.jobs.get(items[0]!.job)).spec.retry).toBe('never');
+});
+
+it('fails on request if no job runs', async () => {
+  const { run } = await pushedProject('empty', { deploy: { script: 'true', when: 'manual' } });
+  expect((await run()).code).toBe(0);
+  expect((await run(['--fail-if-empty'])).code).toBe(1);
+  expect((await run(['--fail-if-empty', '--merge-request', 'main'])).code).toBe(1);
+  expect((await run(['--fail-if-empty', '--play', 'deploy'])).code).toBe(0);
+});

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import {
+  type EventFacts,
+  missingStatuses,
+  overallStatus,
+} from '../../../../../layers/gitlab/rules/forges/commit-statuses.ts';
+import type { EventStage, RepositoryEvent } from '../../../../../layers/gitlab/rules/forges/repository-event.ts';
+import type { Pipeline } from '../../../../../layers/gitlab/rules/pipelines/pipeline.ts';
+
+const BRANCH = 'refs/heads/work';
+const REQUEST = 'refs/pull/1/head';
+const LATER = 60_000;
+
+function ended(ref: string, stage: EventStage): EventFacts {
+  return {
+    event: { id: 'e', repository: 'r', ref, stage, createdAt: 0 } as RepositoryEvent,
+    pipeline: undefined,
+    isCurrent: true,
+  };
+}
+
+function ran(ref: string, status: Pipeline['status'], some: Partial<Pipeline> = {}): EventFacts {
+  const pipeline = { id: 'p', status, problem: null, counts: { success: 1 }, ...some } as Pipeline;
+  return { ...ended(ref, { kind: 'started', pipeline: pipeline.id }), pipeline };
+}
+
+const withoutJobs = (ref: string) => ended(ref, { kind: 'noJobs', reason: 'no rule' });
+
+describe('the status of a commit', () => {
+  it.each([
+    ['a failure beside a success', [ran(BRANCH, 'failed'), ran(REQUEST, 'success')], 'failure'],
+    ['a success beside a running pipeline', [ran(BRANCH, 'success'), ran(REQUEST, 'running')], 'pending'],
+    ['a tested push whose pull request has no jobs', [ran(BRANCH, 'success'), withoutJobs(REQUEST)], 'success'],
+    ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
+    ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
+    ['a stuck pipeline', [ran(BRANCH, 'running', { problem: 'the token has expired' })], 'error'],
+    [
+      'an invalid file beside a success',
+      [ran(BRANCH, 'success'), ended(REQUEST, { kind: 'failed', reason: 'x' })],
+      'error',
+    ],
+    [
+      'a fork that waits beside a success',
+      [ran(BRANCH, 'success'), ended(REQUEST, { kind: 'needsApproval' })],
+      'success',
+    ],
+    ['a later pipeline of the same ref', [ran(BRANCH, 'failed'), ran(BRANCH, 'success')], 'success'],
+    ['a cancelled pipeline beside a success', [ran(BRANCH, 'canceled'), ran(REQUEST, 'success')], 'error'],
+    [
+      'a superseded one beside a success',
+      [{ ...ran(BRANCH, 'canceled'), isCurrent: false }, ran(REQUEST, 'success')],
+      'success',
+    ],
+  ])('for %s', (_, facts, state) => {
+    expect(overallStatus(facts, LATER)?.state).toBe(state);
+  });
+
+  it('is not posted for a push without jobs, but replaces a pending one', () => {
+    const wanted = [overallStatus([withoutJobs(BRANCH)], LATER)!];
+    expect(missingStatuses(wanted, [], ['state'])).toEqual([]);
+    expect(missingStatuses(wanted, [{ context: 'quorate', state: 'pending', description: '' }], ['state'])).toEqual(
+      wanted,
+    );
+  });
+
+  it('leaves no job pending, and leaves the statuses of other systems alone', () => {
+    const shown = ['quorate', 'quorate / gone (push)', 'other'].map((context) => ({
+      context,
+      state: 'pending',
+      description: '',
+    }));
+    const missing = missingStatuses([overallStatus([ran(BRANCH, 'success')], LATER)!], shown, ['state']);
+    expect(missing.map(({ context, state }) => `${context}: ${state}`)).toEqual([
+      'quorate: success',
+      'quorate / gone (push): error',
+    ]);
+  });
+});

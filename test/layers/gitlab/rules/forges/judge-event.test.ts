@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { judgeEvent, type RefFacts } from '../../../../../layers/gitlab/rules/forges/judge-event.ts';
+import type { RepositoryEvent } from '../../../../../layers/gitlab/rules/forges/repository-event.ts';
+import type { RepositoryHead } from '../../../../../layers/gitlab/rules/forges/repository.ts';
+import { commitId } from '../../../../src/repository-builders.ts';
+
+function judge(commit: number, facts: Partial<RefFacts>) {
+  const event = { id: 'new', cause: 'delivery', ref: 'refs/heads/main', commit: commitId(commit) };
+  const head = { commit: commitId(2), event: 'earlier' } as RepositoryHead;
+  const known = {
+    current: { commit: commitId(commit) },
+    head,
+    previous: undefined,
+    previousStatus: undefined,
+    isRepeated: false,
+  };
+  return judgeEvent(event as RepositoryEvent & { ref: string }, { ...known, ...facts });
+}
+
+it('starts nothing for a repeated, late or invented delivery', () => {
+  expect(judge(2, {})).toMatchObject({ stage: { kind: 'ignored' } });
+  expect(judge(1, { current: { commit: commitId(2) } })).toMatchObject({ stage: { kind: 'superseded' } });
+  expect(judge(3, { current: null })).toMatchObject({ kind: 'end', isRefGone: true });
+});
+
+it('compares a push with the last commit whose changes have passed', () => {
+  expect(judge(3, {})).toMatchObject({ kind: 'accept', before: commitId(2) });
+  const previous = { stage: { kind: 'preparing' }, before: commitId(1) } as RepositoryEvent;
+  expect(judge(3, { previous })).toMatchObject({ kind: 'accept', before: commitId(1) });
+  const started = { ...previous, stage: { kind: 'started' } } as RepositoryEvent;
+  for (const previousStatus of ['running', 'failed', 'canceled'] as const)
+    expect(judge(3, { previous: started, previousStatus })).toMatchObject({ before: commitId(1) });
+  expect(judge(3, { previous: started, previousStatus: 'success' })).toMatchObject({ before: commitId(2) });
+});
