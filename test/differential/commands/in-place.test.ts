@@ -64,6 +64,30 @@ def test_a():
     expect(run, run.printed).toMatchObject({ code: 0, log });
   });
 
+  test('keeps what the caller of the tests has built meanwhile', async () => {
+    const files = {
+      'test_a.py': `import os, time
+def test_a():
+    shared = os.environ["SHARED"]
+    if not os.path.exists(shared + "/began"):
+        os.mkdir(shared + "/began")
+        while not os.path.exists("bundle"):
+            time.sleep(0.05)
+        assert False
+`,
+      'tasks.py': `import os, subprocess, time
+tests = subprocess.Popen(${JSON.stringify(PYTEST)}, shell=True)
+while not os.path.exists(os.environ["SHARED"] + "/began"):
+    time.sleep(0.05)
+open("bundle", "w").write("built\\n")
+exit(tests.wait())
+`,
+      run: 'python3 tasks.py && cat bundle >>"$SHARED/log"',
+    };
+    const run = await runUnasked(files, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 0, log: ['built'] });
+  });
+
   test.each([`${PYTEST} -s <answers`, `cat answers | ${PYTEST} -s`])('gets its input: %s', async (script) => {
     const asking = { 'test_a.py': 'def test_a():\n    assert input() == "yes"\n', answers: 'yes\n' };
     const run = await runUnasked({ ...asking, run: script }, 'sh run');

@@ -5,7 +5,7 @@ import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { commandsForPaths } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { type StartAnswer, answering, enteringStart, printingRequests, withHooks } from './hooks.ts';
+import { type StartAnswer, answering, enteringStart, printingActivity, printingRequests, withHooks } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 /** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
@@ -100,6 +100,9 @@ export class HeldScript {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
     };
+    const readActivity = (): Promise<Buffer> =>
+      this.#copy.runScript(printingActivity(this.#starts, start.id)).catch(failScriptIfLost);
+    const activity = await readActivity();
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
     const translate = ({ script, files = {}, ...step }: TestStep): TestStep => ({
@@ -117,8 +120,11 @@ export class HeldScript {
         failed.throwIfAborted();
         return ran;
       },
-      // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
-      reset: async (stop) => (start.hasNeighbours ? undefined : await branch.reset(stop).catch(failScriptIfLost)),
+      async reset(stop) {
+        // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
+        if (start.hasNeighbours || !activity.equals(await readActivity())) return;
+        await branch.reset(stop).catch(failScriptIfLost);
+      },
     });
   }
 }

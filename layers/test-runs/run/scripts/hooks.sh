@@ -35,6 +35,15 @@ quorate_print_requests() {
   while read -r _id <&5; do cat "$1/$_id/request"; done
 }
 
+# `quorate_print_activity STARTS ID` prints how many bytes the callers of a start have written to disks, and their
+# children. Linux adds the bytes of a child to those of its parent when the child ends.
+quorate_print_activity() {
+  while read -r _process; do
+    grep '^write_bytes' "/proc/$_process/io"
+    cat "/proc/$_process"/task/*/children
+  done <"$1/$2/callers" 2>/dev/null
+}
+
 # `quorate_clear_variables` unsets the environment, except for PATH and the variables of the step.
 quorate_clear_variables() {
   for _name in $(env | sed -n 's/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p'); do

@@ -48,6 +48,11 @@ export function printingRequests(starts: string): string {
   return `${FUNCTIONS}\nquorate_print_requests ${starts}`;
 }
 
+/** Returns a script whose output changes when a caller of the start writes a file, or starts another process. */
+export function printingActivity(starts: string, id: string): string {
+  return `${FUNCTIONS}\nquorate_print_activity ${starts} ${quote(id)}`;
+}
+
 /** Returns a script that answers a request. The script does not block if the process is gone. */
 export function answering(starts: string, id: string, answer: StartAnswer): string {
   const code = answer === RUN ? 1 : answer;

@@ -11,6 +11,7 @@ exec 6>&2 7>&1
 inode_of() { ls -idL "$1" 2>/dev/null | sed 's/^ *//; s/ .*//'; }
 is_shown() { _inode=$(inode_of "/dev/fd/$1") && [ -n "$_inode" ] && [ "$_inode" = "$(inode_of "$_inputs/output")" ]; }
 package_script_of() { tr '\0' '\n' <"/proc/$1/environ" | grep -E '^npm_(lifecycle_event|package_name)=' | sort; }
+is_in_script() { tr '\0' '\n' <"/proc/$1/environ" | grep -q '^QUORATE_TEST_STARTS='; }
 is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
 
 # Divided tests print nothing here, so no part of the script may read their output. A package manager that labels the
@@ -71,6 +72,16 @@ has_neighbours() (
   list_links "$@" | grep -qF -e "-> $_folder/"
 ) 2>/dev/null
 
+# Prints the processes of the script that have started this one, and that may do other work meanwhile, as a task runner
+# does. Package managers are left out, because they only write their own logs.
+list_callers() {
+  _process=$$
+  while _parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") && is_in_script "$_parent"; do
+    [ "$(package_script_of "$_parent")" != "$(package_script_of "$_process")" ] || echo "$_parent"
+    _process=$_parent
+  done 2>/dev/null
+}
+
 # Prints what the script has put around this process that tests would escape if they were started from outside.
 find_wrapper() {
   [ "$(/bin/sh "$_inputs/context.sh")" = "$(cat "$_starts/context")" ] || { echo attributes && return; }
@@ -112,6 +123,7 @@ _own=$_starts/$_id
 mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
+list_callers >"$_own/callers"
 _engine=$(cat "$_starts/engine" 2>/dev/null)
 _company=alone
 if has_neighbours; then _company=neighbours; fi
