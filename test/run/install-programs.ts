@@ -22,6 +22,7 @@ const LINKED = [
   'conda/bin/weed',
   'conda/bin/minio',
   'conda/bin/cargo-nextest',
+  'conda/bin/gitea',
   'conda/bin/helm',
   'conda/bin/ccache',
   'conda/bin/sccache',

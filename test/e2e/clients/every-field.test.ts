@@ -20,7 +20,7 @@ const REPEATS_SPEC = /\/batch$|\/groups\/:id\/jobs$|\/schedules$/;
 /** These are data and not names, so they keep NUL. */
 const WITH_NUL = /(^|\.)(labels|attributes|stdin|label)$/;
 /** No response shows these fields, or only in another form. */
-const NOT_SHOWN = /^(value|token|signature|passphrase|removeVariables\..*)$/;
+const NOT_SHOWN = /^(value|token|signature|passphrase|removeVariables\..*|notify\..*)$/;
 /** This route needs a label, and its response is only a count. */
 const CANCEL_BY_LABEL = '/v1/jobs/cancel';
 
@@ -59,6 +59,9 @@ beforeAll(async () => {
     url: `${url}/`,
     issuer: `${url}/`,
     issuerUrl: `${url}/`,
+    clusterUrl: url,
+    secret: `whsec_${'0'.repeat(32)}`,
+    ref: 'refs/heads/x',
     cron: '0 0 1 1 *',
     // Accepted schedules for backups must write nowhere else.
     target: `${cluster().folder}/backups/of/test`,
@@ -146,8 +149,9 @@ describe('a bad value is refused or kept as it is, and never makes a request fai
     // This node is also the server of connections, and verifies their token.
     const verified = endpoint.path.startsWith('/v1/gitlab-connections') && { token: runnerToken };
     const labels = endpoint.path === CANCEL_BY_LABEL && { 'labels.*': { x: 'x' } };
+    const repository = endpoint.path === '/v1/repositories' && { url: `${url}/team/app` };
     const ids = endpoint.path.startsWith('/v1/')
-      ? { ...own, ...key, ...verified, ...labels }
+      ? { ...own, ...key, ...verified, ...labels, ...repository }
       : { ...own, id: '1', token: runnerToken };
     const schemas = schemasOf(endpoint);
     const valid: Request = Object.fromEntries(schemas.map(([part, schema]) => [part, smallestValue(schema, ids)]));
