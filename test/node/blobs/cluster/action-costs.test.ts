@@ -3,7 +3,7 @@ import { Fault, Rejection } from '../../../../src/base/errors.ts';
 import { wantedHolders } from '../../../../src/content/cas/placement.ts';
 import { digestOf } from '../../../support/digest-of.ts';
 import { sample } from '../support.ts';
-import { IDS, startMembers } from './start-members.ts';
+import { IDS, startMembers, startQuietMembers } from './start-members.ts';
 
 const WRITTEN = { keepUntil: null, acknowledge: 'written' } as const;
 
@@ -88,7 +88,7 @@ describe('costs', () => {
   });
 
   test('the other members are asked once for the result of an action that is then executed', async () => {
-    const { a, b, sent } = await startMembers();
+    const { a, b, sent } = await startQuietMembers();
     const here = a.results;
     const there = b.results;
     const key = { project: 'web', key: blobsOf('bc', 1)[0]?.name.hash ?? '' };

@@ -3,7 +3,7 @@ import { Fault } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import { heldBlobs } from '../support.ts';
-import { startMembers } from './start-members.ts';
+import { startMembers, startQuietMembers } from './start-members.ts';
 import { SHORT_PROTOCOL } from '../../../../node/blobs/peers/bulk-messages.ts';
 
 const BLOBS = heldBlobs(100, 4096);
@@ -70,7 +70,7 @@ test.each([
 
 describe('costs', () => {
   test('the copies of a batch take one request to each member', async () => {
-    const { a, sent } = await startMembers();
+    const { a, sent } = await startQuietMembers();
     await a.store.putMany(BLOBS, UPLOAD);
     expect([...sent]).toEqual(['giveMany', 'giveMany']);
     expect((await a.figures()).copied).toBe(100);

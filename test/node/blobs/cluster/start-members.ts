@@ -14,7 +14,11 @@ export const IDS = ['a', 'b', 'c'] as NodeId[];
  * Three blob stores. `sent` lists the kinds of the requests that they have answered, except those for reports.
  * @param onShort may throw what a member would answer to a short request
  */
-export async function startMembers(onShort: (kind: string, at: NodeId) => void = () => {}, level = 3) {
+export async function startMembers(
+  onShort: (kind: string, at: NodeId) => void = () => {},
+  level = 3,
+  reviewDelayMs = 10,
+) {
   const network = new MemoryNetwork();
   const sent: string[] = [];
   const kindOf = (body: Uint8Array): string => (decodeVersioned(body) as { kind: string }).kind;
@@ -42,7 +46,7 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
         capacityBytes: 2 ** 30,
         copies: 2,
         network: { self, ...keys, listen: { host: '127.0.0.1', port: 0 }, advertise: [] },
-        limits: { reviewDelayMs: 10, retryMs: 10, missMs: 600_000, followUpMs: 1 },
+        limits: { reviewDelayMs, retryMs: 10, missMs: 600_000, followUpMs: 1 },
       },
       pino({ level: 'silent' }),
       async (_settings, _logger, handlers) => network.join(self, counting(self, handlers)),
@@ -56,4 +60,9 @@ export async function startMembers(onShort: (kind: string, at: NodeId) => void =
   };
   const [a, b, c] = (await Promise.all(IDS.map(start))) as [BlobHost, BlobHost, BlobHost];
   return { a, b, c, sent, network, start };
+}
+
+/** Members for a test that counts requests. They do not review their copies, which sends requests at any time. */
+export function startQuietMembers(level?: number) {
+  return startMembers(undefined, level, 600_000);
 }

@@ -21,7 +21,7 @@ import { formatName } from '../../../../../src/content/cas/digest.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../../../src/state/tables/cluster-level.ts';
 import { responseIn } from '../../../../conformance/remote-execution/client.ts';
-import { startMembers } from '../../../../node/blobs/cluster/start-members.ts';
+import { startQuietMembers } from '../../../../node/blobs/cluster/start-members.ts';
 import { digestOf } from '../../../../support/digest-of.ts';
 
 const TIME = '2026-01-01T00:00:00.000Z';
@@ -34,7 +34,7 @@ const folderWith = (name: string, bytes: Uint8Array) =>
 
 /** Three real blob stores. The client uses the first, and the job's files go through the second. */
 async function startCluster() {
-  const { a, b, sent } = await startMembers(undefined, LATEST_LEVEL);
+  const { a, b, sent } = await startQuietMembers(LATEST_LEVEL);
   const coreCalls: string[] = [];
   const core = {
     async share(_identity: unknown, spec: JobSpec) {
