@@ -40,7 +40,7 @@ export async function startGithub() {
       ? { anyOf: [{ type: 'null' }, { ...value, nullable: undefined }] }
       : value,
   );
-  const ajv = new Ajv({ strict: false, validateFormats: false, validateSchema: false });
+  const ajv = new Ajv({ allErrors: true, strict: false, validateFormats: false, validateSchema: false });
   ajv.addSchema({ components: { schemas } }, 'github');
   const violations: string[] = [];
   const check = (what: string, content: Json, value: Json): void => {
@@ -67,7 +67,16 @@ export async function startGithub() {
       sha: commitOf(ref),
       repo: { ...base[name].repo, full_name: 'shop/app' },
     });
-    return { ...base, number, state: 'open', head: side('head', pulls[number - 1]!), base: side('base', 'main') };
+    // The labels and teams of the examples lack fields that the description requires.
+    return {
+      ...base,
+      number,
+      state: 'open',
+      labels: [],
+      requested_teams: [],
+      head: side('head', pulls[number - 1]!),
+      base: side('base', 'main'),
+    };
   };
 
   const operations: Record<string, (parameter: string, body: Json) => Answer> = {
@@ -76,6 +85,9 @@ export async function startGithub() {
       {
         ...example('full-repository-default-response'),
         default_branch: 'main',
+        // The example lacks the `language` that the description requires, also in its `source`.
+        language: null,
+        source: undefined,
         permissions: { admin: true, push: true, pull: true },
       },
     ],
