@@ -14,6 +14,7 @@ import { describeMachine } from './support/machine.ts';
 import { memory } from './memory.ts';
 import { million } from './million.ts';
 import { pipelines } from './pipelines.ts';
+import { pushes } from './pushes.ts';
 import { remoteExecution } from './remote-execution.ts';
 import { repair } from './repair.ts';
 import { restart } from './restart.ts';
@@ -62,6 +63,7 @@ const TABLES: readonly Table[] = [
   repair,
   followers,
   pipelines,
+  pushes,
   consolePages,
   remoteExecution,
   testStrategies,
