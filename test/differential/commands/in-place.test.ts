@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { manifest } from '../cargo/crates.ts';
 import { IMPORT } from '../playwright/playwright-suites.ts';
 import { runScript, runUnasked } from './run-script.ts';
@@ -92,6 +93,73 @@ exit(tests.wait())
     const asking = { 'test_a.py': 'def test_a():\n    assert input() == "yes"\n', answers: 'yes\n' };
     const run = await runUnasked({ ...asking, run: script }, 'sh run');
     expect(run.cases, run.printed).toEqual(['test_a#test_a passed']);
+  });
+});
+
+describe('the steps around pytest', needs('pytestPlugins'), () => {
+  const PUBLISH = 'echo publish >>"$SHARED/log"';
+  const FAILING = { 'test_a.py': 'def test_pay():\n    assert False\n' };
+  const PASSING = { 'test_a.py': 'def test_pay():\n    pass\n' };
+
+  test('find the log of its tests after it has reported coverage', async () => {
+    const files = {
+      'pytest.ini': '[pytest]\nlog_file = pytest.log\nlog_file_format = %(message)s\n',
+      'conftest.py':
+        'import os\ndef pytest_sessionstart():\n    open(os.environ["SHARED"] + "/log", "a").write("session\\n")\n',
+      'test_a.py': 'import logging\ndef test_a():\n    logging.error("logged")\n',
+      run: `${PYTEST} --cov=. --cov-report=xml && test -s coverage.xml && cat pytest.log >>"$SHARED/log"`,
+    };
+    const run = await runUnasked(files, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 0, log: ['session', 'logged'] });
+  });
+
+  test.each([
+    ['TERM', `${PYTEST}; ${PUBLISH}`, 0],
+    ['TERM', `${PYTEST}; ${PUBLISH}; false`, 1],
+    ['TERM', `${PYTEST} | cat; ${PUBLISH}; false`, 1],
+    ['KILL', `${PYTEST}; ${PUBLISH}; false`, 1],
+  ])('may send %s to their process group: %s', async (signal, script, code) => {
+    const run = await runUnasked(
+      { ...PASSING, run: `trap 'trap "" TERM; kill -${signal} 0' EXIT\n${script}` },
+      'sh run',
+    );
+    expect(run, run.printed).toMatchObject({ code, log: ['publish'] });
+  });
+
+  test('run once if it has no tests', async () => {
+    const run = await runUnasked({ ...PASSING, run: `${PYTEST} -k none; ${PUBLISH}; false` }, 'sh run');
+    expect(run.log, run.printed).toEqual(['publish']);
+    expect(run.code).not.toBe(0);
+  });
+
+  test('get the exit code of a crash', async () => {
+    const crashing = { 'test_0.py': 'import os\ndef test_crash():\n    os.kill(os.getpid(), 11)\n' };
+    const run = await runUnasked({ ...FAILING, ...crashing, run: `${PYTEST}; echo $? >>"$SHARED/log"` }, 'sh run');
+    expect(run.log, run.printed).toEqual(['139']);
+  });
+
+  test.each([
+    [['--exclude', 'slow'], 1],
+    [['--quarantine'], 1],
+    [['--exclude', '^\\[.*not slow'], 0],
+  ])('are not hidden by a pattern that matches its arguments: %j', async (flags, code) => {
+    const script = `${PYTEST} test_b.py && ${PYTEST} -m 'not slow' test_a.py`;
+    const files = { ...FAILING, 'test_b.py': PASSING['test_a.py'], run: script };
+    const quarantine = `${(await projectFolder({ list: '*slow*\n' })).path}/list`;
+    const run = await runUnasked(files, 'sh run', flags.length === 1 ? [...flags, quarantine] : flags);
+    expect(run.code, run.printed).toBe(code);
+  });
+
+  test('do not follow a retry that has found a changed source', async () => {
+    const rewriting =
+      'def test_a():\n    old = open("golden").read()\n    open("golden", "w").write("new")\n    assert old == "new"\n';
+    const script = `sleep 600 & trap "kill $!" EXIT\n${PYTEST} && ${PUBLISH}`;
+    const run = await runUnasked({ 'test_a.py': rewriting, golden: 'old', run: script }, 'sh run');
+    expect(run, run.printed).toMatchObject({
+      code: 1,
+      log: [],
+      printed: expect.stringContaining('golden has changed'),
+    });
   });
 });
 

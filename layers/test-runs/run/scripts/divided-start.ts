@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
 import { isToolCachePath } from '../files/returned-files.ts';
@@ -5,12 +7,22 @@ import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import { IN_BATCH_OUTPUT } from '../frameworks/javascript/playwright.ts';
+import { PROJECT } from '../project/project-files.ts';
 import type { TestRunListener } from '../results/run-report.ts';
-import { isInScope } from '../workers/listing.ts';
-import { type Site, StepFailed, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import type { HeldScript } from './held-script.ts';
-import { type Label, labelled, withBothLabels } from './labels.ts';
+import { copyCommands, isInScope } from '../workers/listing.ts';
+import {
+  type FinishedStep,
+  type Site,
+  StepFailed,
+  withMethods,
+  WorkerLost,
+  type Workspace,
+} from '../workers/workspace.ts';
+import type { Entering, HeldScript } from './held-script.ts';
+import { type Label, filtersFor, labelled, withBothLabels } from './labels.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
+
+const HIGHEST_EXIT_CODE = 255;
 
 /** The raw data of coverage tools. Unlike other files for which `isToolCachePath` holds, later steps read it. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
@@ -58,7 +70,7 @@ interface Change {
 }
 
 /** The tests of one start of a framework. They run like those of a command that names the framework directly. */
-export class DividedStart {
+export class DividedStart implements Entering {
   readonly start: FrameworkStart;
   readonly framework: Framework;
   readonly label: Label;
@@ -68,8 +80,6 @@ export class DividedStart {
   readonly scope: string;
   /** The script in whose place the latest step has run. */
   lastScript: HeldScript | null = null;
-  /** The exit code of the latest step that has failed. */
-  exitCodeOfFailure = 1;
   /** The scheduler of the tests, which is null until they are listed. */
   scheduler: Scheduler | null = null;
   /** How many workers can have a share of the tests. */
@@ -81,7 +91,13 @@ export class DividedStart {
   needsFirstWorker: boolean;
   /** The start as each worker that has run these tests has reported it. */
   readonly reported: FrameworkStart[] = [];
+  readonly onUnrestored = (paths: readonly string[]): void => {
+    this.#unrestored ??= paths.find((path) => isOutput(path) && !path.endsWith('.log'));
+  };
   readonly #options: DividedStartOptions;
+  /** An uploaded file that has changed during the tests, and that a retry has found in that state. */
+  #unrestored: string | undefined;
+  #highestExitCode = 1;
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
   /** The workspaces of the scripts, which stay open so that their changes can be undone. */
@@ -120,7 +136,11 @@ export class DividedStart {
     const own: DispatchContext = {
       ...context,
       // `setup` and `device` are removed, because the workers were set up before the script began.
-      settings: { ...settings, workers: { ...settings.workers, setup: undefined, device: undefined } },
+      settings: {
+        ...settings,
+        ...filtersFor(settings, label),
+        workers: { ...settings.workers, setup: undefined, device: undefined },
+      },
       quarantine: quarantine.isQuarantined ? { isQuarantined: withBothLabels(quarantine.isQuarantined, label) } : {},
       coverage: { add: (ran) => coverage.add(ran, folder), replace: (ran) => coverage.replace(ran, folder) },
       onEvent,
@@ -133,12 +153,29 @@ export class DividedStart {
     const chosen = expectingTests(this.framework, settings.allowEmpty === true);
     const framework = labelled(this.isInPlace ? this.#watchingParts(asOneUnit(chosen)) : chosen, label, folder);
     try {
-      return await dispatchTests(own, framework, site, signal);
+      const scheduler = await dispatchTests(own, framework, site, signal);
+      this.#distrustRetries(scheduler);
+      return scheduler;
     } catch (error) {
       // The framework explains such a failure best when it runs by itself.
       if (error instanceof StepFailed || error instanceof WorkerLost) throw new NotDivided('it did not list its tests');
       throw error;
     }
+  }
+
+  /** Fails the tests if one may have passed only because its first attempt has changed what it checks. */
+  #distrustRetries(scheduler: Scheduler): void {
+    const flaky = this.#unrestored && scheduler.report().cases.find(({ verdict }) => verdict === 'flaky');
+    if (!flaky) return;
+    const cause = `${this.#unrestored} has changed, and cannot be restored beside the script's other processes`;
+    scheduler.fail(flaky, `${flaky.name} has passed a retry, which does not count: ${cause}`);
+  }
+
+  /** Returns the exit code of tests that have failed. Frameworks give higher codes to worse ends, such as a crash. */
+  exitCodeOfFailure(): number {
+    if (!this.framework.exitsWithFailureCount) return this.#highestExitCode;
+    const failures = this.scheduler?.report().cases.filter(({ verdict }) => verdict === 'failed').length ?? 0;
+    return Math.max(this.#highestExitCode, Math.min(failures, HIGHEST_EXIT_CODE));
   }
 
   /** Keeps `endsInPart` up to date. A repetition gets no recheck, so that its last batch has all tests. */
@@ -163,12 +200,15 @@ export class DividedStart {
     return withMethods(workspace, {
       run: async (step, folder, control) => {
         const place = this.isLast ? 'last' : 'followed';
-        const code = this.isInPlace ? `export QUORATE_TEST_IN_PLACE=${place}\n${step.script}` : step.script;
-        const ran = await workspace.run({ ...step, script: code }, folder, control);
+        const inPlace = (): string => {
+          const own = step.writesReports ? keeping(this.#filesOfTests(), step.script) : step.script;
+          return `export QUORATE_TEST_IN_PLACE=${place}\n${own}`;
+        };
+        const ran = await workspace.run(this.isInPlace ? { ...step, script: inPlace() } : step, folder, control);
         const { written = [], deleted = [] } = ran.files ?? {};
         this.lastScript = script;
-        this.exitCodeOfFailure = ran.exitCode || this.exitCodeOfFailure;
-        for (const path of [...written, ...deleted]) {
+        this.#highestExitCode = Math.max(this.#highestExitCode, ran.exitCode ?? 0);
+        for (const path of [...written, ...deleted, ...sharedFilesOf(ran)]) {
           const isFirst = !this.#changes.has(path);
           this.#changes.set(path, { owner: isFirst ? script : null, isReport: isFirst && step.writesReports === true });
         }
@@ -181,6 +221,12 @@ export class DividedStart {
       },
       [Symbol.asyncDispose]: async () => undefined,
     });
+  }
+
+  #filesOfTests(): readonly string[] {
+    return [...this.#changes.keys()].filter(
+      (path) => (isOutput(path) || LAST_FAILED.test(path)) && !RAW_COVERAGE.test(path),
+    );
   }
 
   /** Restores the files of a script as they were before these tests. If that fails, so does the script. */
@@ -222,6 +268,27 @@ export class DividedStart {
 /** Returns the folder in which changed files are attributed to the tests of a start. */
 export function scopeOf(start: FrameworkStart): string {
   return mayRunBesideOthers(start) ? (start.folder ?? '.') : '.';
+}
+
+/**
+ * Returns a script that runs another, and then puts these files back. The step that merges coverage starts the framework
+ * again, which empties the logs and results that its tests have left.
+ */
+function keeping(paths: readonly string[], script: string): string {
+  const copying = (from: string, to: string): string =>
+    `(cd "$_work" || exit\n${copyCommands(paths, from, to).join('\n')}\n:) 2>/dev/null`;
+  const kept = `kept-${randomUUID()}`;
+  const end = `_code=$?\n${copying(kept, PROJECT)}\nrm -rf "$_work/${kept}"\nexit $_code`;
+  return `${copying(PROJECT, kept)}\n(${script}\n)\n${end}`;
+}
+
+/** Returns the files outside of a start's package that its tests may have written: those that belong to no package. */
+function sharedFilesOf({ files }: FinishedStep): readonly string[] {
+  const isInPackage = (path: string): boolean => {
+    const folder = posix.dirname(path);
+    return folder !== '.' && (files?.listing.has(`${folder}/package.json`) === true || isInPackage(folder));
+  };
+  return files?.writtenElsewhere?.filter((path) => !isInPackage(path)) ?? [];
 }
 
 function isOutput(path: string): boolean {

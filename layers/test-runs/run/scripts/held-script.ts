@@ -1,12 +1,22 @@
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
-import { commandsForPaths } from '../workers/listing.ts';
+import { commandsForPaths, isInScope } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import { type StartAnswer, answering, enteringStart, printingActivity, printingRequests, withHooks } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
+
+export interface Entering {
+  /** The folder in which the workspace follows and restores files. */
+  readonly scope: string;
+  /** Called with the uploaded files that have changed, and that a reset leaves as they are. */
+  readonly onUnrestored: (paths: readonly string[]) => void;
+}
 
 /** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
 export class HeldScript {
@@ -48,6 +58,9 @@ export class HeldScript {
       const signal = AbortSignal.any([control.signal, this.#failed.signal]);
       const ran = await this.#copy.run(withHooks(step, this.#starts), folder, { ...control, signal });
       this.#failed.signal.throwIfAborted();
+      // A script can kill the shell that records its end. Without that record, it would count as interrupted.
+      const record = join(folder, 'command.exit');
+      if (ran.exitCode !== null && !existsSync(record)) await writeFile(record, `${ran.exitCode}\n`);
       return ran;
     } catch (error) {
       this.fail(error);
@@ -93,9 +106,8 @@ export class HeldScript {
   /**
    * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its
    * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
-   * @param scope the folder in which the workspace follows and restores files
    */
-  async enter(start: FrameworkStart, scope: string, signal: AbortSignal): Promise<Workspace> {
+  async enter(start: FrameworkStart, { scope, onUnrestored }: Entering, signal: AbortSignal): Promise<Workspace> {
     const failScriptIfLost = (error: unknown): never => {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
@@ -111,6 +123,7 @@ export class HeldScript {
       files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),
     });
     const failed = this.#failed.signal;
+    const copy = this.#copy;
     return withMethods(branch, {
       // The servers of a script end with it, so a result from after its failure says nothing about the tests.
       async run(step, folder, control) {
@@ -122,8 +135,12 @@ export class HeldScript {
       },
       async reset(stop) {
         // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
-        if (start.hasNeighbours || !activity.equals(await readActivity())) return;
-        await branch.reset(stop).catch(failScriptIfLost);
+        const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
+        const uploaded = copy.startingFiles;
+        onUnrestored(
+          branch.changedPaths().filter((path) => uploaded.has(path) && !(isAlone && isInScope(path, scope))),
+        );
+        if (isAlone) await branch.reset(stop).catch(failScriptIfLost);
       },
     });
   }

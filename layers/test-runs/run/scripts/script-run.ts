@@ -82,6 +82,8 @@ export class ScriptRun implements AsyncDisposable {
    * attempts hold no start.
    */
   #state: 'dividing' | 'settled' | 'whole' = 'dividing';
+  /** How the attempts of a settled script end. */
+  #settledEnd = { exitCode: 0, output: '' };
   #hasPassed = false;
   /** Whether an attempt has failed for another reason than its divided tests. */
   #hasFailedItself = false;
@@ -150,9 +152,9 @@ export class ScriptRun implements AsyncDisposable {
     if (this.#state === 'whole') return await this.#asWhole(await this.#runWhole(copy, step, folder, control));
     if (this.#state === 'settled') {
       // The scheduler asks again for `--count` or for a retry, but the tests have had their repetitions or have passed.
-      // So this attempt passes without running, and the earlier ones decide.
-      await writeFile(join(folder, 'command.exit'), '0\n');
-      return { exitCode: 0, output: '', folder, root: copy.work };
+      // So this attempt ends without running, and the earlier ones decide.
+      await writeFile(join(folder, 'command.exit'), `${this.#settledEnd.exitCode}\n`);
+      return { ...this.#settledEnd, folder, root: copy.work };
     }
     const reached = new Set<string>();
     const script: HeldScript = new HeldScript(copy, (start) => {
@@ -204,7 +206,12 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
-    if (!this.#hasRefusals || this.#hasNoTests || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
+    if (!this.#hasRefusals || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
+    if (this.#hasNoTests) {
+      this.#state = 'settled';
+      this.#settledEnd = { exitCode: ran.exitCode, output: ran.output };
+      return ran;
+    }
     // shim.sh leaves this file after a framework has failed.
     const hasFailed =
       existsSync(join(ran.folder, 'framework.failed')) || (await this.#undividedCases(ran)).some(isFailed);
@@ -265,10 +272,10 @@ export class ScriptRun implements AsyncDisposable {
       const framework = await script.detect({ command: start.command, folder, env: start.env });
       if (framework === null) return { answer: 'run' };
       this.#expectHoldable(start);
-      const placement = this.#placementOf(start);
+      const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
+      const placement = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
-      const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
       const divided = new DividedStart({ start, framework, placement, isLast, label, folder });
       return await this.#divide(divided, context, signal);
     });
@@ -308,15 +315,17 @@ export class ScriptRun implements AsyncDisposable {
       throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
   }
 
-  #placementOf(start: FrameworkStart): 'divided' | 'inPlace' {
+  /** @param unshared a folder that later steps may read, and that divided tests would not fill */
+  #placementOf(start: FrameworkStart, unshared: string | undefined): 'divided' | 'inPlace' {
     const { script, slots } = this.#options;
     if (!script.hasOtherSteps) return 'divided';
-    const reason = this.#reasonToStay(start);
+    const reason = this.#reasonToStay(start, unshared);
     if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
     return reason !== null || slots.length === 1 ? 'inPlace' : 'divided';
   }
 
-  #reasonToStay(start: FrameworkStart): string | null {
+  #reasonToStay(start: FrameworkStart, unshared: string | undefined): string | null {
+    if (unshared !== undefined) return `a later step may read ${unshared}; to divide it, pass only its command`;
     if (!hasConsent(this.#options.context.settings.workers))
       return 'the script has other steps; --workers N divides it, and runs the earlier steps on each worker';
     if (start.engine !== null) return `other workers would use ${start.engine} too; move that to --setup`;
@@ -388,7 +397,7 @@ export class ScriptRun implements AsyncDisposable {
     try {
       const scheduler = await divided.run({ ...context, onScheduled }, this.#workers.open(divided), signal);
       if (signal.aborted) return { answer: null };
-      return { answer: scheduler.conclusion() === 'passed' ? 0 : divided.exitCodeOfFailure, divided };
+      return { answer: scheduler.conclusion() === 'passed' ? 0 : divided.exitCodeOfFailure(), divided };
     } finally {
       this.#workers.close(divided);
     }

@@ -172,7 +172,7 @@ export class ScriptWorkers implements AsyncDisposable {
         seat.worksOn = divided;
         this.haveHelped ||= seat.assistant !== null;
         divided.reported.push(start);
-        const entered = await script.enter(start, divided.scope, signal).catch((error: unknown) => {
+        const entered = await script.enter(start, divided, signal).catch((error: unknown) => {
           seat.worksOn = null;
           throw error;
         });

@@ -199,6 +199,8 @@ export class CopyWorkspace implements Workspace {
     const script = [
       CHANNELS,
       FUNCTIONS,
+      // A command that runs whole may signal its process group, to which this shell belongs.
+      step.showsOutput ? 'trap : TERM' : '',
       previous === null ? '' : `rm -rf ${previous}`,
       control.onWaiting ? `quorate_feed_selection ${own}/in ${quote(WAITING)}` : '',
       `(\n${this.#host.scriptOf(step, number)}\n) 3>&- 4<&- </dev/null`,
@@ -281,6 +283,16 @@ export class CopyWorkspace implements Workspace {
     this.#start = after;
   }
 
+  /** The files that `reset` restores. */
+  get startingFiles(): ProjectListing {
+    return this.#start;
+  }
+
+  /** Returns the starting files that the steps so far have changed or removed, also outside of the scope. */
+  changedPaths(): readonly string[] {
+    return differingPaths(this.#start, this.#current).filter((path) => this.#start.get(path)?.kind !== 'directory');
+  }
+
   async claim(from: number, to: number): Promise<number> {
     if (this.#mirrored === null) return 0;
     const folder = `${this.#step}/in`;
@@ -322,11 +334,15 @@ export class CopyWorkspace implements Workspace {
     const after = this.#current;
     const isContent = (listing: ProjectListing) => (path: string) =>
       listing.get(path)?.kind !== 'directory' && isInScope(path, this.#scope);
+    const changed = after === before ? [] : differingPaths(after, before);
     return {
       project: posix.join(this.#host.work, PROJECT),
       out: posix.join(this.#host.work, step, 'out'),
       listing: after,
-      written: after === before ? [] : differingPaths(after, before).filter(isContent(after)),
+      written: changed.filter(isContent(after)),
+      writtenElsewhere: changed.filter(
+        (path) => after.get(path)?.kind !== 'directory' && !isInScope(path, this.#scope),
+      ),
       deleted: after === before ? [] : [...before.keys()].filter((path) => !after.has(path)).filter(isContent(before)),
       fetch: (paths, folder) => this.#fetch(PROJECT, paths, folder),
       fetchOriginals: (paths, folder) => this.#fetch(BASE_FOLDER, paths, folder),

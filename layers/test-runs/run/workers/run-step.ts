@@ -24,7 +24,7 @@ const LINGER_MS = 1000;
  * Starts a shell with a guard. Descriptor 3 closes when this process exits, even if it is killed, and the guard then
  * kills the processes of the step.
  */
-const GUARDED_SHELL = '({ read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-';
+const GUARDED_SHELL = `({ trap '' TERM; read -r _ <&3; kill -KILL 0; } >/dev/null 2>&1 &); exec /bin/sh -s 3<&-`;
 
 /** The folders of a step, quoted for a shell. */
 export interface StepFolders {

@@ -138,6 +138,8 @@ export interface StepFiles {
   /** What the step has created or changed, without folders. */
   readonly written: readonly string[];
   readonly deleted: readonly string[];
+  /** What the step or another process has written meanwhile, outside of the folder that the workspace follows. */
+  readonly writtenElsewhere?: readonly string[];
   /**
    * Copies those of the paths that are regular files into a folder of this machine.
    * @throws WorkerLost

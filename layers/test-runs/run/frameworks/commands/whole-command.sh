@@ -3,8 +3,10 @@
 # `quorate_begin_command` starts to show and log the output, and notes the time.
 quorate_begin_command() {
   mkfifo "$QUORATE_TEST_IN/output" || exit
+  # Scripts end their servers with `kill 0`, which also reaches the processes around them.
+  trap : TERM
   # In the project, ask.sh would take this process for a server of the script.
-  (cd / && exec tee "$QUORATE_TEST_OUT/command.log") <"$QUORATE_TEST_IN/output" &
+  (trap '' TERM && cd / && exec tee "$QUORATE_TEST_OUT/command.log") <"$QUORATE_TEST_IN/output" &
   quorate_tee=$!
   : >"$QUORATE_TEST_IN/began"
   date +%s.%N >"$QUORATE_TEST_OUT/command.times"
@@ -14,7 +16,7 @@ quorate_begin_command() {
 # the output, which a daemon may keep open. new-environment.ts describes the other arguments.
 quorate_end_command() {
   date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
-  (sleep 2 && kill "$quorate_tee") >/dev/null 2>&1 &
+  (sleep 2 && kill -KILL "$quorate_tee") >/dev/null 2>&1 &
   quorate_timer=$!
   wait "$quorate_tee" 2>/dev/null
   kill "$quorate_timer" 2>/dev/null

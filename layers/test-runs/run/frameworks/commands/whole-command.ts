@@ -147,7 +147,7 @@ export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, ob
       observer.script,
       FUNCTIONS,
       'quorate_begin_command',
-      `(${script}\n) >"$QUORATE_TEST_IN/output" 2>&1`,
+      `(trap : TERM\n${script}\n) >"$QUORATE_TEST_IN/output" 2>&1`,
       `quorate_end_command $? ${NEW_ENVIRONMENT_WORDS}`,
     ].join('\n'),
   };

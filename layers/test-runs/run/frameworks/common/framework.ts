@@ -95,6 +95,10 @@ export interface Framework {
   readonly notices?: readonly string[];
   /** Whether the framework always lists one test, so that one worker is enough. */
   readonly isOneTest?: true;
+  /** Whether the command's exit code is the number of its failed cases. */
+  readonly exitsWithFailureCount?: true;
+  /** The folder of the project for which each worker has a substitute, unless the tests run in their place. */
+  readonly ownBuildFolder?: string;
   /** Whether the workers compile or download, so that each gets `$QUORATE_TEST_CACHE`. */
   readonly usesCache?: true;
   /**

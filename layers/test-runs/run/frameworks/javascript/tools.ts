@@ -83,5 +83,5 @@ export async function detectMocha(request: FrameworkRequest): Promise<Framework 
   if (found === null) return null;
   if (found.args.some((word) => /^(-w|--watch)$/.test(word))) throw new UsageError('--watch never ends', 'remove it');
   const list = `${found.start} ${shellWords(found.args)}`;
-  return { name: 'mocha', startupMs: 400, ...pluginSteps({ split: request.split, list }) };
+  return { name: 'mocha', startupMs: 400, exitsWithFailureCount: true, ...pluginSteps({ split: request.split, list }) };
 }

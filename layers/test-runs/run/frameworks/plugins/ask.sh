@@ -60,10 +60,12 @@ has_neighbours() (
   [ $_output = labelled ] || _folder=$(cd -P "$_starts/../../project" && pwd)
   cd / || exit
   if is_in_parallel_make || [ ! -d /proc/$$/fd ]; then exit 0; fi
+  for _process in $$ $(list_callers); do
+    list_links "/proc/$_process/fd/" | grep '^l.w' | grep -qF -e "-> $_folder/" && exit 0
+  done
   _process=$$ _waiting=' '
   while [ "$_process" -gt 1 ]; do
     _waiting="$_waiting$_process "
-    list_links "/proc/$_process/fd/" | grep '^l.w' | grep -qF -e "-> $_folder/" && exit 0
     _process=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") || break
   done
   for _process in /proc/[0-9]*; do

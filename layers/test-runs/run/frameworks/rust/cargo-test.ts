@@ -68,6 +68,7 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,
+    ownBuildFolder: 'target',
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
     ...(split === 'test' && {
       notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],

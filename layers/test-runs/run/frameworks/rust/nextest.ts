@@ -80,6 +80,7 @@ export async function detectNextest(request: FrameworkRequest): Promise<Framewor
     // The estimate is high, because each further worker has to compile the project.
     startupMs: 10_000,
     usesCache: true,
+    ownBuildFolder: 'target',
     batchTests: BATCH_TESTS,
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
     list: { script: `${prelude}\n${list}` },

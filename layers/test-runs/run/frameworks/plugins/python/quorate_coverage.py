@@ -36,6 +36,13 @@ class CoveragePart:
 class Conclusion:
     """Gives pytest-cov the data of all batches. The session runs no test, so only the threshold can fail it."""
 
+    @pytest.hookimpl(trylast=True)
+    def pytest_configure(self, config: pytest.Config) -> None:
+        # The project's hooks for a session may clean up what the tests have left for the later steps of a script.
+        for plugin in config.pluginmanager.get_plugins() if IS_FOLLOWED else []:
+            if str(getattr(plugin, "__file__", "")).endswith("conftest.py"):
+                config.pluginmanager.unregister(plugin)
+
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection(self, session: pytest.Session) -> bool:
         session.items, session.testscollected = [], 1

@@ -13,6 +13,7 @@ from django.test.runner import DiscoverRunner
 from django.test.utils import get_runner
 from quorate_coverage_data import conclude_coverage_run
 from quorate_step import (
+    IS_IN_PLACE,
     IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
     REQUEST,
@@ -46,6 +47,9 @@ def reasons_to_run_whole(command: Command, runner: type, options: dict[str, Any]
 
 
 def rename_databases() -> None:
+    # Other steps of a script may fill or read the database.
+    if IS_IN_PLACE:
+        return
     # Two aliases may share their settings, so all names are read first.
     for test, name in [(one.settings_dict["TEST"], shared_name(one)) for one in connections.all()]:
         if name:

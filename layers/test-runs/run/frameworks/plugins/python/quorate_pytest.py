@@ -152,7 +152,9 @@ class Worker:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> HookWrapper:
-        is_shown = fixturedef.argname in WORKER_FIXTURES or (self.mode and fixturedef.argname == "worker_id")
+        # In a script, pytest-django must use the database that the other steps know, unless xdist would not either.
+        names = (*WORKER_FIXTURES, "worker_id") if self.mode else () if IS_IN_PLACE else WORKER_FIXTURES
+        is_shown = fixturedef.argname in names
         if is_shown:
             self.config.workerinput = dict(workerid=WORKER, workercount=int(WORKERS), testrunuid=REQUEST["run"])
         yield
