@@ -48,7 +48,7 @@ export const listRepositories = endpoint({
     const all = state.of(GitlabTables).repositories.values();
     const views = all
       .filter(({ project }) => sees(project) && (query.project ?? project) === project)
-      .map(toRepositoryView);
+      .map((repository) => toRepositoryView(state, repository));
     return { items: views.toArray().toSorted((a, b) => compareText(a.url, b.url)), nextCursor: null };
   },
 });

@@ -8,6 +8,8 @@ import { jobSpecSchema } from '../../../src/jobs/spec.ts';
 import { FORGES, nameOfRepository, type Repository } from '../rules/forges/repository.ts';
 import { EVENT_CAUSES, EVENT_ENDS, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { Deployment } from '../rules/pipelines/deployment.ts';
+import type { ClusterState } from '../../../src/state/index.ts';
+import { problemOfRepository } from '../state/repository-problem.ts';
 
 const text = z.string().nullable();
 
@@ -127,10 +129,10 @@ export const deploymentView = z
   .meta({ id: 'Deployment' });
 export type DeploymentView = Wire<typeof deploymentView>;
 
-export function toRepositoryView(repository: Repository): RepositoryView {
-  const { id, project, url, forge, clusterUrl, settings, owner, problems } = repository;
+export function toRepositoryView(state: ClusterState, repository: Repository): RepositoryView {
+  const { id, project, url, forge, clusterUrl, settings, owner } = repository;
   const name = nameOfRepository(repository);
-  const problem = problems.reading ?? (problems.reporting && `statuses are not posted: ${problems.reporting}`);
+  const problem = problemOfRepository(state, repository);
   return { id, project, name, url, forge, clusterUrl, settings, owner: owner.id, problem };
 }
 

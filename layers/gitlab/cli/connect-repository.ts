@@ -17,6 +17,8 @@ import type { REPO } from './repo-commands.ts';
 type Options = OptionsOf<typeof REPO.subcommands.connect>;
 
 const ANYONE_PROTECTS = 'everyone who may submit jobs can still use the protected variables, caches and results';
+const PROTECT_TAGS =
+  'protect the same tags at the forge, because everyone who can push one gets the protected variables';
 
 /** Implements `repo connect`. */
 export async function connectRepository(context: ActionContext, url: string, options: Options): Promise<Result> {
@@ -63,11 +65,12 @@ function describeConnection({ repository, webhook }: ConnectedRepositoryView): s
 async function offerProtection(
   context: ActionContext,
   { pipelines }: QuorateClient,
-  { repository: { project }, defaultBranch, isDefaultBranchProtected }: ConnectedRepositoryView,
+  { repository: { project, settings }, defaultBranch, isDefaultBranchProtected }: ConnectedRepositoryView,
 ): Promise<string | undefined> {
   const notes = isDefaultBranchProtected
     ? []
     : [plain(`quorate: ${defaultBranch} is not protected at the forge, so it gets no protected variables`)];
+  if (settings.protectedTags?.length) notes.push(`quorate: ${PROTECT_TAGS}`);
   if ((await pipelines.settings({ project })).protectedBy === undefined) {
     const question = `In ${project}, ${ANYONE_PROTECTS}.\nRestrict them to the protected refs of connected repositories?`;
     const command = `quorate pipeline settings --project ${project} --protected-by forge`;

@@ -76,7 +76,10 @@ async function connect(
     settings: merged,
   } as const;
   const repository = await core.state.propose(identity, command, (state) =>
-    toRepositoryView(readRepository(state, id, () => true)),
+    toRepositoryView(
+      state,
+      readRepository(state, id, () => true),
+    ),
   );
 
   const webhookUrl = clusterUrl + webhookPath(id);

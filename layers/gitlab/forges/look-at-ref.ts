@@ -69,5 +69,6 @@ export function positionOfPullRequest(request: PullRequest, commits: ReadonlyMap
   if (!COMMIT_ID.test(head.sha)) return null;
   const ofBranch = isFromOtherRepository(request) ? undefined : commits.get(`refs/heads/${head.ref}`);
   const source = ofBranch === undefined ? null : shorten(head.ref);
-  return { commit: ofBranch ?? head.sha, branches: { source, target: shorten(base.ref) } };
+  const branches = { source, target: shorten(base.ref) };
+  return { commit: ofBranch ?? head.sha, branches, ...(request.draft && { isDraft: true }) };
 }

@@ -11,7 +11,7 @@ import {
   type ShownStatus,
   type WantedStatus,
 } from '../rules/forges/commit-statuses.ts';
-import { headKey, type Repository } from '../rules/forges/repository.ts';
+import { headKey, type Repository, type RepositoryHead } from '../rules/forges/repository.ts';
 import { commitKey } from '../rules/forges/repository-event.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
@@ -89,11 +89,17 @@ export class StatusReporter {
   #factsOf(commit: string): readonly EventFacts[] {
     const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
     const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    return Array.from(events, (event) => ({
-      event,
-      pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
-      isCurrent: repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }))?.commit === commit,
-    }));
+    return Array.from(events, (event) => {
+      const isCurrent = repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }))?.commit === commit;
+      const isBehind = ({ branches, commit: known }: RepositoryHead): boolean =>
+        known !== commit && typeof branches?.source === 'string' && `refs/heads/${branches.source}` === event.ref;
+      return {
+        event,
+        pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
+        isCurrent,
+        awaitsPullRequest: isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind),
+      };
+    });
   }
 
   async #tryToReport(repository: Repository, commit: string, signal: AbortSignal): Promise<void> {
@@ -176,7 +182,8 @@ export class StatusReporter {
 
 /** Returns a text that changes whenever the statuses may. Each change of a pipeline also changes its event. */
 function versionOf(facts: readonly EventFacts[]): string {
-  return JSON.stringify([facts.map(({ event }) => event.index), overallStatus(facts, Date.now())]);
+  const ofEvents = facts.map(({ event, awaitsPullRequest }) => [event.index, awaitsPullRequest]);
+  return JSON.stringify([ofEvents, overallStatus(facts, Date.now())]);
 }
 
 function nullIfRejected(error: unknown): null {

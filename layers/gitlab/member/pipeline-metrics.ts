@@ -2,6 +2,7 @@ import type { Registry } from 'prom-client';
 import { collectedMetrics } from '../../../node/server/index.ts';
 import { SINGLE_TERM, type ClusterState } from '../../../src/state/index.ts';
 import { PIPELINE_STATUSES } from '../rules/pipelines/statuses.ts';
+import { problemOfRepository } from '../state/repository-problem.ts';
 import { GitlabTables } from '../state/tables.ts';
 
 export function registerPipelineMetrics(registry: Registry, state: () => ClusterState): void {
@@ -16,10 +17,10 @@ export function registerPipelineMetrics(registry: Registry, state: () => Cluster
   );
   gauge(
     'quorate_repositories_with_problem',
-    'Connected repositories whose forge cannot be read or gets no statuses; `quorate repo list` shows them.',
+    'Connected repositories whose changes get no pipeline or no status; `quorate repo list` shows them.',
     () => {
       const repositories = state().of(GitlabTables).repositories.values();
-      return repositories.filter(({ problems }) => (problems.reading ?? problems.reporting) !== null).toArray().length;
+      return repositories.filter((one) => problemOfRepository(state(), one) !== null).toArray().length;
     },
   );
 }

@@ -57,6 +57,7 @@ import {
 import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
 import { abandonEvent, findEvent, putEvent } from './repository-events.ts';
+import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
 
 // These commands move events through their stages. rules/forges/repository-event.ts has an overview.
@@ -272,8 +273,7 @@ function submitPreparation(
 ): CommandResult {
   const { state, now } = changes;
   const caller = identify(state, owner, now.at);
-  if (isRefusal(caller))
-    return refuse(caller.code, 'the token that connected the repository has ended: connect it again');
+  if (isRefusal(caller)) return refuse(caller.code, OWNER_ENDED);
   const command = { kind: 'submit', id: job, spec: given, placement: null, idempotency: null } as const;
   const limited = permit(state, caller, submit, command, 'founded') ?? limitJob(caller, given);
   if (isRefusal(limited)) return limited;

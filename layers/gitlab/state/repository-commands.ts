@@ -1,3 +1,4 @@
+import type { Principal } from '../../../src/access/auth.ts';
 import { areLimitsWithin, submissionGrants } from '../../../src/access/grants.ts';
 import {
   type Check,
@@ -16,7 +17,7 @@ import {
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { type Caller, type ClusterState, limitJob } from '../../../src/state/index.ts';
+import { type Caller, type ChangeSet, type ClusterState, limitJob } from '../../../src/state/index.ts';
 import {
   cancelWithChildren,
   defineLogCommand,
@@ -36,13 +37,18 @@ import {
   type Repository,
   type RepositorySettings,
 } from '../rules/forges/repository.ts';
-import type { RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
+import { putPipeline } from './pipelines.ts';
+import { putEvent } from './repository-events.ts';
+import { OWNER_ENDED } from './repository-problem.ts';
 import { allowHost } from './settings-commands.ts';
 import { GitlabTables } from './tables.ts';
 
 export const POSITION_FIELDS = {
   commit: matching(COMMIT_ID),
   branches: optional(shape({ source: orNull(isName), target: isName })),
+  isDraft: optional(oneOf(true)),
 };
 
 const isSettings: Check<RepositorySettings> = partialShape({
@@ -88,9 +94,25 @@ export const connectRepository = defineLogCommand({
     if (refusal !== null) return refusal;
     const fresh = { owner: toPrincipal(caller), problems: { reading: null, reporting: null } };
     changes.put(repositories, given.id, { ...given, ...fresh, knowsRefs: known?.knowsRefs ?? false });
-    return known === undefined ? DONE : { ok: true, existed: true };
+    if (known === undefined) return DONE;
+    takeOverWork(changes, known, fresh.owner);
+    return { ok: true, existed: true };
   },
 });
+
+/** Gives a new owner the unfinished pipelines of a repository, and repeats the events that have failed for lack of one. */
+function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, owner: Principal): void {
+  if (owner.token === earlier.token) return;
+  const { repositoryEvents, pipelines } = changes.state.of(GitlabTables);
+  for (const event of repositoryEvents.by.repository.of(id).from().toArray()) {
+    const { stage } = event;
+    if (stage.kind === 'failed' && stage.reason === OWNER_ENDED && isOfForge(event))
+      putEvent(changes, { ...event, restartedBy: owner.id, stage: { kind: 'received' } });
+    const pipeline = stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
+    if (pipeline?.owner.token === earlier.token && !isFinished(pipeline))
+      putPipeline(changes, { ...wokenPipeline(pipeline), owner });
+  }
+}
 
 /** Refuses a second connection of a repository, whose statuses would replace those of the first. */
 function refuseSecondConnection(

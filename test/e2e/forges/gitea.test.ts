@@ -84,6 +84,29 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     );
   });
 
+  it('continues with the token that connects it again', async () => {
+    const waiting = { script: 'true', when: 'manual', allow_failure: false };
+    const repo = await connectNew(cluster(), gitea, 'owners', { waiting });
+    const admin = await cluster().client(...cluster().nodes);
+    const early = repo.push('early', { other: '' });
+    await waitUntil('the pipeline', async () => (await admin.pipelines.list({ commit: early })).items[0] ?? null);
+    const tokens = await admin.tokens.list();
+    await admin.tokens.revoke(tokens.find(({ name }) => name === 'owners-maintainer')!.id);
+    const late = repo.push('late', { '.gitlab-ci.yml': JSON.stringify({ check: CHECK }) });
+    await waitUntil('the error', async () => (await gitea.statusesOf(repo.name, late))['quorate'] === 'error' || null);
+
+    const { quorate, client } = await repo.withRole('maintainer');
+    expect((await quorate(['repo', 'list', '--json'])).stdout).toContain('connect it again');
+    await quorate(['repo', 'connect', `${gitea.url}/${repo.name}`, '--json'], `${await gitea.createToken('again')}\n`);
+    await waitUntil(
+      'the status',
+      async () => (await gitea.statusesOf(repo.name, late))['quorate'] === 'success' || null,
+    );
+    const [repository] = (await client.call('GET /v1/repositories', {})).items;
+    expect(repository).toMatchObject({ problem: null });
+    expect((await client.pipelines.list({ commit: early })).items).toMatchObject([{ owner: repository!.owner }]);
+  });
+
   it('runs the commit of a fork only after its approval, and without secrets or a network', async () => {
     const repo = await connectNew(cluster(), gitea, 'forks', { check: CHECK }, ['--fork-network', 'none']);
     const setVariables = [{ ...KEY, protected: false }];

@@ -56,6 +56,8 @@ export interface EventFacts {
   readonly pipeline: Pipeline | undefined;
   /** Whether the event's ref still points to the commit. */
   readonly isCurrent: boolean;
+  /** Whether the event's branch has an open pull request that the cluster has not yet seen at the commit. */
+  readonly awaitsPullRequest: boolean;
 }
 
 interface Verdict extends Omit<WantedStatus, 'context'> {
@@ -63,15 +65,18 @@ interface Verdict extends Omit<WantedStatus, 'context'> {
   readonly weight: number;
 }
 
-/** Anyone can open a pull request for a commit that has passed, so waiting for approval does not outweigh a result. */
-const WEIGHTS = { outdated: 0, withoutJobs: 1, unapproved: 2, tested: 3 } as const;
+const WEIGHTS = { excused: 0, withoutJobs: 1, counted: 2 } as const;
 
 /**
  * Returns the status that stands for all events of a commit, or null if there are none.
  * @param all the events, the oldest first
  */
 export function overallStatus(all: readonly EventFacts[], now: Timestamp): WantedStatus | null {
-  const verdicts = latestOfEachRef(all).map((facts) => verdictOf(facts, now));
+  const latest = latestOfEachRef(all);
+  const verdicts = latest.flatMap((facts) => [
+    { ...verdictOf(facts, now), ...(isExcused(facts, latest) && { weight: WEIGHTS.excused }) },
+    ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
+  ]);
   const [first] = verdicts.toSorted((a, b) => b.weight - a.weight || STATES.indexOf(a.state) - STATES.indexOf(b.state));
   if (first === undefined) return null;
   const { state, description, page, weight } = first;
@@ -80,17 +85,20 @@ export function overallStatus(all: readonly EventFacts[], now: Timestamp): Wante
 }
 
 /** Returns whether the statuses of a commit can only change by an action of a user. */
-export function isAtRest({ event, pipeline }: EventFacts): boolean {
+export function isAtRest({ event, pipeline, awaitsPullRequest }: EventFacts): boolean {
+  if (awaitsPullRequest) return false;
   if (pipeline !== undefined) return pipeline.status !== 'running' && pipeline.isEstimate !== true;
   return event.stage.kind !== 'received' && event.stage.kind !== 'preparing';
 }
 
-export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob[]): readonly CommitStatus[] {
+/** A job beyond the limit keeps the status that it has got while fewer jobs were submitted. */
+export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob[]): readonly WantedStatus[] {
   const trigger = { branch: 'push', tag: 'tag', pullRequest: 'pull request' }[parseRef(ref ?? '').kind];
-  return jobs.slice(0, LIMITS.forgeJobStatuses).map((job) => ({
+  return jobs.map((job, position) => ({
     context: `${OVERALL_CONTEXT} / ${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
     ...verdictOfJob(job),
     page: `jobs/${job.id}`,
+    isOptional: position >= LIMITS.forgeJobStatuses,
   }));
 }
 
@@ -126,41 +134,65 @@ function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
   return [...new Map(all.map((facts) => [facts.event.ref, facts])).values()];
 }
 
-function verdictOf({ event, pipeline, isCurrent }: EventFacts, now: Timestamp): Verdict {
-  if (pipeline !== undefined) return verdictOfPipeline(pipeline, isCurrent);
-  const { stage, ref, createdAt } = event;
+/** Returns whether an event that has not tested the commit leaves the result to the others. */
+function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
+  const { event, pipeline, isCurrent } = facts;
+  const others = all.filter((other) => other !== facts && other.pipeline !== undefined);
+  // Anyone can open a pull request for a commit of the repository itself, which must not take its result away.
+  if (event.stage.kind === 'needsApproval') return others.some((other) => !other.event.isApproved);
+  const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
+  if (!isCancelled && event.stage.kind !== 'superseded') return false;
+  // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.
+  return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
+}
+
+function hasFailedJob({ counts, allowedFailures = 0 }: Pipeline): boolean {
+  return (counts.failed ?? 0) > allowedFailures;
+}
+
+function isOfPush({ ref }: RepositoryEvent): boolean {
+  return parseRef(ref ?? '').kind !== 'pullRequest';
+}
+
+function waitingForPullRequest({ event }: EventFacts): Verdict {
+  const description = 'Waits for the event of its pull request';
+  return { state: 'pending', description, page: pageOfEvent(event), weight: WEIGHTS.counted };
+}
+
+function verdictOf({ event, pipeline }: EventFacts, now: Timestamp): Verdict {
+  if (pipeline !== undefined) return verdictOfPipeline(pipeline);
+  const { stage, createdAt } = event;
   const page = pageOfEvent(event);
-  const isOfPush = parseRef(ref ?? '').kind !== 'pullRequest';
   switch (stage.kind) {
     case 'received':
     case 'preparing':
     case 'started': {
-      const isOptional = isOfPush && now < createdAt + QUIET_MS;
-      return { state: 'pending', description: 'Preparing the pipeline', page, weight: WEIGHTS.tested, isOptional };
+      const isOptional = isOfPush(event) && now < createdAt + QUIET_MS;
+      return { state: 'pending', description: 'Preparing the pipeline', page, weight: WEIGHTS.counted, isOptional };
     }
     case 'needsApproval':
       return {
         state: 'pending',
         description: 'A maintainer must approve this commit',
         page,
-        weight: WEIGHTS.unapproved,
+        weight: WEIGHTS.counted,
       };
     case 'failed':
-      return { state: 'error', description: `No pipeline: ${stage.reason}`, page, weight: WEIGHTS.tested };
+      return { state: 'error', description: `No pipeline: ${stage.reason}`, page, weight: WEIGHTS.counted };
     case 'noJobs': {
       const description = `No job ran: ${stage.reason}`;
-      return { state: 'error', description, page, weight: WEIGHTS.withoutJobs, isOptional: isOfPush };
+      return { state: 'error', description, page, weight: WEIGHTS.withoutJobs, isOptional: isOfPush(event) };
     }
     case 'ignored':
     case 'superseded':
-      return { state: 'error', description: `Not tested: ${stage.reason}`, page, weight: WEIGHTS.outdated };
+      return { state: 'error', description: `Not tested: ${stage.reason}`, page, weight: WEIGHTS.counted };
     default:
       return unreachable(stage);
   }
 }
 
-function verdictOfPipeline({ id, status, problem, counts }: Pipeline, isCurrent: boolean): Verdict {
-  const common = { page: `pipelines/${id}`, weight: WEIGHTS.tested };
+function verdictOfPipeline({ id, status, problem, counts }: Pipeline): Verdict {
+  const common = { page: `pipelines/${id}`, weight: WEIGHTS.counted };
   switch (status) {
     case 'running':
       if (problem === null) return { ...common, state: 'pending', description: 'Running' };
@@ -170,7 +202,7 @@ function verdictOfPipeline({ id, status, problem, counts }: Pipeline, isCurrent:
     case 'failed':
       return { ...common, state: 'failure', description: 'Failed' };
     case 'canceled':
-      return { ...common, state: 'error', description: 'Cancelled', ...(!isCurrent && { weight: WEIGHTS.outdated }) };
+      return { ...common, state: 'error', description: 'Cancelled' };
     case 'success':
     case 'skipped':
       if (status === 'success' && (counts.success ?? 0) + (counts.failed ?? 0) > 0)

@@ -46,12 +46,10 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
 }
 
 /**
- * Returns the last commit of a ref whose changes have passed, or null if there is none. A push that changes other files
- * must not look green while the jobs for an earlier change have failed, or are about to be superseded.
+ * Returns the last commit of a ref whose pipeline is known to have passed, or null if there is none. A push that changes
+ * other files must not look green while the jobs for an earlier change have failed, or have not run.
  */
-function baseOf(current: RefPosition, { head, previous, previousStatus = 'success' }: RefFacts): string | null {
-  const wasPlanned = previous === undefined || ['started', 'noJobs'].includes(previous.stage.kind);
-  const hasPassed = wasPlanned && !['running', 'failed', 'canceled'].includes(previousStatus);
-  const base = (hasPassed ? head?.commit : previous?.before) ?? null;
+function baseOf(current: RefPosition, { head, previous, previousStatus }: RefFacts): string | null {
+  const base = (previousStatus === 'success' ? head?.commit : previous?.before) ?? null;
   return base === current.commit ? null : base;
 }

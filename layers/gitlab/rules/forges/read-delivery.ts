@@ -21,8 +21,16 @@ const payloadSchema = z.object({
   pull_request: z.object({ number: z.number(), head: z.object({ sha: z.string().nullish() }) }).nullish(),
 });
 
-/** The actions that can change the commit or the target of a pull request. Gitea spells one of them differently. */
-const ACTIONS: readonly string[] = ['opened', 'reopened', 'synchronize', 'synchronized', 'edited', 'closed'];
+/** The actions after which a pull request may have moved. Gitea spells one of them differently. */
+const ACTIONS: readonly string[] = [
+  'opened',
+  'reopened',
+  'synchronize',
+  'synchronized',
+  'edited',
+  'ready_for_review',
+  'closed',
+];
 
 /**
  * Reads a delivery of GitHub, Gitea or Forgejo.

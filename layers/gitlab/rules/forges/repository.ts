@@ -59,6 +59,8 @@ export interface RefPosition {
   readonly commit: string;
   /** The source and target branches of a pull request. The source is null if it is in a fork. */
   readonly branches?: { readonly source: string | null; readonly target: string };
+  /** Set for a pull request that is a draft. */
+  readonly isDraft?: true;
 }
 
 /** Where a ref was when the cluster last acted on it. */
@@ -93,9 +95,10 @@ export function headKey({ repository, ref }: Pick<RepositoryHead, 'repository' |
   return `${repository} ${ref}`;
 }
 
-/** Returns whether a ref has moved. A pull request with another target has other changes, so that counts too. */
+/** Returns whether a ref has moved. A pull request that has another target, or is no draft any more, has other jobs. */
 export function hasMoved(known: RefPosition | undefined, current: RefPosition): boolean {
-  return known?.commit !== current.commit || known.branches?.target !== current.branches?.target;
+  if (known?.commit !== current.commit) return true;
+  return known.branches?.target !== current.branches?.target || (known.isDraft === true && !current.isDraft);
 }
 
 /** Returns the name of a repository at its forge: `OWNER/REPOSITORY`. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   type EventFacts,
+  jobStatuses,
   missingStatuses,
   overallStatus,
 } from '../../../../../layers/gitlab/rules/forges/commit-statuses.ts';
@@ -16,6 +17,7 @@ function ended(ref: string, stage: EventStage): EventFacts {
     event: { id: 'e', repository: 'r', ref, stage, createdAt: 0 } as RepositoryEvent,
     pipeline: undefined,
     isCurrent: true,
+    awaitsPullRequest: false,
   };
 }
 
@@ -24,6 +26,8 @@ function ran(ref: string, status: Pipeline['status'], some: Partial<Pipeline> = 
   return { ...ended(ref, { kind: 'started', pipeline: pipeline.id }), pipeline };
 }
 
+const past = (facts: EventFacts) => ({ ...facts, isCurrent: false });
+const ofFork = (facts: EventFacts) => ({ ...facts, event: { ...facts.event, isApproved: true as const } });
 const withoutJobs = (ref: string) => ended(ref, { kind: 'noJobs', reason: 'no rule' });
 
 describe('the status of a commit', () => {
@@ -51,6 +55,18 @@ describe('the status of a commit', () => {
       [{ ...ran(BRANCH, 'canceled'), isCurrent: false }, ran(REQUEST, 'success')],
       'success',
     ],
+    ['a superseded push of a past commit', [past(ran(BRANCH, 'canceled')), past(ran(REQUEST, 'success'))], 'error'],
+    [
+      'a superseded push with a failed job',
+      [past(ran(BRANCH, 'canceled', { counts: { failed: 1 } })), ran(REQUEST, 'success')],
+      'error',
+    ],
+    ['a push whose pull request lags behind', [{ ...ran(BRANCH, 'success'), awaitsPullRequest: true }], 'pending'],
+    [
+      'a fork that has passed for another target',
+      [ofFork(ran('refs/pull/2/head', 'success')), ended(REQUEST, { kind: 'needsApproval' })],
+      'pending',
+    ],
   ])('for %s', (_, facts, state) => {
     expect(overallStatus(facts, LATER)?.state).toBe(state);
   });
@@ -61,6 +77,23 @@ describe('the status of a commit', () => {
     expect(missingStatuses(wanted, [{ context: 'quorate', state: 'pending', description: '' }], ['state'])).toEqual(
       wanted,
     );
+  });
+
+  it('ends the status of a job that later jobs have pushed beyond the limit', () => {
+    const jobs = Array.from({ length: 52 }, (_, n) => ({
+      id: 'j',
+      name: `${n}`,
+      status: 'success' as const,
+      allowFailure: false,
+    }));
+    const wanted = jobStatuses(ran(BRANCH, 'success').event, jobs);
+    const missing = missingStatuses(
+      wanted,
+      [{ context: 'quorate / 51 (push)', state: 'pending', description: '' }],
+      ['state'],
+    );
+    expect(missing).toHaveLength(51);
+    expect(missing.at(-1)).toMatchObject({ context: 'quorate / 51 (push)', state: 'success' });
   });
 
   it('leaves no job pending, and leaves the statuses of other systems alone', () => {

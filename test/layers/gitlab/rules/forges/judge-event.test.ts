@@ -24,11 +24,19 @@ it('starts nothing for a repeated, late or invented delivery', () => {
 });
 
 it('compares a push with the last commit whose changes have passed', () => {
-  expect(judge(3, {})).toMatchObject({ kind: 'accept', before: commitId(2) });
+  expect(judge(3, {})).toMatchObject({ kind: 'accept', before: null });
   const previous = { stage: { kind: 'preparing' }, before: commitId(1) } as RepositoryEvent;
   expect(judge(3, { previous })).toMatchObject({ kind: 'accept', before: commitId(1) });
+  const skipped = { ...previous, stage: { kind: 'noJobs' } } as RepositoryEvent;
+  expect(judge(3, { previous: skipped })).toMatchObject({ before: commitId(1) });
   const started = { ...previous, stage: { kind: 'started' } } as RepositoryEvent;
-  for (const previousStatus of ['running', 'failed', 'canceled'] as const)
+  for (const previousStatus of ['running', 'failed', 'canceled', 'manual', 'skipped'] as const)
     expect(judge(3, { previous: started, previousStatus })).toMatchObject({ before: commitId(1) });
   expect(judge(3, { previous: started, previousStatus: 'success' })).toMatchObject({ before: commitId(2) });
+});
+
+it('runs a draft again once it is ready', () => {
+  const head = { commit: commitId(2), event: 'earlier', isDraft: true } as RepositoryHead;
+  expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
+  expect(judge(2, { head, current: { commit: commitId(2), isDraft: true } })).toMatchObject({ kind: 'end' });
 });
