@@ -10,7 +10,6 @@ import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketCollector } from './collector.ts';
 import type { Journal } from './journal.ts';
 import type { Observations } from './observations.ts';
-import { UploadPace } from './upload-pace.ts';
 import type { Uploader } from './uploader.ts';
 
 export interface BucketDutiesDependencies {
@@ -175,8 +174,8 @@ export class BucketDuties {
     const hasBatch = addedBytes() - this.#addedAtSweep >= batchBytes || observations.isUrgent;
     if (!(isHurried || isFailing || isFull || isLate || hasBatch)) return;
     const addedBefore = this.#addedAtSweep;
-    const hasTime = (): boolean =>
-      !isHurried && !this.#isHurried && addedBytes() - addedBefore < capacityBytes() * BATCH_PART;
+    const mayWait = (): boolean =>
+      !isHurried && clock() - began < limits.bucketDelayMs && addedBytes() - addedBefore < capacityBytes() * BATCH_PART;
     this.#isHurried = false;
     this.#addedAtSweep = addedBytes();
 
@@ -190,11 +189,20 @@ export class BucketDuties {
     const takeOverMs = isHurried ? limits.bucketHurriedTakeOverMs : limits.bucketTakeOverMs;
     if (isFull) this.#began.fullSweep = began;
     const onProgress = (): void => this.#succeeded('uploads');
-    const pace = new UploadPace({ ...this.#dependencies, hasTime }, { ...limits, began });
-    const giveWay = (): Promise<void> => pace.giveWay();
+    const giveWay = (): Promise<void> => this.#waitForClients(mayWait);
     if (await uploader.sweep({ blobs: isFull ? 'all' : 'changed', takeOverMs, batchBytes, onProgress, giveWay }))
       this.#uploadedUntil = until;
     this.#began.sweep = began;
+  }
+
+  /**
+   * Lets clients go first, because uploads share the blob thread with them and they often read what was just written. A
+   * sweep waits only at its beginning and while the disk has room, or a busy member would fall behind.
+   */
+  async #waitForClients(mayWait: () => boolean): Promise<void> {
+    const { active, signal } = this.#dependencies;
+    while (active() > 0 && mayWait() && !this.#isHurried && !signal.aborted)
+      await sleepOrAbort(this.#limits.bucketTickMs, { signal, ref: false });
   }
 
   /**

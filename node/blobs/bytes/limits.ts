@@ -226,12 +226,6 @@ export const BLOB_LIMITS = {
    */
   bucketDelayMs: 15_000,
   bucketBatchBytes: 64 * MIB,
-  /**
-   * After that, and until a sweep has lasted `bucketYieldMs`, each step of an upload beside clients is followed by a
-   * pause of this many times its duration.
-   */
-  bucketYieldFactor: 4,
-  bucketYieldMs: 120_000,
   /** How often a member checks whether an upload is due. */
   bucketTickMs: 200,
   /** How often all blobs of the disk are compared with the catalog, and not only the new ones. */
