@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { errorCode } from '../../src/base/errors.ts';
+import { CHECKOUT_LIST_SUFFIX } from '../../src/jobs/listed-checkout.ts';
 import { describeAt, scanFolder, type ScannedEntry } from '../blobs/trees/index.ts';
 import { askGit, gitPaths } from './git.ts';
 
@@ -39,7 +40,7 @@ export function folderRepository(folder: string): FolderRepository {
 }
 
 async function listFiles(folder: string): Promise<readonly ScannedEntry[]> {
-  if (await isTracked(folder)) return (await listWithGit(folder)).filter(({ kind }) => kind !== 'other');
+  if (await isTracked(folder)) return await describeAll(folder, await listWithGit(folder));
   const found = await Array.fromAsync(scanFolder(folder, { ignore: 'git' }));
   return found.filter(({ kind }) => kind === 'file' || kind === 'symlink');
 }
@@ -49,8 +50,25 @@ async function isTracked(folder: string): Promise<boolean> {
   return existsSync(join(folder, '.git')) || (await askGit(folder, ['check-ignore', '.'])) === null;
 }
 
-async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
-  const listed = await gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
+function listWithGit(folder: string): Promise<readonly string[]> {
+  return gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
+}
+
+/** Returns whether a folder is the checkout of a job that lists its inputs, and has not become a repository. */
+export function isListedCheckout(folder: string): boolean {
+  return existsSync(folder + CHECKOUT_LIST_SUFFIX) && !existsSync(join(folder, '.git'));
+}
+
+/** Returns the committed files of such a checkout, without those that its job has added. */
+export async function entriesOfListedCheckout(folder: string): Promise<readonly ScannedEntry[]> {
+  const listed = (await readFile(folder + CHECKOUT_LIST_SUFFIX, 'utf8')).split('\0').slice(0, -1);
+  return await describeAll(
+    folder,
+    listed.map((path) => path.slice('./'.length)),
+  );
+}
+
+async function describeAll(folder: string, listed: readonly string[]): Promise<readonly ScannedEntry[]> {
   const paths = new Set(listed.map((path) => (path.endsWith('/') ? path.slice(0, -1) : path)));
   // Paths are concatenated with this prefix, because a `join` for each entry would take as long as its system call.
   const prefix = join(folder, '_').slice(0, -1);
@@ -65,7 +83,7 @@ async function listWithGit(folder: string): Promise<readonly ScannedEntry[]> {
     if (kind !== 'directory' || !existsSync(join(folder, path, '.git'))) continue;
     for (const inner of await listFiles(join(folder, path))) entries.push({ ...inner, path: `${path}/${inner.path}` });
   }
-  return entries;
+  return entries.filter(({ kind }) => kind !== 'other');
 }
 
 /** Returns the entry for a path, or null if the file has been deleted. */

@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
+import { REF_NAME_LABEL } from '../../../src/jobs/listed-checkout.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { formatCommand } from '../../../src/api/wording/format.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
@@ -74,10 +75,7 @@ export interface TestRun extends AsyncDisposable, SuiteIdentity {
 export async function openTestRun(dependencies: TestRunDependencies, given: TestRunSettings): Promise<TestRun> {
   const { directory, framework: name = null, list = null, split = null, quarantineFile } = given;
   const folder = await realpath(directory);
-  const [location, identity] = await Promise.all([
-    locateProject(folder, dependencies.env, given),
-    identifySuite(folder, dependencies.env, given),
-  ]);
+  const location = await locateProject(folder, dependencies.env, given);
   const settings = withProgramFolders(given, location);
   const { command, env } = location;
   const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
@@ -104,6 +102,8 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const around = await surroundingsOf(dependencies);
+  const branch = given.branch || around.job?.spec.labels?.[REF_NAME_LABEL];
+  const identity = await identifySuite(folder, dependencies.env, { suite: given.suite, branch });
   const owned = cleanup.move();
   const run = { ...identity, dependencies, settings, folder, location, framework, quarantine, targets };
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };

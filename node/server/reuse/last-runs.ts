@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { type CacheSection, READ_SECTIONS } from '../../../src/access/cache-section.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { isProtectedKey } from '../../../src/content/content-name.ts';
+import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { resultKeyOf } from '../../../src/jobs/reusable-job.ts';
 import type { ResultKey } from '../../../src/jobs/reuse.ts';
@@ -37,7 +38,7 @@ export class LastRuns {
    */
   async withKey(job: Job, key: ResultKey): Promise<readonly KeyedRun[]> {
     const runs = await this.#read(job, ['key', key.hash]);
-    return runs.filter((run) => run.key.hash === key.hash && trustsCachesOf(job, run.job));
+    return runs.filter((run) => run.key.hash === key.hash && trustsCachesOf(job, run.job) && trustsRefOf(job, run.job));
   }
 
   /** Returns the last run with the job's name in each section that the job may read, the latest first. */
@@ -71,6 +72,11 @@ export class LastRuns {
 /** The keys of caches are outside of a job's key, but a job that asks for a protected one must not depend on another. */
 function trustsCachesOf({ spec: { caches = [] } }: Job, earlier: Job): boolean {
   return caches.every(({ key }, at) => !isProtectedKey(key) || isProtectedKey(earlier.spec.caches?.[at]?.key));
+}
+
+/** A job of a protected ref with local changes shares its section with branches, but its pipeline may still deploy. */
+function trustsRefOf({ spec }: Job, earlier: Job): boolean {
+  return !isOfProtectedRef(spec) || isOfProtectedRef(earlier.spec) || sectionOf(earlier) === 'protected';
 }
 
 function sectionOf({ hasProtectedResults }: Job): CacheSection {

@@ -18,7 +18,7 @@ export interface OpenLookUpsDependencies extends Pick<JobKeysDependencies, 'seal
 
 /** Builds the leader's task that looks for the results of jobs which ask for reuse. */
 export function openLookUps(
-  { replica, clock, logger, registry }: Pick<Member, 'replica' | 'clock' | 'logger' | 'registry'>,
+  { replica, clock, now, logger, registry }: Pick<Member, 'replica' | 'clock' | 'now' | 'logger' | 'registry'>,
   { sleep = sleepInRealTime, ...parts }: OpenLookUpsDependencies,
 ): LookUps {
   const outcomes = createReuseCounter(registry);
@@ -26,7 +26,7 @@ export function openLookUps(
   return new LookUps({
     replica,
     keys: new JobKeys({ ...parts, replica }),
-    search: new ResultSearch({ ...parts, replica, runs, now: () => clock.now(), sleep }),
+    search: new ResultSearch({ ...parts, replica, runs, startedAt: now(), now: () => clock.now(), sleep }),
     runs,
     explainNewKey: (run) => explainNewKey({ ...parts, runs }, run),
     count: (outcome) => outcomes.inc({ outcome }),

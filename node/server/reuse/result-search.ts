@@ -24,6 +24,8 @@ export interface ResultSearchDependencies {
   readonly runs: Pick<LastRuns, 'withKey'>;
   readonly jobs: { findWholeLog(id: JobId, attempt: number): Promise<LogLocationRecord | null> };
   readonly content: Pick<ReuseContent, 'keepResult'>;
+  /** When this member has started, by its system clock. */
+  readonly startedAt: Timestamp;
   /** Returns the time of the cluster. */
   readonly now: () => Timestamp;
   readonly sleep: (ms: number) => Promise<void>;
@@ -41,7 +43,9 @@ export type SearchOutcome =
 
 /** A machine archives a log shortly after the end of its attempt. A hit waits for that until this long after the end. */
 const LOG_WAIT_MS = 5_000;
-const LOG_POLL_MS = 100;
+/** How long after the start of this member a machine may take to register again. */
+const SYSTEM_WAIT_MS = 20_000;
+const POLL_MS = 100;
 /** Extending a retention asks all members, so a hit accepts content that ends too early by less than both of these. */
 const SHORTFALL_MS_MAX = 60 * 60 * 1000;
 const SHORTFALL_PART_MAX = 1 / 20;
@@ -73,11 +77,26 @@ export class ResultSearch {
     const attempt = earlier.past.at(-1);
     if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
     if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
+    await this.#untilSystemsAreKnown(job, attempt.system);
     if (!this.#couldRunOn(job, attempt.system)) return 'otherSystem';
     const log = attempt.silent ? null : await this.#findLog(earlier, attempt);
     const isComplete = (attempt.silent === true || log !== null) && !attempt.outputsLost && !attempt.logLost;
     if (!isComplete || !(await this.#keepContent(job, earlier, attempt, log))) return 'evicted';
     return { kind: 'hit', source: earlier.id, attempt, log };
+  }
+
+  /**
+   * Waits after a start of this member until a runner has confirmed the system, or has had the time to report another.
+   * The machines may have been upgraded while the cluster was down.
+   */
+  async #untilSystemsAreKnown({ spec, plan }: Job, system: string | undefined): Promise<void> {
+    const { replica, startedAt, now, sleep } = this.#dependencies;
+    const hasSystem = (runner: RunnerRecord): boolean => runner.state !== 'lost' && systemAt(runner, spec) === system;
+    const hasConfirmed = (runner: RunnerRecord): boolean => hasSystem(runner) && runner.registeredAt >= startedAt;
+    const isInDoubt = (): boolean =>
+      someRunnerCouldHold(replica.state, plan, hasSystem) && !someRunnerCouldHold(replica.state, plan, hasConfirmed);
+    let leftMs = dependsOnMachine(spec) ? Math.min(SYSTEM_WAIT_MS, startedAt + SYSTEM_WAIT_MS - now()) : 0;
+    for (; leftMs > 0 && isInDoubt(); leftMs -= POLL_MS) await sleep(POLL_MS);
   }
 
   /**
@@ -97,10 +116,10 @@ export class ResultSearch {
 
   async #findLog({ id, finalAt }: FinalJob, { attempt }: EndedAttempt): Promise<LogLocationRecord | null> {
     const { jobs, now, sleep } = this.#dependencies;
-    for (let leftMs = Math.min(LOG_WAIT_MS, finalAt + LOG_WAIT_MS - now()); ; leftMs -= LOG_POLL_MS) {
+    for (let leftMs = Math.min(LOG_WAIT_MS, finalAt + LOG_WAIT_MS - now()); ; leftMs -= POLL_MS) {
       const log = await jobs.findWholeLog(id, attempt);
       if (log !== null || leftMs <= 0) return log;
-      await sleep(LOG_POLL_MS);
+      await sleep(POLL_MS);
     }
   }
 

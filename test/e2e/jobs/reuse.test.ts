@@ -153,6 +153,45 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await client.jobs.get(jobs[0]!.id!)).reuse?.state).toBe('hit');
   });
 
+  it('gives a test run the whole checkout and its branch, but no secret that the job has written', async () => {
+    const { pipeline, client } = await team();
+    const script = [
+      'echo _authToken=x >.npmrc',
+      'echo >made',
+      'cd part',
+      "quorate test --list 'echo a.sh' -- sh {test}",
+    ];
+    const { path, commit } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'part shared .env' }, script } }),
+      'part/package.json': '{}',
+      'part/a.sh': 'cd .. && test -e shared && test -e .env && test -e made && ! test -e .npmrc',
+      shared: '',
+      '.env': 'A=1',
+    });
+    commit();
+    await pipeline(path, '--variable', 'CI_COMMIT_REF_NAME=topic');
+    expect((await client.testRuns.list()).items).toMatchObject([{ branch: 'topic' }]);
+  });
+
+  it('gives a job the variables that the values of others name, and `.git` among alternatives', async () => {
+    const { pipeline } = await team();
+    const variables = { QUORATE_INPUTS: '{a,.git}', NAME: 'CI_PIPELINE_ID' };
+    const config = JSON.stringify({ job: { variables, script: ['printenv $NAME', 'test -d .git'] } });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '' });
+    commit();
+    await pipeline(path);
+  });
+
+  it('gives a protected ref with local changes no result of a branch', async () => {
+    const { run } = await team();
+    const ofBranch = await run(CHANCE, { labels: { 'ref.changed': 'true' } });
+    expect((await run(CHANCE, { labels: { 'ref.changed': 'true' } })).stdout).toBe(ofBranch.stdout);
+    const labels = { 'ref.changed': 'true', 'ref.protected': 'true' };
+    const own = await run(CHANCE, { labels });
+    expect(own.stdout).not.toBe(ofBranch.stdout);
+    expect((await run(CHANCE, { labels })).stdout).toBe(own.stdout);
+  });
+
   it('gives a job of a pipeline no way to its group, and notices the files of the key of its cache', async () => {
     const { pipeline } = await team();
     const script = [

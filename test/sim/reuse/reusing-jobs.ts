@@ -58,7 +58,7 @@ export class ReusingJobs {
     const noImages = (): never => assert(false, 'simulated jobs have no images') as never;
     const clock = { now: () => replica.state.cluster?.clock ?? 0 } as Member['clock'];
     const lookUps = openLookUps(
-      { replica, clock, logger, registry: new Registry() },
+      { replica, clock, now: () => clock.now(), logger, registry: new Registry() },
       {
         jobs: new JobStore(replica),
         sealer: { open: (_, sealed) => valueOf(sealed), fingerprint: (_, value) => value },

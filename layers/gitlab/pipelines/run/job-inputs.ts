@@ -3,6 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import { expandBraces } from '../../../../src/jobs/path-pattern.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
 import type { CiVariable, GivenVariables, Variables } from '../../rules/job/variables.ts';
@@ -134,7 +135,8 @@ export function withReuseSettings(forwarded: readonly CiVariable[], parent: Vari
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
 function patternsOf(written: readonly string[]): readonly string[] {
   const patterns = written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
-  return patterns.some((pattern) => namesOfPath(pattern)[0] === '.git') ? patterns : [...patterns, '!.git'];
+  const alternatives = patterns.flatMap((pattern) => expandBraces(pattern) ?? pattern);
+  return alternatives.some((pattern) => namesOfPath(pattern)[0] === '.git') ? patterns : [...patterns, '!.git'];
 }
 
 function parseFresh(value: string): boolean {
@@ -152,14 +154,15 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
   const named = new Set([...listedVariables, ...textsOf(job).flatMap(wordsIn)]);
   const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));
   const byKey = new Map(offered.map((variable) => [variable.key, variable]));
-  // The values are expanded except for references to some kinds of variables. The loop also visits what it adds.
+  // A value can name a variable too, as for `${!NAME}`. The loop also visits what it adds.
   for (const { value, private: isPrivate } of given) {
-    const references = isPrivate ? [] : value.matchAll(/\$\{?(\w+)/g).map(([, key = '']) => byKey.get(key));
+    const references = isPrivate ? [] : wordsIn(value).map((key) => byKey.get(key));
     for (const variable of references) if (variable !== undefined) given.add(variable);
   }
   const keys = new Set(given.values().map(({ key }) => key));
   return {
     ...job,
+    listsInputs: true,
     variables: [...job.variables.filter((variable) => given.has(variable)), ...cacheKeysOf(job)],
     publicKeys: job.publicKeys.filter((key) => keys.has(key)),
     // The names of caches may still use the other variables, because no key covers these names.

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
+import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
 import type { JobInputs, JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -110,7 +111,11 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     resources: machine.hasGpu ? { ...resources, gpu: resources?.gpu || 1 } : resources,
     commandLine: true,
     ...(access === 'project' && { access }),
-    ...(hasProtectedRef(start) && { labels: { ...common.labels, [PROTECTED_LABEL]: 'true' } }),
+    labels: {
+      ...common.labels,
+      ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
+      ...(declared !== null && refLabelOf(variables)),
+    },
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: {
       ...(settings.needsSources && { rootDigest: run.sources, ...selectionOf(declared) }),
@@ -122,6 +127,12 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     ...(levelHas(level, 'spec.outputsRetention') && outputsRetentionOf(job)),
     retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
   };
+}
+
+/** Returns the label under whose branch `quorate test` keeps its history. A variable would be a part of the key. */
+function refLabelOf(variables: Variables): JobSpec['labels'] {
+  const name = variables.expand('$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME') || variables.expand('$CI_COMMIT_REF_NAME');
+  return name === '' ? {} : { [REF_NAME_LABEL]: shorten(name) };
 }
 
 /** Returns the fields of `inputs` that select the listed files of the checkout. */

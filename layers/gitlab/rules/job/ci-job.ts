@@ -25,6 +25,8 @@ export interface CiJob {
   readonly dependencies: readonly string[];
   /** The time for the artifacts in some folders of `dependencies`, which replaces their own times. */
   readonly dependencyTimes?: ReadonlyMap<string, ArtifactTime>;
+  /** Set if the job gets only the files that it lists. */
+  readonly listsInputs?: true;
   /** The files to keep, by the folder of the job's outputs that gets them. */
   readonly artifacts: ReadonlyMap<string, KeptFiles>;
   readonly caches: readonly Cache[];

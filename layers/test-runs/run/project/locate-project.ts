@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
+import { isListedCheckout } from '../../../../node/client/folder-repository.ts';
 import { askGit } from '../../../../node/client/git.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { foldersFrom, isWithin, realPathOf } from './copied-folders.ts';
@@ -84,7 +85,7 @@ async function findRoot(folder: string, env: NodeJS.ProcessEnv): Promise<string>
   const build = candidates.findIndex(has('CMakeCache.txt'));
   const sources = build < 0 ? folder : (candidates.slice(build).find(has('CMakeLists.txt')) ?? folder);
   if (sources !== folder) return await findRoot(sources, env);
-  const repository = candidates.find(has('.git'));
+  const repository = candidates.find((path) => has('.git')(path) || isListedCheckout(path));
   const isIgnored =
     repository !== undefined && repository !== folder && (await askGit(folder, ['check-ignore', '.'])) !== null;
   if (repository !== undefined && !isIgnored) return repository;

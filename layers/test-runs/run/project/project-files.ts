@@ -2,7 +2,11 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
-import { folderRepository } from '../../../../node/client/folder-repository.ts';
+import {
+  entriesOfListedCheckout,
+  folderRepository,
+  isListedCheckout,
+} from '../../../../node/client/folder-repository.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, folderMentionedIn } from './corrections.ts';
@@ -96,7 +100,9 @@ const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
  */
 export async function findProjectFiles(request: ProjectFilesRequest): Promise<ProjectFiles> {
   const { root, folder, site, workers } = request;
-  const [tracked, launched] = await Promise.all([folderRepository(root).entries(), findLaunchedEnvironment(request)]);
+  // A job that lists its inputs may lack the files `.gitignore`, so all that it has added counts as ignored.
+  const listing = isListedCheckout(root) ? entriesOfListedCheckout(root) : folderRepository(root).entries();
+  const [tracked, launched] = await Promise.all([listing, findLaunchedEnvironment(request)]);
   const ignored = findIgnored(root, tracked);
   const results = request.results === undefined ? null : relative(root, real(request.results));
   const environments = environmentsToCopy(request, launched);

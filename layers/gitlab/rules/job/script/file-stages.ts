@@ -2,6 +2,7 @@
 import { levelHas } from '../../../../../src/base/features.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import { ATTRIBUTES_SUFFIX, CACHE_ATTRIBUTES } from '../../../../../src/content/file-attributes.ts';
+import { CHECKOUT_LIST_SUFFIX } from '../../../../../src/jobs/listed-checkout.ts';
 import type { PlannedCache } from '../caches.ts';
 import { type ArtifactTime, type CiJob, FOLDERS, type KeptFiles, MODES_SUFFIX } from '../ci-job.ts';
 import { checkoutFolder } from './get-sources.ts';
@@ -39,6 +40,13 @@ function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
     return `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`;
   const fraction = String(time.nanoseconds).padStart(9, '0');
   return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds ?? ''} || _fail 1`;
+}
+
+/** Returns the command that lists the files of a checkout without `.git`, before anything is added to them. */
+export function listCheckout({ listsInputs }: CiJob): readonly string[] {
+  const list = `"$_seen"${CHECKOUT_LIST_SUFFIX}`;
+  const find = `(umask "$_umask" && cd "$_project" && find . ! -type d -print0 >${list}) 2>/dev/null`;
+  return listsInputs === true ? [`[ -e "$_project/.git" ] || ${find} || rm -f ${list}`] : [];
 }
 
 /** Returns the command that lets every user of an image change the checkout, if the job asks for that. */

@@ -15,7 +15,7 @@ import { FIND_REGISTRY, RECORD_REGISTRY } from '../cluster-registry.ts';
 import type { Variables } from '../variables.ts';
 import { defineVariables } from './define-variables.ts';
 import { linkEarlierPaths } from './earlier-paths.ts';
-import { archiveAll, openCheckout, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
+import { archiveAll, listCheckout, openCheckout, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
 import { completeSources, getSources } from './get-sources.ts';
 import { stagesWithHelper } from './helper-stages.ts';
 import { runAfterScript, runSteps } from './run-steps.ts';
@@ -51,6 +51,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     shellFunction('_get_sources', [
       ...touchInputs(job, contents),
       ...getSources(job, contents),
+      ...listCheckout(job),
       ...openCheckout(contents),
     ]),
     shellFunction('_restore', restoreAll(job, contents)),
