@@ -96,6 +96,8 @@ export const FEATURES = {
   inputStartTime: 6,
   /** A job gets the result of an equal one instead of running. */
   'spec.reuse': 6,
+  /** A job that has run out of memory can be retried with more. */
+  memoryRetries: 6,
   /** A job gets only some files of its input tree. */
   'spec.inputs.only': 6,
   /** A job gets only one folder of the outputs of another job. */
@@ -113,6 +115,10 @@ export const FEATURES = {
   demandWithinLimits: 2,
   /** The cluster counts what the jobs of a project store, and subtracts it when they are purged. */
   storedBytes: 2,
+  /** The cluster counts the processor time and the memory that the attempts of each project request and use. */
+  projectUsage: 6,
+  /** A project can let its pipelines and actions declare their sizes in the ways of other systems. */
+  declaredSizes: 6,
   /** A job that requests nothing of a resource still counts towards its limits. */
   roundedUpDemand: 3,
   /** A priority can be confined, so that it does not count against all projects. */

@@ -599,6 +599,10 @@ export const LIMITS = {
   engineMessageLength: 1000,
   /** Pairs of a pool and a project whose machine hours are counted. Further projects are counted together. */
   poolUseRecords: 10_000,
+  /** Projects whose usage is counted. Further projects are counted together. */
+  projectUsageRecords: 10_000,
+  /** The number of whole months without an attempt after which the usage of a project is forgotten. */
+  projectUsageMonths: 12,
   /** Hosted runners of the cluster, such as instances of gitlab-runner. */
   hostedRunners: 4000,
   /** Hosted runners that use one token. */

@@ -2,7 +2,8 @@ import type { JobLimits } from '../access/grants.ts';
 import { Memo } from '../base/memo.ts';
 import { ownCopy } from '../base/own-copy.ts';
 import { type Job, NO_PAST } from './job.ts';
-import { confinePriority, planOf, sharePlan } from './plan.ts';
+import { raisedMemoryAfter } from './more-memory.ts';
+import { confinePriority, planOf, sharePlan, withMemory } from './plan.ts';
 
 const submitters = new Memo<string>(1024);
 const allLimits = new Memo<JobLimits>(1024);
@@ -14,7 +15,8 @@ const allLimits = new Memo<JobLimits>(1024);
 export function compactJob(stored: Job): Job {
   const spec = ownCopy(stored.spec);
   const { submittedBy, past, limits, priorityScope, precaution } = stored;
-  const plan = precaution === undefined ? planOf(spec) : { ...planOf(spec), precaution };
+  const sized = withMemory(planOf(spec), raisedMemoryAfter(past));
+  const plan = precaution === undefined ? sized : { ...sized, precaution };
   return {
     ...stored,
     ...(limits && { limits: allLimits.get(JSON.stringify(limits), () => limits) }),

@@ -145,6 +145,8 @@ export type EndedAttempt = AttemptBase &
      * removed from the cluster, or left it as planned (`leavingRunner`).
      */
     readonly lostWith?: 'runner' | 'removedRunner' | 'leavingRunner';
+    /** The memory of the later attempts. Set if this one has run out of memory, and the job is retried with more. */
+    readonly nextMemoryBytes?: number;
     /** A restored backup lacked some or all of its `outputs`, so they no longer count against its project. */
     readonly outputsLost?: true;
     /** A restored backup lacked its log. */

@@ -25,7 +25,7 @@ import {
   type UnfinishedJob,
   type WaitingJob,
 } from './job.ts';
-import { type PlannedDependency, type JobPlan, ownPriority } from './plan.ts';
+import { type PlannedDependency, type JobPlan, ownPriority, withMemory } from './plan.ts';
 import { allowsAnotherAttempt, retryDelayMs, type RetryRules } from './retry.ts';
 import type { JobReuse } from './reuse.ts';
 import type { RefTrust } from './ref-trust.ts';
@@ -246,7 +246,7 @@ export function giveUpClaim(job: QueuedJob, now: Moment): QueuedJob {
 export interface AttemptEndReport extends AttemptReport {
   readonly startedAt: Timestamp | null;
   readonly endedAt: Timestamp;
-  readonly end: AttemptEnd;
+  readonly end: AttemptEnd & Pick<EndedAttempt, 'nextMemoryBytes'>;
 }
 
 /**
@@ -364,9 +364,10 @@ function settle(
   now: Moment,
   { rules, waitMs }: { readonly rules?: RetryRules; readonly waitMs?: number },
 ): Job {
-  const ended = { ...job, past: [...job.past, attempt] };
-  const { outcome, reason } = attempt;
+  const ended = { ...job, plan: withMemory(job.plan, attempt.nextMemoryBytes), past: [...job.past, attempt] };
+  const { outcome, reason, nextMemoryBytes } = attempt;
   if (job.cancel !== null) return finishJobAs(ended, 'cancelled', `cancelled by ${job.cancel.by}`, now);
+  if (nextMemoryBytes !== undefined) return requeue(ended, 0, now);
   switch (outcome) {
     case 'succeeded':
     case 'cancelled':

@@ -116,6 +116,11 @@ export function confinePriority(plan: JobPlan): JobPlan {
   return sharePlan({ ...plan, priority: DEFAULT_PRIORITY, projectPriority: plan.priority });
 }
 
+/** Returns the plan for a job that requests this much memory instead. */
+export function withMemory(plan: JobPlan, memoryBytes: number | undefined): JobPlan {
+  return memoryBytes === undefined ? plan : sharePlan({ ...plan, demand: { ...plan.demand, memoryBytes } });
+}
+
 /** Returns the priority that the spec asks for. */
 export function ownPriority({ priority, projectPriority }: Pick<JobPlan, 'priority' | 'projectPriority'>): number {
   return projectPriority ?? priority;

@@ -43,10 +43,16 @@ export interface QueueSettings {
    * If absent, the cluster's rule applies (memory-rule.ts).
    */
   readonly memory?: 'enforce' | 'reserve';
+  /** The `retry.maxMemory` of the jobs that name none. If absent, they are not retried with more memory. */
+  readonly retryMemoryBytes?: number;
 }
 
 /** A change of settings. Fields that are left out keep their value. */
-export interface QueueChange extends Partial<Omit<QueueSettings, 'limits' | 'projectLimits' | 'isolation'>> {
+export interface QueueChange extends Partial<
+  Omit<QueueSettings, 'limits' | 'projectLimits' | 'isolation' | 'retryMemoryBytes'>
+> {
+  /** Null removes the setting. */
+  readonly retryMemoryBytes?: number | null;
   readonly limits?: Partial<QueueLimits>;
   readonly projectLimits?: Partial<QueueLimits>;
   /** Null allows all isolations. */
@@ -68,6 +74,7 @@ export const DEFAULT_QUEUE: QueueSettings = {
 export function changeQueue(settings: QueueSettings, change: QueueChange): QueueSettings {
   const isolation = change.isolation === undefined ? settings.isolation : change.isolation;
   const memory = change.memory ?? settings.memory;
+  const { retryMemoryBytes = settings.retryMemoryBytes ?? null } = change;
   return {
     weight: change.weight ?? settings.weight,
     state: change.state ?? settings.state,
@@ -77,6 +84,7 @@ export function changeQueue(settings: QueueSettings, change: QueueChange): Queue
     projectLimits: changeLimits(settings.projectLimits, change.projectLimits),
     ...(isolation === undefined || isolation === null ? {} : { isolation }),
     ...(memory === undefined ? {} : { memory }),
+    ...(retryMemoryBytes === null ? {} : { retryMemoryBytes }),
   };
 }
 

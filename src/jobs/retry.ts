@@ -127,8 +127,9 @@ function pausesAfter(lost: number): number {
   return sum * (1 - JITTER / 2);
 }
 
-function isFailed({ outcome }: EndedAttempt): boolean {
-  return outcome === 'failed' || outcome === 'timedOut';
+/** Whether the attempt counts against `max`. One that is retried with more memory does not. */
+function isFailed({ outcome, nextMemoryBytes }: EndedAttempt): boolean {
+  return (outcome === 'failed' || outcome === 'timedOut') && nextMemoryBytes === undefined;
 }
 
 function count(past: readonly EndedAttempt[], counts: (attempt: EndedAttempt) => boolean): number {

@@ -30,6 +30,7 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
     spec.image !== undefined &&
       [spec, ...(spec.services ?? [])].some(({ env }) => env?.[SHM_SIZE] !== undefined) &&
       'sharedMemorySize',
+    spec.retry !== 'never' && spec.retry?.maxMemory !== undefined && 'memoryRetries',
     asksForStartTime(spec) && 'inputStartTime',
     isPrivileged(spec) && 'spec.services.privileged',
     Array.isArray(spec.caches) && spec.caches.some((cache) => cache?.mode === 'resident') && 'spec.caches.resident',

@@ -112,6 +112,11 @@ export const retryPolicySchema = z
       .max(LIMITS.retryMax)
       .optional()
       .describe('Maximum number of further attempts after ones that were lost with their machine.'),
+    maxMemory: size
+      .optional()
+      .describe(
+        "A size. An attempt that runs out of memory is retried with twice as much, up to this size, whatever `max` says. Default: the queue's `retryMemory`.",
+      ),
   })
   .meta({ title: 'RetryPolicy' });
 

@@ -18,6 +18,9 @@ export interface ProjectLimits extends QueueLimits {
   readonly requests: number | null;
 }
 
+/** Whether the sizes apply that pipelines and actions declare for other systems, such as Kubernetes. */
+export const DECLARED_SIZES = ['use', 'ignore'] as const;
+
 /**
  * The settings of a project. They apply to the project and everything below it: those of `team-a` also apply to
  * `team-a/web`, which may have settings of its own as well.
@@ -28,10 +31,12 @@ export interface ProjectSettings {
   readonly limits: ProjectLimits;
   /** Images are deleted when they were not used for this long. Absent: as in the project above, or never. */
   readonly imageTtlMs?: number;
+  /** Absent: as in the project above, or `ignore`. */
+  readonly declaredSizes?: (typeof DECLARED_SIZES)[number];
 }
 
 /** A change of settings. Fields that are left out keep their value. */
-export interface ProjectChange extends Partial<Pick<ProjectSettings, 'weight'>> {
+export interface ProjectChange extends Partial<Pick<ProjectSettings, 'weight' | 'declaredSizes'>> {
   readonly limits?: Partial<ProjectLimits>;
   /** Null removes the setting. */
   readonly imageTtlMs?: number | null;
@@ -53,7 +58,13 @@ export const DEFAULT_PROJECT: ProjectSettings = {
 
 export function changeProject(settings: ProjectSettings, change: ProjectChange): ProjectSettings {
   const { weight = settings.weight, imageTtlMs = settings.imageTtlMs ?? null } = change;
-  return { weight, limits: { ...settings.limits, ...change.limits }, ...(imageTtlMs !== null && { imageTtlMs }) };
+  const { declaredSizes = settings.declaredSizes } = change;
+  return {
+    weight,
+    limits: { ...settings.limits, ...change.limits },
+    ...(imageTtlMs !== null && { imageTtlMs }),
+    ...(declaredSizes !== undefined && { declaredSizes }),
+  };
 }
 
 /**

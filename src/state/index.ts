@@ -36,6 +36,7 @@ export {
   jobTotals,
   liveJobsOn,
   memoryRuleOf,
+  usesDeclaredSizes,
   oldestQueued,
 } from './tables/queries.ts';
 export type { CacheDiscardRecord, RunnerRecord, TokenRecord } from './tables/records.ts';

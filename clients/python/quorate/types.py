@@ -152,6 +152,8 @@ class Retry(TypedDict, total=False):
     """Duration between attempts: `initial`, multiplied by `factor` for each further one, up to `max`."""
     lostMax: int
     """Maximum number of further attempts after ones that were lost with their machine."""
+    maxMemory: int | str
+    """A size. An attempt that runs out of memory is retried with twice as much, up to this size, whatever `max` says. Default: the queue's `retryMemory`."""
 
 
 class JobSpec(TypedDict, total=False):
@@ -543,6 +545,8 @@ class Attempt(_Attempt, total=False):
     """The label `pool` of the attempt's machine. Absent if it has none, or if unknown."""
     devices: list[Device]
     """The devices that the attempt holds or held, by the name of their resource. Absent if there are none, or if unknown."""
+    raisedMemoryBytes: int
+    """The memory that the attempt got instead of that of the spec, because an earlier one had too little."""
 
 
 class ScheduledBy(TypedDict):

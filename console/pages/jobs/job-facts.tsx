@@ -4,6 +4,7 @@ import type { JobDefinitionView } from '../../../src/api/views/generated-layer-t
 import type { AttemptView, JobView } from '../../../src/api/views/job-view.ts';
 import { formatShortDuration, formatQuantity, formatSeconds, formatSize } from '../../../src/api/wording/format.ts';
 import { withoutTies } from '../../../src/api/wording/job-form.ts';
+import { requestedMemoryOf } from '../../../src/api/wording/requested-memory.ts';
 import { runnerName, shortId } from '../../../src/base/object-names.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -171,6 +172,11 @@ export function Attempts({ job }: { readonly job: JobView }): VNode {
       cell: ({ usage }) => usage && formatShortDuration(usage.cpuUserMs + usage.cpuSystemMs),
     },
     bytesColumn('Peak memory', (usage) => usage.memoryPeakBytes ?? usage.maxRssBytes),
+    attempts.some((attempt) => requestedMemoryOf(job, attempt) > 0) && {
+      title: 'Requested',
+      kind: 'number',
+      cell: (attempt) => formatSize(requestedMemoryOf(job, attempt)),
+    },
     bytesColumn('Read', (usage) => usage.readBytes),
     bytesColumn('Written', (usage) => usage.writtenBytes),
     {

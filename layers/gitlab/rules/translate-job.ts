@@ -43,7 +43,7 @@ const ARCHIVE_MS = 60_000;
 export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, level: number): Translation {
   const variables = withRunnerVariables(job.variables, job);
   const names = withRunnerVariables([...job.variables, ...job.unmasked], job);
-  const settings = readSettings(names, job.sources.kind);
+  const settings = readSettings(names, job.sources.kind, job.usesDeclaredSize);
   const containers = containersOf(job, { variables, names }, level);
   const project = projectFolderOf(job, settings, level);
   // GitLab appends `-protected` to the cache keys of protected refs. Ignore a fallback key with that suffix, because it

@@ -73,6 +73,7 @@ const TIME_FLAGS = flagGroup('Timeouts and retries:', {
     help: 'number of retries after a failure; "never" also disables retries after the loss of a machine',
     parse: retryCount,
   },
+  '--retry-memory <SIZE>': 'if the job runs out of memory, retry it with twice as much, up to this size',
   '--retention <DURATION>': 'how long the job is kept after it has ended, e.g. 7d',
 });
 

@@ -17,7 +17,7 @@ export async function specFromFlags(
   command: readonly string[],
   options: SpecOptions,
 ): Promise<Partial<JobSpec>> {
-  const { name, project, queue, workdir, priority, timeout, queueTimeout, notBefore, retry, constraint } = options;
+  const { name, project, queue, workdir, priority, timeout, queueTimeout, notBefore, constraint } = options;
   const { image, isolation, network, cpu, gpu, idleTimeout, cancelGracePeriod, retention } = options;
   // Short units such as `2G` are expanded here, because nodes of earlier releases refuse them.
   const memory = options.memory === undefined ? undefined : expandSizeUnit(options.memory);
@@ -49,13 +49,21 @@ export async function specFromFlags(
     stdin: options.stdin === undefined ? undefined : await readExactText(options.stdin, context.stdin, 'specBytes'),
     resources: Object.keys(resources).length === 0 ? undefined : resources,
     limits: Object.keys(limits).length === 0 ? undefined : limits,
-    retry: typeof retry === 'number' ? { max: retry } : retry,
+    retry: retryOf(options),
     dependsOn: options.after && (await dependenciesOf(client, options.after)),
     group: options.group === undefined ? undefined : ((await resolveGroupId(client, options.group)) as GroupId),
     resourceGroup: options.resourceGroup,
     infeasible: options.refuseInfeasible === true ? 'refuse' : undefined,
     reuse: reuseOf(options),
   });
+}
+
+/** @throws UsageError */
+function retryOf({ retry, retryMemory: maxMemory }: SpecOptions): JobSpec['retry'] {
+  if (retry === 'never' && maxMemory !== undefined)
+    throw new UsageError('--retry-memory cannot be combined with --retry never');
+  if (retry === 'never') return retry;
+  return retry === undefined && maxMemory === undefined ? undefined : omitUndefined({ max: retry, maxMemory });
 }
 
 /** @throws UsageError */

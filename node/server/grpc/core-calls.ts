@@ -26,6 +26,8 @@ export interface CoreCalls {
   clusterHas(feature: Feature): Promise<boolean>;
   /** Returns whether a project keeps its protected results from tokens, according to the state of this member. */
   requiresVerifiedRefs(project: string): Promise<boolean>;
+  /** Returns whether the sizes apply that a project's actions declare, according to the state of this member. */
+  usesDeclaredSizes(project: string): Promise<boolean>;
   /** Submits a job, or joins the unfinished job with the same `shareKey`, and registers the caller as a waiter. */
   share(identity: Identity, spec: JobSpec, shareKey: string, signal: AbortSignal): Promise<SharedJob>;
   addWaiter(identity: Identity, id: JobId): Promise<void>;

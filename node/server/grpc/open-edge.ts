@@ -8,7 +8,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
 import type { JobState } from '../../../src/jobs/job.ts';
-import { requiresVerifiedRefs } from '../../../src/state/index.ts';
+import { requiresVerifiedRefs, usesDeclaredSizes } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import type { GrpcEdgeOptions } from '../../blobs/blob-thread.ts';
 import { type Address, formatAddress, isOnLoopback } from '../../platform/net/address.ts';
@@ -85,6 +85,7 @@ export function answerCoreCalls(core: CoreServices): CoreCalls {
     noteRefusal: async (request) => core.accessNotes.refused(request),
     clusterHas: (feature) => core.state.read('stale', (state) => clusterHas(state, feature)),
     requiresVerifiedRefs: (project) => core.state.read('stale', (state) => requiresVerifiedRefs(state, project)),
+    usesDeclaredSizes: (project) => core.state.read('stale', (state) => usesDeclaredSizes(state, project)),
     async share(identity, spec, key, signal) {
       const shareKey = keyFor(identity, key);
       const [result] = await core.submitter.submit(identity, [{ spec, idempotency: null, shareKey }]);

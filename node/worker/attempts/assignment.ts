@@ -2,6 +2,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
+import { specWithRaisedMemory } from '../../../src/jobs/more-memory.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
   ANDROID_KIND,
@@ -35,9 +36,10 @@ export type AssignmentSettings = Pick<WantedIsolation, 'jobUser' | 'sandboxPaths
 export function createAssignment(
   { assignments, secrets }: AssignmentSources,
   machine: AssignmentSettings,
-  job: LiveJob,
+  assigned: LiveJob,
   isolation: Isolation,
 ): Assignment {
+  const job = { ...assigned, spec: specWithRaisedMemory(assigned.spec, assigned.past) };
   const { attempt, incarnation } = job.current;
   const devices = requestDevices(machine, job);
   const routePaths = secrets.routePaths(job);

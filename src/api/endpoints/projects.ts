@@ -3,7 +3,8 @@ import { Rejection } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { parseSize } from '../../base/units.ts';
 import { resourcesSchema } from '../../jobs/spec.ts';
-import type { ProjectLimits } from '../../projects/project-settings.ts';
+import { DECLARED_SIZES, type ProjectLimits } from '../../projects/project-settings.ts';
+import { clusterHas } from '../../state/tables/cluster-level.ts';
 import {
   changeQuery,
   lifetimeMs,
@@ -16,6 +17,7 @@ import {
   toLimits,
 } from '../fields/fields.ts';
 import { projectNames, projectView, toProjectView } from '../views/project-view.ts';
+import { toUsageViews } from '../views/usage-view.ts';
 import { endpoint, jsonBody } from './endpoint.ts';
 
 const project = { 200: { description: 'The project.', schema: projectView } };
@@ -54,6 +56,12 @@ export const projectBody = z.strictObject({
     .describe(
       'The duration after which images of the project, even tagged ones, are deleted if they were neither pushed nor pulled. With null, the setting of the parent project applies, or else images do not expire. Needs cluster level 5.',
     ),
+  declaredSizes: z
+    .enum(DECLARED_SIZES)
+    .optional()
+    .describe(
+      "With `use`, the `KUBERNETES_*` variables of a pipeline's job, and BuildBuddy's properties of an action, set its requests and limits. Default: as in the parent project, or else `ignore`. Needs cluster level 6.",
+    ),
 });
 
 export const listProjects = endpoint({
@@ -80,7 +88,8 @@ export const getProject = endpoint({
   answer(state, { params: { name } }, { sees }) {
     // Every name is a valid project, so this refusal does not reveal whether the project is in use.
     if (!sees(name)) throw new Rejection('forbidden', 'this needs the scope jobs:read in that project');
-    return toProjectView(state, name);
+    const usage = clusterHas(state, 'projectUsage') && { usage: toUsageViews(state, name) };
+    return { ...toProjectView(state, name), ...usage };
   },
 });
 
@@ -93,11 +102,12 @@ export const setProject = endpoint({
   query: changeQuery,
   body: jsonBody(projectBody),
   responses: project,
-  command({ params, query: { ifIndex }, body: { weight, limits, imageTtl } }) {
+  command({ params, query: { ifIndex }, body: { weight, limits, imageTtl, declaredSizes } }) {
     const change = {
       ...(weight === undefined ? {} : { weight }),
       ...(limits === undefined ? {} : { limits: toProjectLimits(limits) }),
       ...(imageTtl === undefined ? {} : { imageTtlMs: imageTtl }),
+      ...(declaredSizes === undefined ? {} : { declaredSizes }),
     };
     return { kind: 'setProject', name: params.name, change, ...(ifIndex !== undefined && { ifIndex }) };
   },

@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { LIMITS } from '../../base/limits.ts';
+import { parseSize } from '../../base/units.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { STRATEGIES } from '../../jobs/queue-settings.ts';
+import { resourcesSchema } from '../../jobs/spec.ts';
 import {
   changeQuery,
   limitsBody,
@@ -50,6 +52,13 @@ export const queueBody = z.strictObject({
     .describe(
       'With `enforce`, the memory that a job requests is also its limit. With `reserve`, that memory is only kept free for the job.',
     ),
+  retryMemory: resourcesSchema.shape.memory
+    .unwrap()
+    .nullable()
+    .optional()
+    .describe(
+      'The `retry.maxMemory` of the jobs that name none. With null, they are not retried with more memory. Needs cluster level 6.',
+    ),
   isolation: z
     .array(z.enum(ISOLATIONS))
     .refine(
@@ -97,7 +106,7 @@ export const setQueue = endpoint({
   command({
     params,
     query: { ifIndex },
-    body: { weight, paused, strategy, preemption, limits, projectLimits, memory, isolation },
+    body: { weight, paused, strategy, preemption, limits, projectLimits, memory, retryMemory, isolation },
   }) {
     const change = {
       ...(weight === undefined ? {} : { weight }),
@@ -107,6 +116,7 @@ export const setQueue = endpoint({
       ...(limits === undefined ? {} : { limits: toLimits(limits) }),
       ...(projectLimits === undefined ? {} : { projectLimits: toLimits(projectLimits) }),
       ...(memory === undefined ? {} : { memory }),
+      ...(retryMemory === undefined ? {} : { retryMemoryBytes: retryMemory === null ? null : parseSize(retryMemory) }),
       ...(isolation === undefined ? {} : { isolation }),
     };
     return { kind: 'setQueue', name: params.name, change, ...(ifIndex !== undefined && { ifIndex }) };

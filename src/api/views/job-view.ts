@@ -11,6 +11,7 @@ import {
   type RunnerNames,
   type Wait,
 } from '../../jobs/job.ts';
+import { raisedMemoryAfter } from '../../jobs/more-memory.ts';
 import { time } from '../fields/fields.ts';
 import type { Wire } from '../fields/wire.ts';
 import { reuseField, reuseFieldOf } from './reuse-view.ts';
@@ -54,6 +55,9 @@ export const attemptView = z.object({
   signal: z.string().nullable(),
   reason: z.string().nullable(),
   usage: usage.nullable(),
+  raisedMemoryBytes: z
+    .exactOptional(z.int())
+    .describe('The memory that the attempt got instead of that of the spec, because an earlier one had too little.'),
   outputs: z
     .object({
       rootDigest: z.string().describe('The digest of the root of the tree, as `sha256:…`.'),
@@ -109,8 +113,9 @@ export const jobView = z
 export type JobView = Wire<typeof jobView>;
 
 export function toJobView(job: Job): JobView {
-  const attempts = job.past.map(endedView);
-  if (job.state === 'assigned' || job.state === 'running') attempts.push(liveView(job.current));
+  const views = job.past.map(endedView);
+  if (job.state === 'assigned' || job.state === 'running') views.push(liveView(job.current));
+  const attempts = views.map((view, before) => withRaisedMemory(view, job.past.slice(0, before)));
   const last = attempts.at(-1);
   return {
     id: job.id,
@@ -133,6 +138,11 @@ export function toJobView(job: Job): JobView {
     ...reuseFieldOf(job),
     index: job.index,
   };
+}
+
+function withRaisedMemory(view: AttemptView, earlier: readonly EndedAttempt[]): AttemptView {
+  const raisedMemoryBytes = raisedMemoryAfter(earlier);
+  return raisedMemoryBytes === undefined ? view : { ...view, raisedMemoryBytes };
 }
 
 function scheduleView({ schedule }: Job): JobView['schedule'] {

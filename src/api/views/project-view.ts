@@ -1,9 +1,16 @@
 import { z } from 'zod';
 import { dominantShare, NO_USE } from '../../queue/use.ts';
-import { type ClusterState, imageExpiryOf, projectSettingsOf, storageOf } from '../../state/index.ts';
+import {
+  type ClusterState,
+  imageExpiryOf,
+  projectSettingsOf,
+  storageOf,
+  usesDeclaredSizes,
+} from '../../state/index.ts';
 import { count } from '../fields/fields.ts';
 import { limitsView, share, toLimitsView } from './queue-view.ts';
 import { resourcesView, toResourcesView } from './resources-view.ts';
+import { monthlyUsageView } from './usage-view.ts';
 import type { Wire } from '../fields/wire.ts';
 
 const bytes = z.int().describe('A size in bytes.');
@@ -29,6 +36,14 @@ export const projectView = z
       })
       .optional()
       .describe('When the images of the project expire. Absent if they do not.'),
+    declaredSizes: z
+      .exactOptional(z.literal('use'))
+      .describe("Present if the `KUBERNETES_*` variables of pipelines and BuildBuddy's properties size its jobs."),
+    usage: z
+      .exactOptional(z.array(monthlyUsageView))
+      .describe(
+        'What the attempts that ended in this month, and in the one before, have requested and used. Only the answer to a request for one project has it, from cluster level 6.',
+      ),
     queued: count.describe('The number of jobs that are waiting or queued.'),
     running: count.describe('The number of attempts that are assigned or running.'),
     used: resourcesView,
@@ -58,6 +73,7 @@ export function toProjectView(state: ClusterState, name: string): ProjectView {
       requests: limits.requests,
     },
     ...(imageExpiry !== null && { imageExpiry }),
+    ...(usesDeclaredSizes(state, name) && { declaredSizes: 'use' }),
     queued,
     running: use.running,
     used: toResourcesView(use.taken),

@@ -36,6 +36,11 @@ export const queueView = z
     memory: z
       .enum(['enforce', 'reserve'])
       .describe('Whether the memory that a job requests is also its limit, or is only kept free for it.'),
+    retryMemory: z
+      .exactOptional(z.int())
+      .describe(
+        'The most memory, in bytes, with which jobs that have run out of it are retried. Absent if they are not.',
+      ),
     isolation: z
       .array(z.enum(ISOLATIONS))
       .nullable()
@@ -53,7 +58,8 @@ export const queueView = z
 export type QueueView = Wire<typeof queueView>;
 
 export function toQueueView(state: ClusterState, name: string): QueueView {
-  const { weight, state: mode, strategy, preemption, limits, projectLimits, isolation } = queueSettingsOf(state, name);
+  const settings = queueSettingsOf(state, name);
+  const { weight, state: mode, strategy, preemption, limits, projectLimits, retryMemoryBytes, isolation } = settings;
   const use = state.use.useOf(name);
   const { running, taken } = use;
   return {
@@ -65,6 +71,7 @@ export function toQueueView(state: ClusterState, name: string): QueueView {
     limits: toLimitsView(limits),
     projectLimits: toLimitsView(projectLimits),
     memory: memoryRuleOf(state, name),
+    ...(retryMemoryBytes !== undefined && { retryMemory: retryMemoryBytes }),
     isolation: isolation === undefined ? null : [...isolation],
     queued: state.queue.queues.get(name)?.size ?? 0,
     running,

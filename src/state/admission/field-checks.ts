@@ -139,6 +139,7 @@ export const isEndedAttempt = shape({
   assignedAt: isTime,
   startedAt: orNull(isTime),
   endedAt: isTime,
+  nextMemoryBytes: optional(isCount),
   ...END_FIELDS,
   outcome: oneOf(...ATTEMPT_OUTCOMES),
 });

@@ -149,7 +149,8 @@ function isValidPlan(plan: JobPlan): boolean {
   );
 }
 
-function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infeasible | null {
+/** Returns why no runner or pool could ever run a job, or null if one could. */
+export function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infeasible | null {
   const isInTime = !clusterHas(state, 'lifetimeMargin') || state.pools.values().every((pool) => outlasts(pool, plan));
   if (isInTime && someRunnerCouldHold(state, plan)) return null;
   if (restartingWorkers(state.cluster, now).some((worker) => couldHold(worker, plan))) return null;

@@ -27,6 +27,7 @@ import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.t
 import { systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
+import { withNextMemory } from '../jobs/out-of-memory.ts';
 import { taintedIfOutdated } from '../jobs/result-keys.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
@@ -136,7 +137,8 @@ export const ended = defineLogCommand({
     const job = findJob(changes, command.job);
     if (!isJob(job)) return job;
     const level = levelOf(changes.state);
-    const report = { ...command, end: toStoredEnd(command.end, level) };
+    const end = withNextMemory(changes.state, job, toStoredEnd(command.end, level), changes.now.at);
+    const report = { ...command, end };
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);

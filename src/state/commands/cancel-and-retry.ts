@@ -19,6 +19,7 @@ import {
 import type { JobId } from '../../base/ids.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
+import { specWithRaisedMemory } from '../../jobs/more-memory.ts';
 import { withPrecaution } from '../../jobs/interruptions.ts';
 import {
   FINAL_STATES,
@@ -155,7 +156,7 @@ export const retry = defineLogCommand({
     // A caller without limits leaves those of the job unchanged.
     const spec = isolateForQueue(state, limited.limits === undefined ? record.spec : limited.spec);
     if (isRefusal(spec)) return spec;
-    const plan = planOrRefuse(spec);
+    const plan = planOrRefuse(specWithRaisedMemory(spec, record.past));
     if (isRefusal(plan)) return plan;
     const unverified = refuseUnverifiedRetry(state, record);
     if (unverified !== null) return unverified;

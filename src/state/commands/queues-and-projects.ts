@@ -14,7 +14,12 @@ import { LIMITS } from '../../base/limits.ts';
 import { refuse } from '../../base/refusal.ts';
 import { ISOLATIONS } from '../../jobs/isolation.ts';
 import { changeQueue, type QueueChange, type QueueLimits, STRATEGIES } from '../../jobs/queue-settings.ts';
-import { changeProject, type ProjectChange, type ProjectLimits } from '../../projects/project-settings.ts';
+import {
+  changeProject,
+  DECLARED_SIZES,
+  type ProjectChange,
+  type ProjectLimits,
+} from '../../projects/project-settings.ts';
 import { refuseSimilarProjects } from '../access/projects.ts';
 import { refuseStaleChange } from '../admission/stale-change.ts';
 import { DONE } from '../tables/change-set.ts';
@@ -34,6 +39,7 @@ const isQueueChange = partialShape({
   limits: isQueueLimits,
   projectLimits: isQueueLimits,
   memory: oneOf('enforce', 'reserve'),
+  retryMemoryBytes: orNull(isCount),
   isolation: orNull(listOf(ISOLATIONS.length, oneOf(...ISOLATIONS))),
 } satisfies ChecksOf<QueueChange>);
 
@@ -44,6 +50,7 @@ export const setQueue = defineLogCommand({
   featuresOfFields: ({ change, ifIndex }) => [
     'isolation' in change && 'queueIsolation',
     'memory' in change && 'enforcedMemory',
+    'retryMemoryBytes' in change && 'memoryRetries',
     ifIndex !== undefined && 'conditionalChanges',
   ],
   scope: 'cluster:write',
@@ -89,6 +96,7 @@ const isProjectChange = partialShape({
     requests: orNull(isPositive),
   } satisfies ChecksOf<ProjectLimits>),
   imageTtlMs: orNull(isPositive),
+  declaredSizes: oneOf(...DECLARED_SIZES),
 } satisfies ChecksOf<ProjectChange>);
 
 /** Changes what a project may use; what is left out stays as it is. */
@@ -99,6 +107,7 @@ export const setProject = defineLogCommand({
   featuresOfFields: ({ change, ifIndex }) => [
     ifIndex !== undefined && 'conditionalChanges',
     'imageTtlMs' in change && 'unusedImages',
+    'declaredSizes' in change && 'declaredSizes',
   ],
   scope: 'cluster:write',
   system: 'mayNot',

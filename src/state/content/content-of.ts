@@ -44,6 +44,7 @@ const CORE_CONTENT: ContentRules<CoreRecords> = {
   secret: null,
   signingKey: null,
   storedBytes: null,
+  projectUsage: null,
   token: null,
   workerCredential: null,
 };

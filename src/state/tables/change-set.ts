@@ -129,6 +129,7 @@ export class ChangeSet extends TableChanges {
     if (isFinal(after)) for (const layer of this.#layers) layer.jobEnded?.(this, after);
     this.letThrough(this.state.relations.passagesOf(after.plan));
     if (hasLeftRunner) {
+      this.countUsage(before, after, this.now.at);
       this.#countAtWorker(before, after);
       this.#passRoomToSuccessor(before);
     }

@@ -4,6 +4,7 @@ import type { LiveJob, QueuedJob } from '../../jobs/job.ts';
 import type { QueueSettings } from '../../jobs/queue-settings.ts';
 import { type Resources, ZERO } from '../../resources/resources.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
+import { projectAbove } from '../../projects/project-settings.ts';
 import { clusterHas } from './cluster-level.ts';
 import { type ClusterState, type HeapState, isLive, queueSettingsOf } from './state.ts';
 import { type JobTotals, NO_TOTALS } from './tallies.ts';
@@ -73,4 +74,13 @@ export function memoryRuleOf(
 ): NonNullable<QueueSettings['memory']> {
   if (!clusterHas(state, 'enforcedMemory')) return 'reserve';
   return queueSettingsOf(state, queue).memory ?? state.cluster?.memory ?? 'enforce';
+}
+
+/** Returns whether the sizes apply that the pipelines and actions of a project declare for other systems. */
+export function usesDeclaredSizes({ projects }: Pick<ClusterState, 'projects'>, project: string): boolean {
+  for (let name: string | null = project; name !== null; name = projectAbove(name)) {
+    const setting = projects.get(name)?.declaredSizes;
+    if (setting !== undefined) return setting === 'use';
+  }
+  return false;
 }

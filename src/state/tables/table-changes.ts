@@ -1,9 +1,11 @@
 import type { AuditEntry } from '../../access/audit/entry.ts';
 import { assert } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
+import type { Timestamp } from '../../base/time.ts';
 import { INTERRUPTED_PER_MACHINE, isInterrupted } from '../../jobs/interruptions.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
 import { machineShare } from '../../pools/pool.ts';
+import { OTHER_PROJECTS, usageOfAttempt, withMoreUsage } from '../../projects/usage.ts';
 import type { Resources } from '../../resources/resources.ts';
 import type { ChangeEvent } from './change-event.ts';
 import { clusterHas, levelOf } from './cluster-level.ts';
@@ -74,6 +76,18 @@ export class TableChanges {
     const project = hasRoom ? before.plan.project : null;
     const key = `${pool} ${project ?? ''}`;
     this.put(poolUse, key, { pool, project, machineMs: (poolUse.get(key)?.machineMs ?? 0) + machineMs });
+  }
+
+  /** Adds an attempt that has left its runner to the usage of its project. */
+  protected countUsage(before: LiveJob, after: Job, now: Timestamp): void {
+    const ended = after.past[before.past.length];
+    // A job that was handed back has no such attempt.
+    if (ended === undefined || ended.startedAt === null || !clusterHas(this.state, 'projectUsage')) return;
+    const { projectUsage } = this.state;
+    const { project, demand } = before.plan;
+    const hasRoom = projectUsage.size < LIMITS.projectUsageRecords || projectUsage.has(project);
+    const key = hasRoom ? project : OTHER_PROJECTS;
+    this.put(projectUsage, key, withMoreUsage(projectUsage.get(key), usageOfAttempt(ended, demand), now));
   }
 
   #note(table: StateTable, key: string, value: unknown): void {

@@ -52,6 +52,7 @@ const NAMED = {
   pipelineSettings: 'pipelines',
   pool: 'pools',
   poolUse: 'pools',
+  projectUsage: 'projectUsage',
   repository: 'repositories',
   repositoryEvent: 'repositories',
   repositoryHead: 'repositories',

@@ -15,6 +15,7 @@ import { DEFAULT_QUEUE } from '../../jobs/queue-settings.ts';
 import type { PoolMachine } from '../../pools/machine.ts';
 import type { Pool, PoolUse } from '../../pools/pool.ts';
 import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
+import { expiryOfUsage, type ProjectUsage } from '../../projects/usage.ts';
 import { nameOfSchedule, type Schedule } from '../../schedules/schedule.ts';
 import type { BucketRecord, DeletedOutputs, Segment } from '../../space/bucket.ts';
 import { AuditReserve } from './audit-reserve.ts';
@@ -129,6 +130,8 @@ export class Tables {
   });
   /** What the jobs of projects have stored. Key: the name of the project. */
   readonly storedBytes = new Table<'storedBytes', string, ProjectStoredBytes>('storedBytes');
+  /** Key: the name of the project, or `OTHER_PROJECTS`. */
+  readonly projectUsage = new Table<'projectUsage', string, ProjectUsage>('projectUsage', { expiresAt: expiryOfUsage });
   /** Key: the name of the project. */
   readonly cacheDiscards = new Table<'cacheDiscard', string, CacheDiscardRecord>('cacheDiscard', {
     counts: [{ limit: 'cacheDiscards', projectOf: ({ project }) => project }],

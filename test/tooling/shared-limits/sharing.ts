@@ -138,6 +138,8 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ...explained(['bucketReleases'], 'It refuses nothing: the outputs of further deleted jobs stay for their retention.'),
   ...explained(['bucketWaitMs'], 'This time applies to each attempt separately.'),
   ...explained(['pools', 'machines'], 'Only administrators set pools and their sizes.'),
+  ...explained(['projectUsageRecords'], 'It refuses nothing: the usage of further projects is counted together.'),
+  ...explained(['projectUsageMonths'], 'This time applies to each project separately.'),
   ...explained(['poolUseRecords'], 'It refuses nothing: the hours of further projects are counted together.'),
   ...explained(
     ['hostedRunners', 'workers'],

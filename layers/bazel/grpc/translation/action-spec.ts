@@ -13,6 +13,7 @@ import type {
   Command,
   RequestMetadata,
 } from '../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
+import { isEstimate, withEstimates } from './estimates.ts';
 import { type Property, specOfPlatform, withoutNetworkLabel } from './platform.ts';
 
 export interface ActionRequest {
@@ -38,6 +39,8 @@ const ACTION_BYTES = 4 * 1024 * 1024;
 export interface ActionOptions {
   /** Names of platform properties that only separate cache entries and do not describe machines. */
   readonly cacheProperties: readonly string[];
+  /** Whether BuildBuddy's properties set the size and the pool. Otherwise they are labels like any others. */
+  readonly usesEstimates?: boolean;
 }
 
 /**
@@ -57,9 +60,18 @@ export function secondSpecOfAction(request: ActionRequest, options: ActionOption
   return properties === null ? null : specWithProperties(request, properties);
 }
 
-function propertiesOf({ action, command }: ActionRequest, { cacheProperties }: ActionOptions): readonly Property[] {
-  const { properties = [] } = action.platform ?? command.platform ?? {};
-  return properties.filter(({ name }) => !cacheProperties.includes(name));
+/** Returns whether an action has properties whose meaning depends on `ActionOptions.usesEstimates`. */
+export function hasEstimates(request: Pick<ActionRequest, 'action' | 'command'>): boolean {
+  return writtenProperties(request).some(isEstimate);
+}
+
+function writtenProperties({ action, command }: Pick<ActionRequest, 'action' | 'command'>): readonly Property[] {
+  return (action.platform ?? command.platform)?.properties ?? [];
+}
+
+function propertiesOf(request: ActionRequest, { cacheProperties, usesEstimates }: ActionOptions): readonly Property[] {
+  const written = writtenProperties(request);
+  return (usesEstimates ? withEstimates(written) : written).filter(({ name }) => !cacheProperties.includes(name));
 }
 
 function specWithProperties(request: ActionRequest, properties: readonly Property[]): JobSpec {

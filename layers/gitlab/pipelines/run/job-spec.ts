@@ -11,6 +11,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { type ArtifactTime, type CiJob, FOLDERS, SCRIPT_TIMED_OUT, MODES_SUFFIX } from '../../rules/job/ci-job.ts';
 import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
+import { declaredSizeOf, SIZE_VARIABLE, type SizeLookup } from '../../rules/job/declared-size.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
 import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
@@ -49,6 +50,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
   readonly generation?: number;
+  /** Whether the job's project lets it declare its size. */
+  readonly usesDeclaredSize?: boolean;
 }
 
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
@@ -97,7 +100,8 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     ...(declared !== null && isPlainProcess ? [NOT_REUSED] : []),
   ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
-  const { resources, constraints = [], access = offered } = run.settings.template;
+  const { constraints = [], access = offered } = run.settings.template;
+  const { resources, limits } = sizeOf(start, variables, ciJob);
   const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
   const required = [...constraints, ...machine.constraints];
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
@@ -109,6 +113,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     ...waitingFields(start),
     ...spec,
     resources: machine.hasGpu ? { ...resources, gpu: resources?.gpu || 1 } : resources,
+    ...(limits && { limits }),
     commandLine: true,
     ...(access === 'project' && { access }),
     labels: {
@@ -133,6 +138,29 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
 function refLabelOf(variables: Variables): JobSpec['labels'] {
   const name = variables.expand('$CI_MERGE_REQUEST_SOURCE_BRANCH_NAME') || variables.expand('$CI_COMMIT_REF_NAME');
   return name === '' ? {} : { [REF_NAME_LABEL]: shorten(name) };
+}
+
+/** Returns whether a job has variables that declare its size. */
+export function declaresSize(start: PipelineJobStart<ScriptJob>): boolean {
+  return [...variablesOf(start)].some(({ key }) => SIZE_VARIABLE.test(key));
+}
+
+/** Returns the size that the pipeline gives all jobs, with what this one declares instead. */
+function sizeOf(
+  { run, usesDeclaredSize }: PipelineJobStart<ScriptJob>,
+  variables: Variables,
+  { image, services }: CiJob,
+): Pick<JobSpec, 'resources' | 'limits'> {
+  const { resources } = run.settings.template;
+  if (usesDeclaredSize !== true) return { resources };
+  const lookupWith = (own: readonly CiVariable[]): SizeLookup => {
+    const all = new Variables([...variables, ...own]);
+    return (key) => all.expand(`$${key}`);
+  };
+  const ofServices = image === null ? [] : services.map((service) => lookupWith(service.variables));
+  const declared = declaredSizeOf(lookupWith([]), ofServices);
+  const hasLimits = Object.keys(declared.limits).length > 0;
+  return { resources: { ...resources, ...declared.resources }, ...(hasLimits && { limits: declared.limits }) };
 }
 
 /** Returns the fields of `inputs` that select the listed files of the checkout. */
@@ -212,6 +240,7 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
     findImage: (name) => ({ name }),
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
     timeoutMs: job.timeoutMs ?? DEFAULT_TIMEOUT_MS,
+    usesDeclaredSize: start.usesDeclaredSize,
     warnings: [],
   };
 }

@@ -17,7 +17,14 @@ import { type ArtifactProducer, startOrder } from './artifact-times.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
-import { failureSpec, type SubmissionChoices, scriptSpec, type PipelineJobStart, triggerSpec } from './job-spec.ts';
+import {
+  declaresSize,
+  failureSpec,
+  type SubmissionChoices,
+  scriptSpec,
+  type PipelineJobStart,
+  triggerSpec,
+} from './job-spec.ts';
 import { allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -93,14 +100,22 @@ export class JobStarter {
         now: Date.now(),
       };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
-      await this.#startScript({
-        ...start,
-        job,
-        run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)),
-      });
+      const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
+      await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
+    }
+  }
+
+  async #usesDeclaredSizes(): Promise<boolean> {
+    const { client, group } = this.#run;
+    try {
+      return (await client.projects.get(group.project)).declaredSizes === 'use';
+    } catch (error) {
+      // A token that may not read the project's settings gets the default, and the job's log has a warning.
+      if (error instanceof ApiError && error.status === 403) return false;
+      throw error;
     }
   }
 

@@ -41,6 +41,8 @@ export interface CiJob {
   /** Whether the job sees its machine if it has no image. */
   readonly machine: 'shared' | 'isolated';
   readonly timeoutMs: number;
+  /** Whether the variables of `declared-size.ts` apply. Otherwise they cause a warning. */
+  readonly usesDeclaredSize?: boolean | undefined;
   /** The warnings to print at the beginning of the job's log. */
   readonly warnings: readonly string[];
 }

@@ -2,8 +2,9 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { parseDuration, quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import type { Sources } from './ci-job.ts';
+import { SIZE_VARIABLE } from './declared-size.ts';
 import { READ_VARIABLES, supportOf } from './support.ts';
-import type { Variables } from './variables.ts';
+import type { CiVariable, Variables } from './variables.ts';
 
 type Table = typeof READ_VARIABLES;
 /** The names of the supported variables. No others can be read, so that the table stays true. */
@@ -52,7 +53,7 @@ const FALSE = /^(?:0|f|F|false|False|FALSE)$/;
  * default with a warning.
  * @throws Rejection `invalidRequest` for the other invalid values
  */
-export function readSettings(variables: Variables, sources: Sources['kind']): CiJobSettings {
+export function readSettings(variables: Variables, sources: Sources['kind'], usesDeclaredSize = false): CiJobSettings {
   const read = new Reader(variables);
   const strategy = read.choice('GIT_STRATEGY', ['fetch', 'clone', 'none', 'empty']);
   const needsSources = sources !== 'none' && strategy !== 'none' && strategy !== 'empty';
@@ -74,7 +75,8 @@ export function readSettings(variables: Variables, sources: Sources['kind']): Ci
     traces: read.flag('CI_DEBUG_TRACE') ?? false,
     cacheFallbackKey: read.text('CACHE_FALLBACK_KEY'),
   };
-  return { ...settings, warnings: [...read.warnings, ...ignoredOf(variables, sources)] };
+  const others = [...variables].filter(({ key }) => !usesDeclaredSize || !SIZE_VARIABLE.test(key));
+  return { ...settings, warnings: [...read.warnings, ...ignoredOf(others, sources)] };
 }
 
 function submodulesOf(read: Reader): SubmoduleSettings | null {
@@ -103,8 +105,8 @@ function clonePathOf(written: string): string | null {
   );
 }
 
-function ignoredOf(variables: Variables, sources: Sources['kind']): readonly string[] {
-  return [...variables].flatMap(({ key, value }) => {
+function ignoredOf(variables: readonly CiVariable[], sources: Sources['kind']): readonly string[] {
+  return variables.flatMap(({ key, value }) => {
     const support = supportOf(READ_VARIABLES, key);
     const state = (sources === 'uploaded' && support?.inPipelines) || support?.state;
     return state === 'warning' && value !== '' && !FALSE.test(value) ? `${key} is ignored: ${support?.note}` : [];

@@ -80,7 +80,10 @@ export const READ_VARIABLES = {
   GIT_SUBMODULE_PATHS: SUPPORTED,
   GIT_SUBMODULE_STRATEGY: SUPPORTED,
   GIT_SUBMODULE_UPDATE_FLAGS: NOT_FETCHED,
-  'KUBERNETES_*': { state: 'warning', note: 'jobs do not run on Kubernetes; use --cpu and --memory' },
+  'KUBERNETES_*': {
+    state: 'warning',
+    note: 'jobs do not run on Kubernetes; in pipelines, requests and limits apply after `quorate project set NAME --declared-sizes use`',
+  },
   RESTORE_CACHE_ATTEMPTS: TRANSFER,
   RUNNER_AFTER_SCRIPT_TIMEOUT: { state: 'supported', note: 'the image needs `sleep`' },
   RUNNER_GENERATE_ARTIFACTS_METADATA: { state: 'warning', note: 'artifacts get no statement of provenance' },

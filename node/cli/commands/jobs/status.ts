@@ -8,6 +8,7 @@ import {
   formatSize,
   inWords,
 } from '../../../../src/api/wording/format.ts';
+import { requestedMemoryOf } from '../../../../src/api/wording/requested-memory.ts';
 import { shortId } from '../../../../src/base/object-names.ts';
 import { unreachable } from '../../../../src/base/errors.ts';
 import { describeEnd } from '../../../client/job-exit.ts';
@@ -65,7 +66,7 @@ function describeJob(job: JobView, now: number, columns: number | null): string 
   if (job.attempts.length === 0) return head;
   return `${head}\n\n${table(
     HEADING,
-    job.attempts.map((attempt) => attemptRow(attempt, now)),
+    job.attempts.map((attempt) => attemptRow(job, attempt, now)),
     columns,
     OPTIONAL,
   )}`;
@@ -97,7 +98,7 @@ const HEADING = ['TRY', 'STATE', 'EXIT', 'STARTED', 'RAN', 'CPU', 'MEMORY', 'REA
 /** The columns that a narrow terminal may omit. REASON is among them, because `state` shows the last reason too. */
 const OPTIONAL = ['READ', 'WRITTEN', 'CPU', 'MEMORY', 'STARTED', 'REASON', 'RAN'];
 
-function attemptRow(attempt: AttemptView, now: number): readonly string[] {
+function attemptRow(job: JobView, attempt: AttemptView, now: number): readonly string[] {
   const { startedAt, endedAt, usage } = attempt;
   const end = endedAt === null ? now : Date.parse(endedAt);
   return [
@@ -107,12 +108,20 @@ function attemptRow(attempt: AttemptView, now: number): readonly string[] {
     startedAt ?? '',
     startedAt === null ? '' : formatShortDuration(end - Date.parse(startedAt)),
     usage === null ? '' : formatShortDuration(usage.cpuUserMs + usage.cpuSystemMs),
-    sizeOrBlank(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0)),
+    describeMemory(job, attempt),
     sizeOrBlank(usage?.readBytes ?? 0),
     sizeOrBlank(usage?.writtenBytes ?? 0),
     attempt.runner,
     attempt.reason ?? '',
   ];
+}
+
+/** Describes the peak of an attempt beside its request, as in `600MiB of 1GiB`. */
+function describeMemory(job: JobView, attempt: AttemptView): string {
+  const { usage } = attempt;
+  const peak = sizeOrBlank(Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0));
+  const requested = sizeOrBlank(requestedMemoryOf(job, attempt));
+  return peak === '' || requested === '' ? peak : `${peak} of ${requested}`;
 }
 
 function sizeOrBlank(bytes: number): string {

@@ -55,6 +55,7 @@ function requestOf(options: OptionsOf<typeof PROJECT.subcommands.set>): ProjectR
     weight,
     limits: Object.keys(limits).length === 0 ? undefined : limits,
     imageTtl: limitOf(options.imageTtl),
+    declaredSizes: options.declaredSizes,
   });
   if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate project set --help');
   return request;
@@ -74,8 +75,18 @@ function describeProject(view: ProjectView): string {
     ['stored', `${formatSize(stored.files)} of files${inputs}, ${formatSize(stored.logs)} of logs`],
     ['limits', formatProjectLimits(view) || 'none'],
     ['images', formatImageExpiry(view)],
+    ['sizes', view.declaredSizes === 'use' ? 'as pipelines and actions declare them' : null],
     ['settings', index === null ? 'defaults' : null],
+    ...(view.usage ?? []).map((usage) => [usage.month, formatUsage(usage)] as const),
   ]);
+}
+
+function formatUsage(usage: NonNullable<ProjectView['usage']>[number]): string | null {
+  if (usage.requestedCpuSeconds + usage.usedCpuSeconds === 0) return null;
+  const inHours = (seconds: number): string => (seconds / 3600).toFixed(2);
+  const cpu = `${inHours(usage.usedCpuSeconds)} of ${inHours(usage.requestedCpuSeconds)} requested CPU hours`;
+  const peak = inHours(usage.peakMemoryByteSeconds / 2 ** 30);
+  return `used ${cpu}, and ${peak} of ${inHours(usage.requestedMemoryByteSeconds / 2 ** 30)} GiB hours`;
 }
 
 function formatImageExpiry({ name, imageExpiry }: ProjectView): string | null {

@@ -1,12 +1,12 @@
 import type { QueueView } from '../../../../src/api/views/views.ts';
-import { formatShare } from '../../../../src/api/wording/format.ts';
+import { formatShare, formatSize } from '../../../../src/api/wording/format.ts';
 import type { QueueRequest } from '../../../../src/client/resources/scheduling-clients.ts';
 import type { Isolation } from '../../../../src/jobs/isolation.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action, OptionsOf } from '../../flags/define-command.ts';
 import { omitUndefined } from '../../flags/flag-values.ts';
-import { formatLimits, limitsOf } from '../../flags/limits.ts';
+import { formatLimits, limitsOf, sizeLimitOf } from '../../flags/limits.ts';
 import type { Result } from '../../terminal/result.ts';
 import { formatFields, pageResult } from '../../terminal/table.ts';
 import type { QUEUE } from './scheduling-commands.ts';
@@ -45,6 +45,7 @@ function requestOf(options: OptionsOf<typeof QUEUE.subcommands.set>): QueueReque
     limits: limitsOf(options.maxRunning, options.maxCpu, options.maxMemory),
     projectLimits: limitsOf(options.projectMaxRunning, options.projectMaxCpu, options.projectMaxMemory),
     memory,
+    retryMemory: sizeLimitOf(options.retryMemory),
     isolation: isolation?.includes('any') ? null : (isolation as Isolation[] | undefined),
   });
   if (Object.keys(request).length === 0) throw new UsageError('no setting was given', 'quorate queue set --help');
@@ -71,6 +72,7 @@ function describeQueue(queue: QueueView): string {
     ['per project', formatLimits(queue.projectLimits) || 'none'],
     // Earlier versions do not report `memory` and `isolation`.
     ['memory', queue.memory ?? null],
+    ['retries', queue.retryMemory === undefined ? null : `with up to ${formatSize(queue.retryMemory)} of memory`],
     ['isolation', queue.isolation?.join(', ') ?? null],
     ['settings', queue.index === null ? 'defaults' : null],
     ...projects.map((text): [string, string] => ['project', text]),

@@ -38,6 +38,10 @@ export const PROJECT = defineCommand({
         '--max-logs <SIZE>': 'maximum total size of job logs, or "none"',
         '--max-requests <N>': { help: 'maximum requests per second to each node, or "none"', parse: atLeastOneOrNone },
         '--image-ttl <DURATION>': 'delete images that were neither pushed nor pulled for this long, or "none"',
+        '--declared-sizes <MODE>': {
+          help: "whether the KUBERNETES_* variables of pipelines and BuildBuddy's properties size jobs (default: ignore)",
+          choices: ['use', 'ignore'],
+        },
       },
     },
     delete: { description: 'delete the settings of a project; its jobs are kept', operands: PROJECT_OPERANDS },
@@ -80,6 +84,7 @@ export const QUEUE = defineCommand({
           help: "whether a job's memory request is enforced as its limit or only reserved",
           choices: ['enforce', 'reserve'],
         },
+        '--retry-memory <SIZE>': 'retry jobs that run out of memory with twice as much, up to this size, or "none"',
         '--isolation <MODE>': { help: 'allowed isolation mode, or "any"; the first is the default', repeatable: true },
       },
     },

@@ -1,5 +1,6 @@
 import { Histogram, type Registry } from 'prom-client';
 import { laneLoads } from '../../../../src/api/views/load-view.ts';
+import { OTHER_PROJECTS, type UsageAmounts } from '../../../../src/projects/usage.ts';
 import type { Resources } from '../../../../src/resources/resources.ts';
 import { type ChangeEvent, type ClusterState, isLive } from '../../../../src/state/index.ts';
 import { collectedMetrics, type MetricSample } from '../../observability/collected-metrics.ts';
@@ -35,6 +36,29 @@ const RESOURCES = [
   },
 ] as const;
 
+const USAGE_COUNTERS = [
+  {
+    name: 'quorate_project_requested_cpu_seconds_total',
+    help: 'Processors that the ended attempts of a project have requested, times their run time.',
+    field: 'requestedCpuSeconds',
+  },
+  {
+    name: 'quorate_project_used_cpu_seconds_total',
+    help: 'Processor time that the ended attempts of a project have used.',
+    field: 'usedCpuSeconds',
+  },
+  {
+    name: 'quorate_project_requested_memory_byte_seconds_total',
+    help: 'Memory that the ended attempts of a project have requested, times their run time.',
+    field: 'requestedMemoryByteSeconds',
+  },
+  {
+    name: 'quorate_project_peak_memory_byte_seconds_total',
+    help: 'Peak memory of the ended attempts of a project, times their run time.',
+    field: 'peakMemoryByteSeconds',
+  },
+] as const;
+
 /**
  * The metrics of resource use and waiting time, by project and by pool. A project does not include its subprojects, so
  * the series can be summed. All members report the same values.
@@ -49,7 +73,7 @@ export class UseMetrics {
   constructor(registry: Registry, state: () => ClusterState) {
     this.#state = state;
     const registers = [registry];
-    const { gauges, gaugeBy } = collectedMetrics(registry);
+    const { gauges, gaugeBy, counters } = collectedMetrics(registry);
     gauges('quorate_project_jobs', ['project', 'state'], 'Jobs that are queued or running, by project.', () =>
       this.#jobs(),
     );
@@ -65,6 +89,7 @@ export class UseMetrics {
         this.#offered(of),
       );
     }
+    for (const { name, help, field } of USAGE_COUNTERS) counters(name, ['project'], help, () => this.#usage(field));
     this.#projectWait = new Histogram({
       name: 'quorate_project_wait_seconds',
       help: 'Time from queueing until an attempt gets room at a runner, by project.',
@@ -112,6 +137,12 @@ export class UseMetrics {
     for (const { projects } of this.#state().use.queues.values()) {
       for (const [project, { use }] of projects) yield [[this.#projectLabel(project)], of(use.taken)];
     }
+  }
+
+  /** Each record has its own series, so that all members divide the usage alike. `projectUsageRecords` bounds them. */
+  *#usage(field: keyof UsageAmounts): Generator<MetricSample> {
+    for (const [project, { total }] of this.#state().projectUsage)
+      yield [[project === OTHER_PROJECTS ? OTHERS_LABEL : project], total[field]];
   }
 
   /**

@@ -9,6 +9,7 @@ import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
+import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
 import type { FollowedJob } from '../../../../../node/server/index.ts';
 import {
   type AuthenticatedCall,
@@ -26,7 +27,7 @@ import {
   RequestMetadataSchema,
 } from '../../protocol/gen/build/bazel/remote/execution/v2/remote_execution_pb.js';
 import type { OperationSchema } from '../../protocol/gen/google/longrunning/operations_pb.js';
-import { secondSpecOfAction, specOfAction } from '../../translation/action-spec.ts';
+import { hasEstimates, secondSpecOfAction, specOfAction } from '../../translation/action-spec.ts';
 import { readDigest, readDigestFunction } from '../../translation/digests.ts';
 import { withContents } from '../action-cache/inline-contents.ts';
 import type { ClientArrival, ResultCache } from '../action-cache/result-cache.ts';
@@ -152,16 +153,18 @@ export class Executions {
       priority: request.executionPolicy?.priority ?? 0,
       metadata: readRequestMetadata(metadata.get(METADATA_HEADER)[0]),
     };
-    const spec = specOfAction(actionRequest, this.#dependencies);
+    const { core, cacheProperties } = this.#dependencies;
+    const usesEstimates = hasEstimates(action) && (await core.usesDeclaredSizes(request.instanceName || DEFAULT_NAME));
+    const options = { cacheProperties, usesEstimates };
+    const spec = specOfAction(actionRequest, options);
     // Actions that must not be cached, or whose cached result must not be used, do not share a job.
     const isUnshared = action.action.doNotCache || request.skipCacheLookup;
     const key = isUnshared ? randomUUID() : await this.#shareKey(place, action.digest);
-    const { core } = this.#dependencies;
     try {
       return await core.share(identity, spec, key, signal);
     } catch (error) {
       const isInfeasible = error instanceof Rejection && error.code === 'infeasible';
-      const second = isInfeasible ? secondSpecOfAction(actionRequest, this.#dependencies) : null;
+      const second = isInfeasible ? secondSpecOfAction(actionRequest, options) : null;
       if (second === null) throw error;
       return await core.share(identity, second, key, signal);
     }

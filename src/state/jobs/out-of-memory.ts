@@ -1,0 +1,39 @@
+import { LIMITS } from '../../base/limits.ts';
+import type { Timestamp } from '../../base/time.ts';
+import { exactSize } from '../../base/units.ts';
+import type { AttemptEnd, EndedAttempt, Job } from '../../jobs/job.ts';
+import {
+  allowedMemoryOf,
+  grownMemory,
+  maxMemoryOf,
+  ranOutOfMemory,
+  specWithRaisedMemory,
+} from '../../jobs/more-memory.ts';
+import { withMemory } from '../../jobs/plan.ts';
+import { demandOverLimit, whyNoMachine } from '../admission/planning.ts';
+import { clusterHas } from '../tables/cluster-level.ts';
+import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
+
+/**
+ * Decides whether a job that has run out of memory is retried with more. It is not if it would then wait for ever.
+ * @returns the end of the attempt, with the memory of the next one, or with the reason why that gets no more
+ */
+export function withNextMemory(
+  state: ClusterState,
+  { spec, plan, past }: Job,
+  end: AttemptEnd,
+  now: Timestamp,
+): AttemptEnd & Pick<EndedAttempt, 'nextMemoryBytes'> {
+  if (!ranOutOfMemory(end) || !clusterHas(state, 'memoryRetries')) return end;
+  const maxBytes = maxMemoryOf(spec, queueSettingsOf(state, plan.queue).retryMemoryBytes);
+  if (maxBytes === undefined) return end;
+  const without = (why: string): AttemptEnd => ({ ...end, reason: `${end.reason}; it gets no more memory: ${why}` });
+  const bytes = allowedMemoryOf(specWithRaisedMemory(spec, past));
+  if (bytes === 0) return without('it requests none that could be doubled');
+  if (bytes >= maxBytes) return without(`its maximum is ${exactSize(maxBytes)}`);
+  if (past.length + 1 >= LIMITS.attempts) return without(`it had ${LIMITS.attempts} attempts (attempts)`);
+  const nextMemoryBytes = grownMemory(bytes, maxBytes);
+  const larger = withMemory(plan, nextMemoryBytes);
+  const infeasible = whyNoMachine(state, larger, now) ?? demandOverLimit(state, larger);
+  return infeasible === null ? { ...end, nextMemoryBytes } : without(infeasible.message);
+}

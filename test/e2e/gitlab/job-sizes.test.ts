@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { startHere } from '../../support/command-line/command-here.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+
+const MIB = 2 ** 20;
+/** `tail` keeps the whole line in memory. */
+const NEEDS_600_MIB = 'head -c 600M /dev/zero | tail >/dev/null';
+
+const cluster = useSharedCluster({ size: 1 });
+
+async function connect() {
+  const client = await cluster().client(...cluster().nodes);
+  const env = { QUORATE_URL: client.url, QUORATE_TOKEN: await cluster().adminToken() };
+  return { client, quorate: (...args: string[]) => startHere(args, env).ended };
+}
+
+it('retries a job with twice the memory, up to its maximum', needs('memoryLimits'), async () => {
+  const { client, quorate } = await connect();
+  const flags = ['--project', 'growing', '--cpu', '0.1', '--memory', '256MiB'];
+  const run = (most: string) => quorate('run', ...flags, '--retry-memory', most, '--', 'sh', '-c', NEEDS_600_MIB);
+  expect(await run('2GiB')).toMatchObject({ code: 0 });
+  const [job] = (await client.jobs.list({ project: 'growing' })).items;
+  expect(job!.attempts.map(({ state }) => state)).toEqual(['failed', 'failed', 'succeeded']);
+  expect((await quorate('job', 'show', job!.id)).stdout).toMatch(/^3 .* 6\d\d(\.\d)?MiB of 1GiB/m);
+  expect((await run('500MiB')).stderr).toContain('its limit is 500 MiB; it gets no more memory: its maximum is 500MiB');
+
+  const { usage } = await client.projects.get('growing');
+  expect(usage!.reduce((sum, month) => sum + month.peakMemoryByteSeconds, 0)).toBeGreaterThan(0);
+  expect((await quorate('project', 'show', 'growing')).stdout).toMatch(/used [\d.]+ of [\d.]+ requested CPU hours/);
+});
+
+it('gives the jobs of a pipeline their own sizes once the project asks for that', needs('memoryLimits'), async () => {
+  const { client, quorate } = await connect();
+  const variables = { KUBERNETES_CPU_REQUEST: '200m', KUBERNETES_MEMORY_LIMIT: '64Mi' };
+  const config = { small: { variables, script: NEEDS_600_MIB }, plain: { script: 'true' } };
+  const copy = await projectFolder({ '.gitlab-ci.yml': JSON.stringify(config) });
+  const run = () => quorate('pipeline', 'run', '-C', copy.path, '--project', 'sized/web', '--cpu', '0.1');
+  const ignored = await run();
+  expect(ignored).toMatchObject({ code: 0, stdout: expect.stringContaining('KUBERNETES_MEMORY_LIMIT is ignored') });
+
+  await quorate('project', 'set', 'sized', '--declared-sizes', 'use');
+  const limited = await run();
+  expect(limited).toMatchObject({ code: 1, stdout: expect.not.stringContaining('is ignored') });
+  const { items } = await client.jobs.list({ project: 'sized/web' });
+  const latest = (name: string) => items.find(({ spec }) => spec.name === name)!;
+  expect(latest('plain').spec.resources).toEqual({ cpu: 0.1 });
+  expect(latest('small')).toMatchObject({
+    reason: expect.stringContaining('outOfMemory'),
+    spec: { resources: { cpu: 0.2, memory: 64 * MIB }, limits: { memory: 64 * MIB } },
+  });
+
+  await quorate('project', 'set', 'sized', '--max-memory', '32MiB');
+  expect((await run()).stdout).toContain('the project sized may use at most');
+});
