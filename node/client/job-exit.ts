@@ -1,5 +1,8 @@
 import { constants } from 'node:os';
 import type { JobView } from '../../src/api/views/views.ts';
+import { OUT_OF_MEMORY } from '../../src/jobs/more-memory.ts';
+
+type EndOfJob = Pick<JobView, 'state' | 'exitCode' | 'signal' | 'reason'>;
 
 /** The number to which shells add the number of the signal that ended a process. */
 const SIGNAL_EXIT_BASE = 128;
@@ -20,9 +23,14 @@ export function exitCodeOfSignal(signal: string | null): number | null {
 }
 
 /** Describes how a job ended, as in "failed with exit code 2". */
-export function describeEnd(job: JobView): string {
-  const reason = job.reason === null ? '' : `: ${job.reason}`;
-  if (job.signal !== null) return `${job.state} by ${job.signal}${reason}`;
-  if (job.exitCode !== null && job.state !== 'succeeded') return `${job.state} with exit code ${job.exitCode}${reason}`;
-  return `${job.state}${reason}`;
+export function describeEnd({ state, exitCode, signal, reason }: EndOfJob): string {
+  const why = reason === null ? '' : `: ${reason}`;
+  if (state === 'timedOut') return `timed out${why}`;
+  if (state === 'cancelled' && reason?.startsWith('cancelled by ')) return reason;
+  if (state === 'failed' && reason?.startsWith(OUT_OF_MEMORY))
+    return `ran out of memory${reason.slice(OUT_OF_MEMORY.length)}`;
+  if (signal !== null) return `${state} by ${signal}${why}`;
+  if (exitCode === null || state === 'succeeded') return `${state}${why}`;
+  if (exitCode === 0) return `${state} after its command had succeeded${why}`;
+  return `${state} with exit code ${exitCode}${why}`;
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { checkInput } from '../base/check-input.ts';
+import { checkInput, misspeltField } from '../base/check-input.ts';
 import { Rejection } from '../base/errors.ts';
 import { fieldPath, textWithoutNul } from '../base/fields.ts';
 import { LIMITS } from '../base/limits.ts';
@@ -7,7 +7,7 @@ import { omitNullLists } from '../base/omit-null-lists.ts';
 import { type BatchLineSpec, batchLineSchema } from './batch-line.ts';
 import { expectInputsFit, inputsSchema, relativePathUpTo } from './files.ts';
 import { expectIsolationFits } from './isolation.ts';
-import { type JobSpec, jobSpecSchema } from './spec.ts';
+import { type JobSpec, jobSpecSchema, resourcesSchema } from './spec.ts';
 
 const { command, env, workdir, inputs, outputs, constraints } = jobSpecSchema.shape;
 const path = relativePathUpTo(LIMITS.treePathBytes);
@@ -56,8 +56,19 @@ function explain(issues: readonly z.core.$ZodIssue[]): Rejection | null {
     return new Rejection('unknownField', message, { field });
   }
   const [first] = issues;
-  if (first?.path.length !== 0 || first.code === 'unrecognized_keys') return null;
+  if (first?.code === 'invalid_type' && fieldPath(first.path) === 'command') {
+    const message = `command: ${first.message}, as in ["sh", "-c", "make test"]`;
+    return new Rejection('invalidRequest', message, { field: 'command' });
+  }
+  if (first?.code === 'unrecognized_keys') return misplacedResource(first) ?? misspeltField(jobSpecSchema, issues);
+  if (first?.path.length !== 0) return null;
   return new Rejection('invalidRequest', `the job spec: ${first.message}`);
+}
+
+function misplacedResource(issue: z.core.$ZodIssueUnrecognizedKeys): Rejection | null {
+  const [field = ''] = issue.keys;
+  if (issue.path.length > 0 || !Object.hasOwn(resourcesSchema.shape, field)) return null;
+  return new Rejection('unknownField', `there is no field ${field}; did you mean resources.${field}?`, { field });
 }
 
 function replacing<Schema extends z.ZodType>({ description = '' }: z.ZodType, schema: Schema) {

@@ -6,11 +6,14 @@ import type { JobSpec } from './spec.ts';
 // A job that has run out of memory can be retried with more. Its spec never changes. Instead, the attempt that ran out
 // records the memory of the later ones, and the plan and the limits are derived from `specWithRaisedMemory`.
 
+/** The word with which the reason of an attempt begins if it was killed for its memory. */
+export const OUT_OF_MEMORY = 'outOfMemory';
+
 /** The factor by which each retry raises the memory. */
 const GROWTH = 2;
 
 export function ranOutOfMemory({ outcome, reason }: Pick<EndedAttempt | AttemptEnd, 'outcome' | 'reason'>): boolean {
-  return outcome === 'failed' && reason?.startsWith('outOfMemory') === true;
+  return outcome === 'failed' && reason?.startsWith(OUT_OF_MEMORY) === true;
 }
 
 /** Returns the memory of the attempt that follows these, or undefined if it gets what the spec says. */

@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events';
 import type { PipelineView } from '../api/pipeline-view.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { ApiError } from '../../../src/client/http/client-error.ts';
 import { retryRequest } from '../../../node/client/retry-request.ts';
 import { dueJobs, forEachWithRetry } from './run/advance.ts';
 import { GroupChanges } from './run/group-changes.ts';
@@ -37,7 +38,10 @@ export async function watchPipeline(
   using _cancel = addAbortListener(signal, () => {
     isCancelling = true;
     onEvent({ kind: 'cancelling' });
-    retryRequest(() => run.client.pipelines.cancel(run.group.id)).catch(cancelFailed.reject);
+    retryRequest(() => run.client.pipelines.cancel(run.group.id)).catch((error: unknown) => {
+      // A pipeline that has just ended is reported like any other.
+      if (!(error instanceof ApiError) || error.code !== 'alreadyFinal') cancelFailed.reject(error);
+    });
   });
   return await Promise.race([watch(pipeline, onEvent, () => isCancelling), cancelFailed.promise]);
 }

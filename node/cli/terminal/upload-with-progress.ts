@@ -31,7 +31,7 @@ export async function uploadWithProgress(
   folder: string,
   { ignore, only = ['**'], ifInterrupted, onFile }: UploadOptions,
 ): Promise<string> {
-  if (!(await isFolder(folder))) throw new UsageError(`${folder} is not a folder`);
+  await expectFolder(folder);
   return undoneByInterrupt(context, ifInterrupted, async (signal) => {
     using bars = new DisposableStack();
     let sending = null as ProgressMeter | null;
@@ -53,14 +53,13 @@ export async function uploadWithProgress(
   });
 }
 
-async function isFolder(path: string): Promise<boolean> {
-  try {
-    return (await stat(path)).isDirectory();
-  } catch (error) {
+async function expectFolder(path: string): Promise<void> {
+  const found = await stat(path).catch((error: unknown) => {
     const code = errorCode(error);
-    if (code === 'ENOENT' || code === 'ENOTDIR') return false;
+    if (code === 'ENOENT' || code === 'ENOTDIR') throw new UsageError(`there is no folder ${path}`);
     throw new UsageError(`${path} cannot be read: ${errorMessage(error)}`);
-  }
+  });
+  if (!found.isDirectory()) throw new UsageError(`${path} is not a folder`, 'name the folder that contains it');
 }
 
 async function* selected(folder: string, options: ScanOptions, all: FileSelection): AsyncGenerator<ScannedEntry, void> {

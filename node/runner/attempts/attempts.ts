@@ -1,6 +1,7 @@
 import { Rejection, unreachable } from '../../../src/base/errors.ts';
 import type { Incarnation } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
+import { formatDuration } from '../../../src/base/units.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { type AttemptKey, attemptName } from '../../platform/attempts/attempt-layout.ts';
 import type { Entrance } from '../exec/exec-processes.ts';
@@ -252,7 +253,7 @@ export class Attempts {
       // After a stall of this process, recent output may still be in the pipes, so we copy it and check again.
       process.copyOutput();
       if (output.check() === 'busy') continue;
-      const reason = `it wrote nothing for its idleTimeout of ${output.idleTimeoutMs} ms`;
+      const reason = `it wrote nothing for its idleTimeout of ${formatDuration(output.idleTimeoutMs ?? 0)}`;
       process.end({ outcome: 'timedOut', reason }, this.#options.graceMs);
     }
   }

@@ -1,5 +1,6 @@
 import { AssertionError } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
+import { formatDuration } from '../../../src/base/units.ts';
 import type { Outcome } from '../../../src/jobs/job.ts';
 import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
 import type { ProcessLauncher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
@@ -180,7 +181,10 @@ export function startProcess(
   }
 
   function timedOut(): EndCause {
-    return { outcome: 'timedOut', reason: `it ran longer than its timeout of ${limits.timeoutMs} ms` };
+    return {
+      outcome: 'timedOut',
+      reason: `it ran longer than its timeout of ${formatDuration(limits.timeoutMs ?? 0)}`,
+    };
   }
 
   function armTimeout(remainingMs: number): void {

@@ -12,7 +12,8 @@ const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 
 export function commandNotFound(command: string): AttemptEnd {
-  return jobFaultEnd(NOT_FOUND, `command not found: ${shortened(command)}`);
+  const advice = /^\S+ \S/.test(command) ? "; a job has no shell, so separate the arguments, or use sh -c '…'" : '';
+  return jobFaultEnd(NOT_FOUND, `command not found: ${shortened(command)}${advice}`);
 }
 
 export function notExecutable(command: string): AttemptEnd {

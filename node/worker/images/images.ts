@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { SharedTasks } from '../../../src/async/shared-tasks.ts';
-import { errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
+import { assert, errorMessage, Fault, Rejection } from '../../../src/base/errors.ts';
 import { architectureOf, canRun, formatPlatform } from '../../../src/content/images/platform.ts';
 import type { AttemptEnd, LiveJob } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey, runnerLayout, runnerRoot } from '../../platform/attempts/attempt-layout.ts';
@@ -101,7 +101,7 @@ export class JobImages {
         credentials: credentials === undefined ? null : this.#credentials(job, credentials),
       }));
       const [image, ...services] = await Promise.all(wanted.map((one) => this.#prepareImage(one, key, signal)));
-      if (image === undefined) throw new Rejection('invalidRequest', 'the job has none');
+      assert(image !== undefined, 'only a job with an image is prepared');
       return { kind: 'ready', images: { job: image, services } };
     } catch (error) {
       this.ended(key);

@@ -53,6 +53,7 @@ const LOST: Readonly<Record<string, string>> = {
   UND_ERR_SOCKET: 'the connection was closed',
   UND_ERR_HEADERS_TIMEOUT: TIMED_OUT,
   UND_ERR_BODY_TIMEOUT: 'the response stalled',
+  HPE_INVALID_CONSTANT: 'it does not answer in HTTP, so this may be its port for gRPC or for other nodes',
 };
 
 /** Classifies an error of `fetch`. Browsers do not say why a fetch failed, so their failures count as `lost`. */

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { StoredFolder } from '../../../node/client/stored-folder.ts';
 import { activatePipeline, handOver, playJobs } from '../../../layers/gitlab/pipelines/existing-pipeline.ts';
 import { followPipeline, hasPassed } from '../../../layers/gitlab/pipelines/follow-pipeline.ts';
@@ -13,6 +13,7 @@ import { flattenJobs, type PipelineReport } from '../../../layers/gitlab/pipelin
 import type { PipelineEvent } from '../../../layers/gitlab/pipelines/run/pipeline-event.ts';
 import { StoredRun } from '../../../layers/gitlab/pipelines/run/stored-run.ts';
 import { startPipeline } from '../../../layers/gitlab/pipelines/start-pipeline.ts';
+import { watchPipeline } from '../../../layers/gitlab/pipelines/watch-pipeline.ts';
 import { ROLES } from '../../../src/access/grants.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
@@ -449,6 +450,18 @@ describe('a pipeline', () => {
     const { code, stdout } = await command.ended;
     expect(code).toBe(130);
     expect(await statusOf(idIn(stdout))).toEqual({ a: 'canceled', b: 'canceled' });
+  });
+
+  it('is reported as it ended if the interrupt comes too late', async () => {
+    const { run } = await project('a: {script: echo}');
+    const id = idIn((await run().ended).stdout);
+    const ended = await StoredRun.open(client, id);
+    const refusal = await client.pipelines.cancel(id).catch((error: unknown) => error);
+    const cancel = vi.spyOn(client.pipelines, 'cancel').mockRejectedValue(refusal);
+    onTestFinished(() => cancel.mockRestore());
+    const options = { signal: AbortSignal.abort(), onEvent: () => undefined };
+    await expect(watchPipeline({ run: ended, starter: null }, options)).resolves.toMatchObject({ problem: null });
+    expect(cancel).toHaveBeenCalledOnce();
   });
 
   it('is cancelled by its first failure with on_job_failure', async () => {

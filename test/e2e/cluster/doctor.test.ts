@@ -133,6 +133,16 @@ describe('a running node', () => {
     flags: ['--isolation', 'process', '--label', 'rack=7', '--engines', JSON.stringify(engines)],
   });
 
+  it('gets the token of its data folder also if QUORATE_URL names it, and no other node does', async () => {
+    const [own = ''] = await cluster().urls();
+    const runnerCheck = async (url: string) => {
+      const args = ['doctor', '--json', '--data', cluster().node(0).dataDir];
+      return linesOf((await runQuorate(args, { env: { QUORATE_URL: url } })).stdout, 'runners');
+    };
+    expect(await runnerCheck(own)).toMatch(/^ok/);
+    expect(await runnerCheck(own.replace('127.0.0.1', 'localhost'))).not.toMatch(/^ok/);
+  });
+
   it('is found by its data folder, and its bundle has no secret of the cluster', async () => {
     const node = cluster().node(0);
     const [url = ''] = await cluster().urls();

@@ -52,8 +52,8 @@ describe('quorate dev', () => {
   });
 
   it.each([
-    ['timeout', /ran longer than its timeout of 1000 ms/],
-    ['idleTimeout', /wrote nothing for its idleTimeout of 1000 ms/],
+    ['timeout', /ran longer than its timeout of 1s/],
+    ['idleTimeout', /wrote nothing for its idleTimeout of 1s/],
   ])('ends a job at its %s, and reports the reason', async (limit, reason) => {
     const { id } = await node.api.submit({ command: ['sleep', '600'], [limit]: '1s' });
     const job = await node.api.waitFinal(id);

@@ -205,3 +205,11 @@ it("accepts the name of the cluster's registry, which a member of 0.3.0 keeps ou
   expect(pattern.test('example.com/team/app:1')).toBe(true);
   expect(pattern.test(image)).toBe(false);
 });
+
+it.each([
+  [{ command: 'ls -l' }, 'command: must be a list, as in ["sh", "-c", "make test"]'],
+  [{ command: ['ls'], memory: '1GiB' }, 'there is no field memory; did you mean resources.memory?'],
+  [{ command: ['ls'], timeuot: '1s' }, 'there is no field timeuot; did you mean timeout?'],
+])('says how to repair %o', (spec, message) => {
+  expect(() => checkJobSpec(spec)).toThrow(message);
+});

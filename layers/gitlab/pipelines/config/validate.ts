@@ -145,5 +145,7 @@ function describe(error: DefinedError): Omit<Violation, 'path'> {
 
 function describeTypes(types: readonly string[], value: unknown): string {
   const expected = [...new Set(types)].flatMap((type) => TYPE_NAMES[type] ?? []).join(' or ');
-  return `config should be ${expected}, not ${TYPE_NAMES[typeOf(value)] ?? 'null'}`;
+  const isMisread = types.includes('string') && !types.includes('object') && typeOf(value) === 'object';
+  const advice = isMisread ? '; put quotes around a text that contains ": "' : '';
+  return `config should be ${expected}, not ${TYPE_NAMES[typeOf(value)] ?? 'null'}${advice}`;
 }

@@ -183,13 +183,14 @@ async function accessFromNode(
   dataDir: string,
 ): Promise<ClusterAccess | string> {
   const { env } = context;
-  if (options.url !== undefined || env['QUORATE_URL']) return accessFromFlags(context, options);
+  const named = options.url !== undefined || env['QUORATE_URL'] ? accessFromFlags(context, options) : null;
   // A node whose file is unreadable has no known address, and is treated as not running.
   const file = processUsing(dataDir) === null ? null : await readNodeFile(dataDir).catch(() => null);
   const address = file && parseAddress(file.http);
-  if (address === null) return 'no node runs in the data folder; --url names a cluster';
+  if (address === null) return named ?? 'no node runs in the data folder; --url names a cluster';
   const own = `http://${formatAddress(localAddressOf(address))}`;
-  if (isProxied(own, env)) return `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
+  if (named?.urls.some((url) => new URL(url).origin !== own)) return named;
+  if (isProxied(own, env)) return named ?? `a proxy would see the token; add ${address.host} to no_proxy, or use --url`;
   // `json` suppresses the client's warning about plain HTTP, because these requests do not leave the machine.
   const local: ConnectionFlagValues = { ...options, url: [own], json: true };
   if (options.token !== undefined || env['QUORATE_TOKEN']) return accessFromFlags(context, local);

@@ -57,7 +57,10 @@ test.each([
   ['- a', '1:1: invalid configuration format: the file should be a hash of jobs and keywords'],
   ['a: b', '1:1: jobs:a config should implement the script:, run:, or trigger: keyword'],
   ['a: {constructor: }', '1:5: jobs:a config contains unknown keys: constructor'],
-  ['a: {script: [a, echo b: c]}', '1:17: jobs:a:script config should be a string, not a hash'],
+  [
+    'a: {script: [a, echo b: c]}',
+    '1:17: jobs:a:script config should be a string, not a hash; put quotes around a text that contains ": "',
+  ],
   ['a: {retry: 3}', '1:5: jobs:a:retry config must be less than or equal to 2'],
   ['a: {image: [a]}', '1:5: jobs:a:image config should be a string or a hash, not an array'],
   ['a: {image: {name: }}', '1:5: jobs:a:image config missing required keys: name'],
