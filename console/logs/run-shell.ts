@@ -1,6 +1,9 @@
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
-import type { ExecEnd, ExecSession } from '../../src/client/streams/exec-in-job.ts';
+import type { DebugRequest } from '../../src/api/endpoints/exec.ts';
+import type { ExecEnd, ExecOptions, ExecSession } from '../../src/client/streams/exec-in-job.ts';
+import { onceStarted } from '../../src/client/streams/once-started.ts';
+import { untilRunning } from '../../src/client/until-running.ts';
 import { client } from '../api/client.ts';
 
 /** The same command that `quorate shell` runs. */
@@ -11,10 +14,40 @@ const CONTRAST_MIN = 4.5;
 /** Runs a shell in a job and shows it in an element. The screen stays after its end, until the signal aborts. */
 export async function runShell(job: string, element: HTMLElement, signal: AbortSignal): Promise<ExecEnd> {
   signal.throwIfAborted();
+  return await runIn(job, { command: SHELL_COMMAND }, openTerminal(element, signal), signal);
+}
+
+/** Runs a copy of a final job like `quorate debug`, and shows it in an element. The copy ends with the signal. */
+export async function debugJob(
+  id: string,
+  shell: DebugRequest['shell'],
+  element: HTMLElement,
+  signal: AbortSignal,
+): Promise<ExecEnd> {
+  signal.throwIfAborted();
   const terminal = openTerminal(element, signal);
+  const { job, command } = await client.jobs.debug(id, { shell });
+  try {
+    terminal.writeln(`quorate: job ${job.id} is a copy of this one`);
+    const started = await untilRunning(client, job.id, signal);
+    if (started.state !== 'running') throw new Error(`The copy has not started: ${started.reason ?? started.state}`);
+    return await onceStarted(() => runIn(job.id, { command, role: 'job', resume: false }, terminal, signal));
+  } catch (error) {
+    // Cancelling is only a clean-up, so its failure must not replace the error.
+    await client.jobs.cancel(job.id).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function runIn(
+  job: string,
+  what: Pick<ExecOptions, 'command' | 'role' | 'resume'>,
+  terminal: Terminal,
+  signal: AbortSignal,
+): Promise<ExecEnd> {
   const size = (): { columns: number; rows: number } => ({ columns: terminal.cols, rows: terminal.rows });
   const session = await client.jobs.exec(job, {
-    command: SHELL_COMMAND,
+    ...what,
     terminal: { ...size(), type: 'xterm-256color' },
     signal,
   });

@@ -15,6 +15,7 @@ import { DOCTOR } from './commands/doctor/doctor-commands.ts';
 import {
   BATCH,
   CANCEL,
+  DEBUG,
   DELETE,
   EVENTS,
   EXEC,
@@ -51,6 +52,7 @@ const wait = withAction(WAIT, () => import('./commands/jobs/wait.ts'));
 const get = withAction(GET, () => import('./commands/jobs/get.ts'));
 const exec = withAction(EXEC, () => import('./commands/jobs/exec.ts'));
 const shell = withAction(SHELL, () => import('./commands/jobs/exec.ts'));
+const debug = withAction(DEBUG, () => import('./commands/jobs/debug.ts'));
 const portForward = withAction(PORT_FORWARD, () => import('./commands/jobs/port-forward.ts'));
 
 const job = withVerbs('job', 'list, show, cancel, retry and delete jobs', {
@@ -68,6 +70,7 @@ const job = withVerbs('job', 'list, show, cancel, retry and delete jobs', {
   get,
   exec,
   shell,
+  debug,
   'port-forward': portForward,
 });
 
@@ -89,23 +92,14 @@ const MAIN_COMMANDS: Sections<MainSection> = {
 };
 
 const MORE_COMMANDS: Sections<MoreSection> = {
-  Jobs: [
-    submit,
-    batch,
-    status,
-    wait,
-    get,
-    exec,
-    shell,
-    portForward,
-    withAction(EVENTS, () => import('./commands/jobs/events.ts')),
-  ],
+  Jobs: [submit, batch, status, wait, get, exec, shell, debug, portForward],
   Work: [
     withAction(GROUP, () => import('./commands/jobs/group.ts')),
     withAction(SCHEDULE, () => import('./commands/scheduling/schedules.ts')),
     withAction(QUEUE, () => import('./commands/scheduling/queues.ts')),
     withAction(PROJECT, () => import('./commands/scheduling/projects.ts')),
     withAction(HOLD, () => import('./commands/jobs/hold.ts')),
+    withAction(EVENTS, () => import('./commands/jobs/events.ts')),
   ],
   Data: [
     withAction(SECRET, () => import('./commands/access/secrets.ts')),

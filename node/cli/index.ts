@@ -4,6 +4,7 @@ export { omitUndefined, readDurationFlag } from './flags/flag-values.ts';
 export { readSecretValue } from './flags/read-value.ts';
 export { resolveId, resolveJobId, resolvePipelineId, withResolvedIds } from './flags/resolve-id.ts';
 export { parseEnvFlags } from './flags/spec-from-flags.ts';
+export { askUser, canAsk } from './terminal/ask-user.ts';
 export type { CommandContext, Program } from './terminal/command-context.ts';
 export { printConsoleLink } from './terminal/console-link.ts';
 export { interruptExitCode, undoneByInterrupt, untilInterrupted } from './terminal/interrupt.ts';

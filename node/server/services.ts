@@ -54,6 +54,7 @@ import { registerStateMetrics } from './service/cluster/state-metrics.ts';
 import { StateService } from './service/cluster/state-service.ts';
 import { UpgradeService } from './service/cluster/upgrade-service.ts';
 import type { CoreServices } from './service/core.ts';
+import { DebugService } from './service/jobs/debug/debug-service.ts';
 import { EventFeed } from './service/jobs/event-feed.ts';
 import { ExecService } from './service/jobs/exec-service.ts';
 import { GroupService } from './service/jobs/group-service.ts';
@@ -240,9 +241,11 @@ function createCore(member: Foundation, parts: Parts, runner: OwnRunner): CoreSe
   const { jobs, blobs, watch, room, loadOf, inquiry, tokens, accessNotes: access, workerAttempts, tracer } = parts;
   const attemptWait: MemberInquiry['attemptWait'] = (id, attempt) =>
     isWorkerId(id) ? workerAttempts.waitOf(id, attempt) : inquiry.attemptWait(id, attempt);
+  const submitter = new Submitter(member, { jobs, room, loadOf, tracer, content: blobs.reuse });
   return {
     state: parts.state,
-    submitter: new Submitter(member, { jobs, room, loadOf, tracer, content: blobs.reuse }),
+    submitter,
+    debug: new DebugService(member, { jobs, submitter, access }),
     jobs: new JobService(member, { jobs, watch, inquiry: { attemptWait } }),
     groups: new GroupService(member, { watch, leases: parts.leader.groupLeases }),
     schedules: new ScheduleService(member, { lines: new CronLines(), room, content: blobs.reuse }),

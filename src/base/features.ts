@@ -119,6 +119,8 @@ export const FEATURES = {
   projectUsage: 6,
   /** A project can let its pipelines and actions declare their sizes in the ways of other systems. */
   declaredSizes: 6,
+  /** A copy of a job for debugging has no identity, and can submit no jobs. */
+  debugCopies: 6,
   /** A job that requests nothing of a resource still counts towards its limits. */
   roundedUpDemand: 3,
   /** A priority can be confined, so that it does not count against all projects. */

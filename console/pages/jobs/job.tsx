@@ -1,6 +1,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { JobView } from '../../../src/api/views/job-view.ts';
+import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { onChange } from '../../api/changes.ts';
 import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -88,6 +89,13 @@ function Details({ job }: { readonly job: JobView }): VNode {
               title: 'Terminal',
               content: () => <Lazy load={() => terminal(job)} />,
             },
+          job.finalAt !== null &&
+            !isDebugCopy(job.spec) &&
+            can('jobs:write', job.project) && {
+              id: 'debug',
+              title: 'Debug',
+              content: () => <Lazy load={() => debug(job)} />,
+            },
         ]}
       />
     </>
@@ -107,6 +115,11 @@ async function children(id: string): Promise<VNode> {
 async function terminal(job: JobView): Promise<VNode> {
   const { Terminal } = await import('../../logs/terminal.tsx');
   return <Terminal job={job} />;
+}
+
+async function debug(job: JobView): Promise<VNode> {
+  const { Debugger } = await import('../../logs/terminal.tsx');
+  return <Debugger job={job} />;
 }
 
 function JobActions({ job }: { readonly job: JobView }): VNode | null {

@@ -2,8 +2,7 @@ import { UsageError } from '../../../node/client/usage-error.ts';
 import type { PipelineJobState } from '../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../pipelines/run/stored-run.ts';
 import { describeOutdated } from '../../../src/api/wording/describe-repository-event.ts';
-import { type ActionContext, plain } from '../../../node/cli/index.ts';
-import { askUser, canAsk } from './ask-user.ts';
+import { type ActionContext, plain, askUser, canAsk } from '../../../node/cli/index.ts';
 
 /**
  * Shows the `manual_confirmation` of the jobs and, in a terminal, asks the user to confirm.

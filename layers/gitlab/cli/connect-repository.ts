@@ -6,12 +6,13 @@ import {
   plain,
   readSecretValue,
   type Result,
+  askUser,
+  canAsk,
 } from '../../../node/cli/index.ts';
 import { readText } from '../../../node/client/read-input.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { ConnectedRepositoryView } from '../api/repository-view.ts';
 import { OVERALL_CONTEXT } from '../rules/forges/commit-statuses.ts';
-import { askUser, canAsk } from './ask-user.ts';
 import type { REPO } from './repo-commands.ts';
 
 type Options = OptionsOf<typeof REPO.subcommands.connect>;

@@ -39,8 +39,9 @@ import {
   resolvePipelineId,
   type Result,
   undoneByInterrupt,
+  askUser,
+  canAsk,
 } from '../../../node/cli/index.ts';
-import { askUser, canAsk } from './ask-user.ts';
 import { checkDaemons } from './check-daemons.ts';
 import { confirmPlay, warnIfOutdated } from './confirm-play.ts';
 import { canStartJobs, eventPrinter, follow, ignoringHangups, NEEDS_LEVEL } from './follow.ts';

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import type { Logger } from 'pino';
+import { JOB_STILL_STARTING } from '../../../src/api/views/exec-messages.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
@@ -85,8 +86,7 @@ export class ExecProcesses {
       if (isOver) return;
       try {
         connection = 'port' in request ? this.#connect(request, client) : this.#start(request, client);
-        if (connection === null && performance.now() > giveUpAt)
-          throw new Rejection('wrongState', 'the job is still starting');
+        if (connection === null && performance.now() > giveUpAt) throw new Rejection('wrongState', JOB_STILL_STARTING);
         if (connection === null) {
           client.pause();
           setTimeout(start, EXEC_LIMITS.checkReadyMs);

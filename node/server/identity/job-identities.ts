@@ -3,6 +3,7 @@ import type { Identity } from '../../../src/access/auth.ts';
 import { expectNotReusable } from '../../../src/access/job-access.ts';
 import { valuesByKey } from '../../../src/base/by-key.ts';
 import { Rejection } from '../../../src/base/errors.ts';
+import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
@@ -78,6 +79,7 @@ export class JobIdentities {
     if (!isLive || expiresAt <= at) throw new Rejection('unauthenticated', 'the attempt of this token has ended');
     if (job.trust === 'fork')
       throw new Rejection('forbidden', 'the jobs of a pull request from a fork have no identity');
+    if (isDebugCopy(job.spec)) throw new Rejection('forbidden', 'a copy of a job for debugging has no identity');
     const token = await this.#sign(claimsOf(job, { iss: issuerOf(replica.state), aud: audience, at, expiresAt }));
     const { project } = job.plan;
     await this.#access.record(principal, {

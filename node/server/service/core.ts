@@ -17,6 +17,7 @@ import type { RequestRates } from './access/request-rates.ts';
 import type { TokenRecovery } from './access/token-recovery.ts';
 import type { ClusterService } from './cluster/cluster-service.ts';
 import type { EventFeed } from './jobs/event-feed.ts';
+import type { DebugService } from './jobs/debug/debug-service.ts';
 import type { ExecService } from './jobs/exec-service.ts';
 import type { GroupService } from './jobs/group-service.ts';
 import type { JobService } from './jobs/job-service.ts';
@@ -44,6 +45,7 @@ export interface CoreServices {
   readonly load: Pick<LoadHistory, 'read'>;
   readonly logs: Pick<LogService, 'read' | 'find'>;
   readonly exec: Methods<ExecService>;
+  readonly debug: Methods<DebugService>;
   readonly events: Pick<EventFeed, 'follow'>;
   readonly storage: Pick<StorageAdmission, 'inputsOf'>;
   readonly storageUse: Pick<StorageService, 'view' | 'warnings'>;

@@ -16,6 +16,9 @@ export const TOKEN_PROTOCOL_PREFIX = 'quorate.token.';
 /** The longest interval between two messages of the node. */
 export const EXEC_ALIVE_MS = 15_000;
 
+/** The message of the refusal `wrongState` for a job whose container or sandbox does not exist yet. */
+export const JOB_STILL_STARTING = 'the job is still starting';
+
 const ID_LENGTH_MAX = 64;
 const SIDE_MAX = 65_535;
 const side = z.int().min(1).max(SIDE_MAX);

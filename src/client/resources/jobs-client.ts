@@ -1,3 +1,4 @@
+import type { DebugCopyView, DebugRequest } from '../../api/endpoints/exec.ts';
 import type { BatchJobSpec, JobSpec } from '../../api/fields/job-spec.ts';
 import type { LogLinesView, LogMatchesView, LogOutlineView } from '../../api/views/log-view.ts';
 import {
@@ -250,6 +251,12 @@ export class JobsClient {
   retry(id: string, { signal, ...others }: CallOptions = {}): Promise<JobView> {
     this.#calls.ignoreOptions(others);
     return this.#calls.call('POST /v1/jobs/:id/retry', { params: { id }, signal });
+  }
+
+  /** Submits a copy of a final job for debugging. Start the returned `command` in it with `exec` and the role `job`. */
+  debug(id: string, { shell, signal, ...others }: DebugRequest & CallOptions = {}): Promise<DebugCopyView> {
+    this.#calls.ignoreOptions(others);
+    return this.#calls.call('POST /v1/jobs/:id/debug', { params: { id }, body: { shell }, signal });
   }
 
   /** Deletes a final job, so that its outputs and logs no longer count for its project. */

@@ -31,7 +31,7 @@ export async function connectToJob(
   id: string,
   { port, signal }: ConnectOptions,
 ): Promise<JobConnection> {
-  const command = await startRemoteCommand(transport, id, { type: 'connect', port }, signal).catch(explainOldNode);
+  const command = await startRemoteCommand(transport, id, { type: 'connect', port }, { signal }).catch(explainOldNode);
   const closed = command.ended.then(() => {});
   // Avoid an unhandled rejection: a caller that uses only the streams gets the error from them.
   closed.catch(() => {});

@@ -14,6 +14,8 @@ export interface ExecOptions extends CallOptions {
    * log of the job.
    */
   readonly role?: 'job';
+  /** With false, the command ends as soon as its connection is lost, instead of waiting for a new one. */
+  readonly resume?: boolean | undefined;
 }
 
 /** A command in a running job. */
@@ -41,7 +43,7 @@ export interface ExecSession {
  */
 export async function execInJob(transport: Transport, id: string, options: ExecOptions): Promise<ExecSession> {
   const start = { type: 'start', command: options.command, terminal: options.terminal, role: options.role } as const;
-  const command = await startRemoteCommand(transport, id, start, options.signal);
+  const command = await startRemoteCommand(transport, id, start, options);
   return {
     output: outputOf(command),
     write: (data) => command.write(data),

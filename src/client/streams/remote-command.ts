@@ -48,10 +48,11 @@ export async function startRemoteCommand(
   transport: Transport,
   id: string,
   start: Start,
-  signal: AbortSignal | undefined,
+  options: ConnectionOptions,
 ): Promise<RemoteCommand> {
+  const { signal } = options;
   signal?.throwIfAborted();
-  const command = new RemoteCommand(transport, `/v1/jobs/${encodeURIComponent(id)}/exec`, start, signal);
+  const command = new RemoteCommand(transport, `/v1/jobs/${encodeURIComponent(id)}/exec`, start, options);
   try {
     await command.started;
   } catch (error) {
@@ -59,6 +60,12 @@ export async function startRemoteCommand(
     throw error;
   }
   return command;
+}
+
+interface ConnectionOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Whether a lost connection is replaced, which is the default. */
+  readonly resume?: boolean | undefined;
 }
 
 type Control = { readonly type: 'endOfInput' | 'close' } | ({ readonly type: 'resize' } & TerminalSize);
@@ -80,7 +87,7 @@ export class RemoteCommand {
    * The field `resumable` of the message that opens the next connection. It has no `id` until the command has started,
    * and is undefined if the command cannot be resumed.
    */
-  #resumable: { readonly id?: string } | undefined = {};
+  #resumable: { readonly id?: string } | undefined;
   /** The current connection, or null until the machine has answered on it. */
   #socket: ExecSocket | null = null;
   #usedBytes = 0;
@@ -93,8 +100,9 @@ export class RemoteCommand {
   readonly #readable = new ConditionVariable();
   readonly #writable = new ConditionVariable();
 
-  constructor(transport: Transport, path: string, start: Start, signal: AbortSignal | undefined) {
+  constructor(transport: Transport, path: string, start: Start, { signal, resume = true }: ConnectionOptions) {
     this.#transport = transport;
+    this.#resumable = resume ? {} : undefined;
     // Avoid an unhandled rejection: the error of `ended` also reaches callers that await the start or read the output.
     this.ended.catch(() => {});
     signal?.addEventListener('abort', () => this.close(), { signal: this.#over.signal });

@@ -64,6 +64,8 @@ describe('the commands', () => {
           'wait',
           'logs',
           'events',
+          'debug',
+          'job debug',
           'get',
           'job cancel',
           'job retry',

@@ -1,9 +1,10 @@
+import { ENVIRONMENT_LABEL } from '../../../../src/jobs/debug-copy.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { Pipeline } from './pipeline.ts';
 
 /** The labels of a job with an environment. The action is absent if it is `start`. */
-export const ENVIRONMENT_LABELS = { name: 'environment', action: 'environment.action' } as const;
+export const ENVIRONMENT_LABELS = { name: ENVIRONMENT_LABEL, action: 'environment.action' } as const;
 
 /** The last job that has deployed to an environment and has succeeded. */
 export interface Deployment extends Pick<Pipeline, 'project' | 'repository' | 'ref' | 'commit' | 'localChanges'> {

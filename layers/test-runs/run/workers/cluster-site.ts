@@ -9,7 +9,8 @@ import { ApiError, isClientError } from '../../../../src/client/http/client-erro
 import { createWithDefaultLease } from '../../../../src/client/resources/group-lease.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEVICES_WITHHELD } from '../../../../src/resources/devices.ts';
-import { heldJobSpec, untilRunning } from '../../../../node/client/held-job.ts';
+import { untilRunning } from '../../../../src/client/until-running.ts';
+import { heldJobSpec } from '../../../../node/platform/held-job/held-job.ts';
 import { describeEnd } from '../../../../node/client/job-exit.ts';
 import { nullOn } from '../../../../node/client/retry-request.ts';
 import { awaitedByField } from '../../../../node/client/waiting-job.ts';

@@ -2,7 +2,7 @@ import type { JobView } from '../../../../src/api/views/views.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ExecSession } from '../../../../src/client/streams/exec-in-job.ts';
-import { KEEP_ALIVE_SCRIPT } from '../../../../node/client/held-job.ts';
+import { KEEP_ALIVE_SCRIPT } from '../../../../node/platform/held-job/held-job.ts';
 import { exitCodeOfSignal } from '../../../../node/client/job-exit.ts';
 import { ControlShell } from './control-shell.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';

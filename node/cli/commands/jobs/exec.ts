@@ -46,10 +46,12 @@ export interface ExecStreams {
   readonly input: 'forwarded' | 'empty';
 }
 
-interface ExecRequest {
+export interface AttachedCommand {
   readonly command: readonly string[];
   readonly streams: ExecStreams;
   readonly role?: 'job';
+  /** See `ExecOptions.resume`. */
+  readonly resume?: boolean | undefined;
   /**
    * Returns the exit code if the job ends before the end of the command is seen. By default, a message is printed and
    * the command fails.
@@ -62,7 +64,7 @@ export async function execInJob(
   context: ActionContext,
   client: { readonly jobs: Pick<QuorateClient['jobs'], 'exec'> },
   id: string,
-  { command, streams: { terminal, input }, role, jobEnded }: ExecRequest,
+  { command, streams: { terminal, input }, role, resume, jobEnded }: AttachedCommand,
 ): Promise<number> {
   const size = (): TerminalSize => sizeOf(context.stdout);
   const type = context.env['TERM'] ?? '';
@@ -71,6 +73,7 @@ export async function execInJob(
     const session = await client.jobs.exec(id, {
       command,
       signal,
+      resume,
       ...(terminal === 'allocated' && { terminal: settings }),
       ...(role !== undefined && { role }),
     });

@@ -134,6 +134,16 @@ export const SHELL = defineCommand({
   operands: { '<ID>': JOB },
 });
 
+export const DEBUG = defineCommand({
+  name: 'debug',
+  description: 'run a copy of a finished job, and open a shell where it fails',
+  operands: { '<ID>': JOB },
+  flags: {
+    '--before': 'open the shell before the command instead of running it',
+    '--deploy': 'repeat a deployment without asking',
+  },
+});
+
 export const PORT_FORWARD = defineCommand({
   name: 'port-forward',
   description: 'forward a local port to a port of a running job',

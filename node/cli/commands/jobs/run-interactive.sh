@@ -1,9 +1,4 @@
-# Runs the user's command, which is its arguments, and writes the exit code to the held job at descriptor 9. In an image,
-# the runner process provides the words of the image's entrypoint and command as variables.
-[ "$#" -gt 0 ] || eval "set -- $QUORATE_COMMAND"
-eval "set -- $QUORATE_ENTRYPOINT"' "$@"'
-[ "$#" -gt 0 ] || set -- sh -c 'echo "quorate: the image has no command" >&2; exit 127'
-unset QUORATE_COMMAND QUORATE_ENTRYPOINT
+# Runs the user's command, which is its arguments, and writes the exit code to the held job at descriptor 9.
 
 # Ctrl-C is meant for the command, and must not end the shell first.
 trap : INT QUIT

@@ -1,73 +1,25 @@
 import { readFileSync } from 'node:fs';
-import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
-import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { KEEP_ALIVE_SCRIPT, heldJobSpec, untilRunning } from '../../../client/held-job.ts';
-import { describeEnd, exitCodeOfJob } from '../../../client/job-exit.ts';
-import { awaitedJobs } from '../../../client/watch-waits.ts';
-import { printConsoleLink } from '../../terminal/console-link.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { plain } from '../../terminal/plain-text.ts';
-import { reportWaits } from '../../terminal/report-waits.ts';
+import { heldJobSpec, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../platform/held-job/held-job.ts';
 import type { ActionContext } from '../../terminal/result.ts';
-import { execInJob, type ExecStreams } from './exec.ts';
+import { attachToJob } from './attach-to-job.ts';
+import type { ExecStreams } from './exec.ts';
 
 const RUN_COMMAND = shellCode(readFileSync(new URL('./run-interactive.sh', import.meta.url), 'utf8'));
 
-/** How long the job may take to end after its command. */
-const END_MS = 2_000;
-
-/**
- * Submits a job that only reserves resources on a machine, and starts the command in it with the streams or the
- * terminal of this program. The job ends when this program exits.
- */
+/** Submits a job that only reserves resources on a machine, and starts the command in it. */
 export async function runInteractive(
   context: ActionContext,
   client: QuorateClient,
   spec: JobSpec,
   streams: ExecStreams,
 ): Promise<number> {
-  const { command } = spec;
   const { id } = await client.jobs.submit(heldJobSpec({ name: titleOf(spec), ...spec }));
-  printConsoleLink(context, client, `jobs/${id}`);
-  // Cancelling is only a clean-up, so its failure must not replace the result of the command.
-  const cancel = (): Promise<unknown> => client.jobs.cancel(id).catch(() => undefined);
-  const work = async (signal: AbortSignal): Promise<number> => {
-    const waits = reportWaits(context, client, awaitedJobs([id]));
-    const job = await untilRunning(client, id, signal).finally(() => waits[Symbol.dispose]());
-    if (isFinalView(job)) {
-      await reportEnd(context, job);
-      return exitCodeOfJob(job);
-    }
-    const wrapped = ['sh', '-c', `${KEEP_ALIVE_SCRIPT}\n${RUN_COMMAND}`, 'sh', ...command];
-    try {
-      const jobEnded = async (): Promise<number> => {
-        const job = await client.jobs.wait(id, { signal });
-        if (job.exitCode === null || job.reason !== null) await reportEnd(context, job);
-        return exitCodeOfJob(job);
-      };
-      const exitCode = await execInJob(context, client, id, { command: wrapped, role: 'job', streams, jobEnded });
-      const ended = await client.jobs.wait(id, { timeoutMs: END_MS, signal });
-      // If the job has not ended, the command never started. The job is cancelled, because it would keep waiting.
-      if (!isFinalView(ended)) await cancel();
-      return exitCode;
-    } catch (error) {
-      // If the cluster has refused a request, the job is cancelled, because it would hold its resources unused.
-      if (error instanceof ApiError) await cancel();
-      throw error;
-    }
-  };
-  return untilInterrupted(context, work, async (exitCode) => {
-    await cancel();
-    return exitCode;
-  });
-}
-
-function reportEnd({ print }: ActionContext, job: JobView): Promise<void> {
-  return print({ note: `quorate: job ${job.id} ${plain(describeEnd(job))}` });
+  const script = [KEEP_ALIVE_SCRIPT, IMAGE_COMMAND, RUN_COMMAND].join('\n');
+  return await attachToJob(context, client, id, { command: ['sh', '-c', script, 'sh', ...spec.command], streams });
 }
 
 function titleOf({ image, command }: JobSpec): string {

@@ -1,6 +1,6 @@
 import type { WebSocket } from 'ws';
 import { isDenial } from '../../../../src/access/audit/entry.ts';
-import { execInJob } from '../../../../src/api/endpoints/exec.ts';
+import { debugJob, execInJob } from '../../../../src/api/endpoints/exec.ts';
 import {
   EXEC_ALIVE_MS,
   EXEC_PROTOCOL,
@@ -47,6 +47,11 @@ const NORMAL_CLOSURE = 1000;
 
 export function execRoutes(core: CoreServices): readonly HttpRoute[] {
   return [
+    handle(debugJob, async ({ identity, params, body }) => ({
+      kind: 'json',
+      status: 201,
+      body: await core.debug.copy(identity, params.id, body),
+    })),
     handle(execInJob, async ({ raw, identity, params, requestId, signal }) => {
       const socket = await acceptWebSocket(raw, { protocol: EXEC_PROTOCOL, messageBytesMax: MESSAGE_BYTES_MAX });
       const stopPings = closeWhenSilent(socket, { pingMs: EXEC_ALIVE_MS, silentMs: LIMITS.execSilentMs });

@@ -1,29 +1,20 @@
 import { type Identity, jobPrincipalId, SYSTEM } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelNeededFor } from '../../../../src/base/features.ts';
-import { ACCESS_SCOPES } from '../../../../src/access/job-access.ts';
-import {
-  allows,
-  allowsIn,
-  areLimitsWithin,
-  privilegedGrants,
-  submissionGrants,
-} from '../../../../src/access/grants.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { JobId } from '../../../../src/base/ids.ts';
 import { toRejection } from '../../../../src/base/refusal.ts';
 import { refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
-import { isOfProtectedRef } from '../../../../src/jobs/caches.ts';
 import { isFinal, type Job, type LiveAttempt } from '../../../../src/jobs/job.ts';
-import { isPrivileged } from '../../../../src/jobs/isolation.ts';
 import { isWithinReusableJob, resultKeyOf, whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
-import { type Command, isLive, requiresVerifiedRefs } from '../../../../src/state/index.ts';
+import { type Command, isLive } from '../../../../src/state/index.ts';
 import type { ExecRole, Terminal } from '../../../runner/index.ts';
 import { EXEC, type ExecHere, type ProcessChannel, processChannel } from '../../../worker/index.ts';
 import type { Member } from '../../member/member.ts';
 import type { AccessNotes } from '../../identity/access-notes.ts';
 import { throwIfRefused } from '../../replica/state-access.ts';
 import type { WorkerAttempts } from '../../workers/worker-attempts.ts';
+import { expectMayEnter } from './entering-rights.ts';
 import type { JobStore } from './job-store.ts';
 
 export interface ExecServiceDependencies {
@@ -75,10 +66,8 @@ export class ExecService {
     await replica.barrier();
     const job = await jobs.get(id);
     const { job: own } = identity.principal;
-    if (own === undefined) expectWithinLimits(identity, job);
+    if (own === undefined) expectMayEnter(replica.state, identity, job);
     else await expectDescendant(jobs, own.id, job);
-    if (own === undefined && requiresVerifiedRefs(replica.state, job.plan.project))
-      expectMayUseVariables(identity, job);
     const resumable = wanted.resumable && { ...wanted.resumable, project: job.plan.project };
     const needed = levelNeededFor(['port' in wanted && 'portForwarding', resumable !== undefined && 'resumableExec']);
     const tooOld = refuseBelowLevel(needed, replica.state);
@@ -147,35 +136,6 @@ export class ExecService {
     if (last && runner && runner.state !== 'lost' && runner.stopped === undefined) return last;
     throw new Rejection('wrongState', 'the connection to the command was lost, and its machine is gone');
   }
-}
-
-/**
- * Checks that a token which is limited to projects runs commands only in jobs with the same limits or narrower ones. A
- * command can do all that its job can, such as submit jobs with the token of the job.
- * @throws Rejection `forbidden`
- */
-function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): void {
-  const hasScopes =
-    spec.access !== 'project' || ACCESS_SCOPES.every((scope) => allowsIn(identity, scope, plan.project));
-  const grants =
-    isPrivileged(spec) && !allows(identity.scopes, 'admin')
-      ? privilegedGrants(identity, plan.project)
-      : submissionGrants(identity, plan.project);
-  const isWithin = grants === null || (limits !== undefined && grants.some((grant) => areLimitsWithin(grant, limits)));
-  if (hasScopes && isWithin) return;
-  throw new Rejection(
-    'forbidden',
-    'this job has more permissions than jobs submitted with this token, so the token cannot run commands in it',
-  );
-}
-
-/**
- * Checks that only a maintainer enters a job that has the protected variables, caches or results of its project.
- * @throws Rejection `forbidden`
- */
-function expectMayUseVariables(identity: Identity, { spec, plan, trust }: Job): void {
-  if ((trust !== 'protected' && !isOfProtectedRef(spec)) || allowsIn(identity, 'secrets:write', plan.project)) return;
-  throw new Rejection('forbidden', 'this job belongs to a protected ref, so entering it needs the role maintainer');
 }
 
 /**

@@ -101,6 +101,18 @@ export const area: Area<Record<'failed' | 'long' | 'running' | 'wide', string>> 
       await page.keyboard.press('Enter');
       await page.getByText('The shell exited with code 3.').waitFor();
     },
+
+    async 'debugs a failed job in a copy'({ page, data, open }) {
+      await open(`jobs/${data.failed}?tab=debug`);
+      await page.getByRole('button', { name: 'Run and debug' }).click();
+      await page.locator('.xterm-rows', { hasText: 'Leave this shell to end the job' }).waitFor();
+      await page.keyboard.insertText('echo $((6 * 7))nd');
+      await page.keyboard.press('Enter');
+      await page.locator('.xterm-rows', { hasText: '42nd' }).waitFor();
+      await page.keyboard.insertText('exit');
+      await page.keyboard.press('Enter');
+      await page.getByText(/The (shell exited with code 1|job has ended)/).waitFor();
+    },
   },
 
   adminTests: {

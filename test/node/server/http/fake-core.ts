@@ -394,6 +394,12 @@ export class FakeCore implements CoreServices {
     },
   };
 
+  readonly debug: Mutable<CoreServices['debug']> = {
+    copy: async () => {
+      throw new Rejection('wrongState', 'the job is queued: only a finished job can be debugged');
+    },
+  };
+
   #change({ principal }: Identity, command: Command): StateMoment['result'] {
     const [result] = this.replica.propose(principal, [command]);
     if (result?.ok === true) return result;

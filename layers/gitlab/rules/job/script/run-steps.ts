@@ -1,4 +1,5 @@
 // This module writes the stages of a job that run the user's commands. They need nothing but a shell.
+import { DEBUG_HOOK_VARIABLE } from '../../../../../src/jobs/debug-copy.ts';
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { CiJobSettings } from '../settings.ts';
@@ -7,13 +8,20 @@ import { printWarning, shownCommands } from './shell.ts';
 
 const TIMED_OUT = 'ERROR: the script ran longer than RUNNER_SCRIPT_TIMEOUT';
 
+const IS_DEBUGGED = `[ "\${${DEBUG_HOOK_VARIABLE}-}" ]`;
+const LOAD_HOOK = `. "$${DEBUG_HOOK_VARIABLE}"`;
+/** In the copy of `quorate debug`, a shell opens when the step exits, and has its variables and its folder. */
+const BEGIN_STEP = `if ${IS_DEBUGGED}; then ${LOAD_HOOK}; quorate_begin_step; fi`;
+/** If the step has replaced the trap for its exit, the shell opens after it, and has the variables of the job. */
+const AFTER_STEPS = `if ${IS_DEBUGGED} && ! _continues; then _run "$CI_PROJECT_DIR" '${LOAD_HOOK}; quorate_end_step "$_exit"'; fi`;
+
 export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
   const withLink = (command: string): readonly string[] => [
     ...linkForCommand(command),
     ...shownCommands([command], settings),
   ];
   const commands = steps.map(
-    (step) => `if _continues; then ${runStep(step.flatMap(withLink), settings)}; _fail "$_code"; fi`,
+    (step) => `if _continues; then ${runStep(step.flatMap(withLink), settings, [BEGIN_STEP])}; _fail "$_code"; fi`,
   );
   const { scriptTimeoutMs: timeoutMs } = settings;
   const timed =
@@ -25,7 +33,7 @@ export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly st
           ...commands,
           `_stop_timer || { echo '${TIMED_OUT}'; _exit=${SCRIPT_TIMED_OUT} CI_JOB_STATUS=timedout; }`,
         ];
-  return [...timed, '_settle_status'];
+  return [...timed, AFTER_STEPS, '_settle_status'];
 }
 
 /**
@@ -47,8 +55,9 @@ export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJo
   ];
 }
 
-function runStep(commands: readonly string[], { traces }: CiJobSettings): string {
-  const lines = [...(traces ? ['set -x'] : []), ...commands];
+/** @param untraced commands that come first */
+function runStep(commands: readonly string[], { traces }: CiJobSettings, untraced: readonly string[] = []): string {
+  const lines = [...untraced, ...(traces ? ['set -x'] : []), ...commands];
   return `_run "$CI_PROJECT_DIR" ${quoteWithRegistry(lines.join('\n'))}`;
 }
 

@@ -187,6 +187,7 @@ describe('the description of the API', () => {
       'POST /v1/jobs/batch',
       'POST /v1/jobs/cancel',
       'POST /v1/jobs/{id}/cancel',
+      'POST /v1/jobs/{id}/debug',
       'POST /v1/jobs/{id}/retry',
       'POST /v1/names',
       'POST /v1/pipelines',

@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline';
-import type { ActionContext } from '../../../node/cli/index.ts';
+import type { ActionContext } from './result.ts';
 
 /** Returns whether a user is there to answer a question. A script is never asked. */
 export function canAsk({ format, stdin, stdout, stderr }: ActionContext): boolean {

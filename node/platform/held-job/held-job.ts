@@ -1,0 +1,38 @@
+import { readFileSync } from 'node:fs';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import { shellCode } from '../../../src/base/shell-code.ts';
+
+// A held job only reserves resources on a machine for the commands of a client, and ends when that client is gone.
+
+/**
+ * Sets the path of the pipe through which the job learns whether its command still runs, and how it ended. The path
+ * contains the job's id, because jobs may share TMPDIR.
+ */
+const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
+const HELD_JOB = shellCode(readFileSync(new URL('./held-job.sh', import.meta.url), 'utf8'));
+const KEEP_ALIVE = shellCode(readFileSync(new URL('./keep-alive.sh', import.meta.url), 'utf8'));
+
+/**
+ * A shell fragment for the client's command, which keeps the held job alive until that shell exits. It opens the job's
+ * pipe as descriptor 9, to which the shell must write the exit code for the job.
+ */
+export const KEEP_ALIVE_SCRIPT = `${PIPE}\n${KEEP_ALIVE}`;
+
+/** A shell fragment that puts the entrypoint of the job's image before its arguments, as the job's own start would. */
+export const IMAGE_COMMAND = shellCode(readFileSync(new URL('./image-command.sh', import.meta.url), 'utf8'));
+
+/** Returns the spec of a held job. Retries are off by default, because no command would attach to a retry. */
+export function heldJobSpec(spec: Omit<JobSpec, 'command'>): JobSpec {
+  const image = spec.image !== undefined && { image: heldImage(spec.image) };
+  return { retry: 'never', ...spec, ...image, command: ['sh', '-c', heldJobScript()] };
+}
+
+/** @param first commands that run before a client can attach, and may use `$pipe` */
+export function heldJobScript(...first: readonly string[]): string {
+  return [PIPE, ...first, HELD_JOB].join('\n');
+}
+
+/** Returns the image of a held job. Its entrypoint is cleared, because it applies to the client's command instead. */
+export function heldImage(image: NonNullable<JobSpec['image']>): { name: string; entrypoint: string[] } {
+  return { ...(typeof image === 'string' ? { name: image } : image), entrypoint: [] };
+}

@@ -1,0 +1,110 @@
+import { readFileSync } from 'node:fs';
+import type { DebugRequest } from '../../../../../src/api/endpoints/exec.ts';
+import type { JobId } from '../../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../../src/base/limits.ts';
+import { shellCode } from '../../../../../src/base/shell-code.ts';
+import { quote, shorten } from '../../../../../src/base/text.ts';
+import { DEBUG_HOOK_VARIABLE, DEBUG_LABEL } from '../../../../../src/jobs/debug-copy.ts';
+import type { FinalJob } from '../../../../../src/jobs/job.ts';
+import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
+import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { heldImage, heldJobScript, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../../platform/held-job/held-job.ts';
+
+// The copy of a job for debugging is a held job with the surroundings of the original. The original's command runs
+// only when a client starts it, so a machine that forbids that runs nothing.
+
+const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url), 'utf8'));
+const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
+const KEEP_INPUT = '(umask 77 && cat >"$pipe.stdin") || exit';
+
+/**
+ * What a copy does with each field of its original. It has none through which it could change a pipeline, a cache or a
+ * result. It keeps the resource group, so that it cannot run beside a deployment.
+ */
+const FIELDS = {
+  isolation: 'kept',
+  services: 'kept',
+  buildsFolder: 'kept',
+  network: 'kept',
+  project: 'kept',
+  queue: 'kept',
+  env: 'kept',
+  baseEnv: 'kept',
+  commandLine: 'kept',
+  secrets: 'kept',
+  workdir: 'kept',
+  stdin: 'kept',
+  inputs: 'kept',
+  resources: 'kept',
+  limits: 'kept',
+  constraints: 'kept',
+  priority: 'kept',
+  resourceGroup: 'kept',
+  command: 'replaced',
+  image: 'replaced',
+  helper: 'replaced',
+  name: 'replaced',
+  labels: 'replaced',
+  caches: 'replaced',
+  dependsOn: 'replaced',
+  timeout: 'replaced',
+  queueTimeout: 'replaced',
+  retry: 'replaced',
+  access: 'dropped',
+  outputs: 'dropped',
+  reuse: 'dropped',
+  avoidRunners: 'dropped',
+  idleTimeout: 'dropped',
+  cancelGracePeriod: 'dropped',
+  notBefore: 'dropped',
+  group: 'dropped',
+  parent: 'dropped',
+  awaitedBy: 'dropped',
+  detach: 'dropped',
+  infeasible: 'dropped',
+  retention: 'dropped',
+  outputsRetention: 'dropped',
+} as const satisfies Record<keyof JobSpec, 'kept' | 'replaced' | 'dropped'>;
+
+/** Returns the spec of the copy with this id. */
+export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
+  const spec = specWithRaisedMemory(original.spec, original.past);
+  const { image, inputs, caches, helper } = spec;
+  const producers = new Set(inputs?.outputsOf?.map(({ job }) => job));
+  const timeoutMs = Math.min((original.plan.timeoutMs ?? 0) + LIMITS.debugMs, LIMITS.timeoutMaxMs);
+  return {
+    ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
+    ...(image !== undefined && { image: heldImage(image) }),
+    command: ['sh', '-c', `${nameJob(id)}\n${heldJobScript(KEEP_INPUT)}`],
+    name: shorten(`debug ${spec.name ?? original.id}`),
+    labels: { [DEBUG_LABEL]: original.id },
+    ...(helper?.before && { helper: { before: helper.before } }),
+    ...(caches && { caches: caches.filter(({ mode }) => mode !== 'write').map((one) => ({ ...one, mode: 'read' })) }),
+    ...(producers.size > 0 && { dependsOn: Array.from(producers, (job) => ({ job, on: 'finished' })) }),
+    timeout: `${timeoutMs}ms`,
+    queueTimeout: `${LIMITS.debugMs}ms`,
+    retry: 'never',
+  };
+}
+
+/** Returns the command that a client starts in the copy with this id. */
+export function debugCommandOf({ spec }: FinalJob, id: JobId, { shell = 'atFailure' }: DebugRequest): string[] {
+  const entrypoint = typeof spec.image === 'object' ? spec.image.entrypoint : undefined;
+  const hasSteps = spec.stdin?.includes(DEBUG_HOOK_VARIABLE) === true;
+  const script = [
+    nameJob(id),
+    KEEP_ALIVE_SCRIPT,
+    ...(entrypoint === undefined ? [] : ['unset QUORATE_ENTRYPOINT QUORATE_COMMAND']),
+    IMAGE_COMMAND,
+    `quorate_shell=${shell} quorate_has_steps=${hasSteps ? 'true' : ''} quorate_hook_code=${quote(HOOK)}`,
+    SESSION,
+  ];
+  // Dockerfiles and GitLab write `[""]` for no entrypoint.
+  const words = entrypoint?.length === 1 && entrypoint[0] === '' ? [] : (entrypoint ?? []);
+  return ['sh', '-c', script.join('\n'), 'sh', ...words, ...spec.command];
+}
+
+/** A job with `baseEnv: none` lacks this variable. The assignment does not export it. */
+function nameJob(id: JobId): string {
+  return `QUORATE_JOB_ID=${id}`;
+}

@@ -1,0 +1,30 @@
+# The functions that open the shell in a copy for debugging. The name of this file there says when the shell opens.
+quorate_hook=$QUORATE_DEBUG_HOOK
+unset QUORATE_DEBUG_HOOK
+
+# `quorate_open_shell CODE` gives the user a shell after a command that has ended with CODE.
+quorate_open_shell() {
+  case $quorate_hook in
+  */before) echo 'quorate: this shell is before the command. Leave it to end the job.' ;;
+  *) echo "quorate: the command has ended with exit code $1. Leave this shell to end the job." ;;
+  esac
+  # The last output of the command comes before the prompt.
+  sleep 0.2 2>/dev/null
+  if command -v bash >/dev/null; then bash; else sh; fi <&7 >&8 2>&8 7<&- 8>&-
+}
+
+# `quorate_end_step CODE` opens the shell in a step, and then kills the script, so that none of its later stages runs.
+quorate_end_step() {
+  set +eux
+  trap - EXIT
+  trap : INT QUIT
+  quorate_open_shell "$1"
+  echo "$1" >"${quorate_hook%/*}/end"
+  kill -s KILL $$
+  exit
+}
+
+quorate_begin_step() {
+  case $quorate_hook in */before) quorate_end_step 0 ;; esac
+  trap 'quorate_code=$?; [ "$quorate_code" = 0 ] || quorate_end_step "$quorate_code"' EXIT
+}

@@ -1,0 +1,186 @@
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { ROLES } from '../../../src/access/grants.ts';
+import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import { runQuorate } from '../../support/command-line/command-line.ts';
+import { startAtTerminal } from '../../support/command-line/terminal-session.ts';
+import { importImage } from '../../support/images/import-image.ts';
+import { needs } from '../../support/needs/needs.ts';
+import { QUORATE } from '../../support/nodes/program.ts';
+import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+
+const cluster = useCluster({ size: 1 });
+let client: QuorateClient;
+let env: Record<string, string>;
+
+async function envOf(name: string, project: string, role: keyof typeof ROLES) {
+  const { token } = await client.tokens.create({ name, grants: [{ projects: [project], scopes: [...ROLES[role]] }] });
+  return { QUORATE_URL: client.url, QUORATE_TOKEN: token };
+}
+
+beforeAll(async () => {
+  client = await cluster().client(...cluster().nodes);
+  await cluster().untilOffered('sandbox');
+  env = await envOf('shop', 'shop', 'submitter');
+});
+
+const debug = (id: string, stdin: string, ...flags: string[]) => runQuorate(['debug', id, ...flags], { env, stdin });
+const copiesOf = async (id: string) => (await client.jobs.list({ labels: { 'debug.of': id } })).items;
+
+async function finished(spec: JobSpec, by = env): Promise<string> {
+  const { stdout } = await runQuorate(['submit', '--file', '-'], {
+    env: by,
+    stdin: JSON.stringify({ project: 'shop', ...spec }),
+  });
+  return (await client.jobs.wait(stdout.trim())).id;
+}
+
+async function pipeline(config: object) {
+  const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify(config) });
+  const { stdout } = await runQuorate(['pipeline', 'run', '-C', path, '--cpu', '0.1', '--json'], { env });
+  const report = JSON.parse(stdout).pipeline;
+  const jobs = Object.fromEntries(report.jobs.map((job: { name: string; id: string }) => [job.name, job.id]));
+  return { id: (await client.jobs.get(report.jobs[0].id)).spec.group!, jobs: jobs as Record<string, string> };
+}
+
+describe('the copy of a job', needs('sandboxes'), () => {
+  const failing = {
+    command: ['sh', '-c', 'cat >left; echo "$1"; [ -t 1 ]; exit $((6 + $?))', 'sh', "it's"],
+    stdin: 'given\n',
+  };
+
+  it('opens a shell among what the command has left, and ends as the command did', async () => {
+    const id = await finished({ ...failing, env: { NAME: 'value' }, outputs: ['left'] });
+    const { code, stdout } = await debug(id, 'cat left; echo $NAME');
+    expect(stdout).toMatch(/^it's\nquorate: the command has ended with exit code 7\. .*\ngiven\nvalue\n$/);
+    expect(code).toBe(7);
+    expect(await copiesOf(id)).toMatchObject([
+      { state: 'failed', exitCode: 7, spec: expect.not.objectContaining({ outputs: ['left'] }) },
+    ]);
+    const { items } = await client.audit.list({ action: 'debugJob' });
+    expect(items).toMatchObject([{ objects: expect.arrayContaining([id]) }]);
+  });
+
+  it('runs nothing with --before, also without the usual variables', async () => {
+    const id = await finished({ ...failing, baseEnv: 'none' });
+    const { code, stdout } = await debug(id, 'ls; echo "[$QUORATE_JOB_ID]"', '--before');
+    expect(stdout).toMatch(/this shell is before the command.*\n\[\]\n$/);
+    expect(code).toBe(0);
+  });
+
+  it('has no identity, submits no jobs, and writes no cache', async () => {
+    const caches = [{ key: 'kept', path: 'kept', on: 'finished' }] as const;
+    const id = await finished({
+      command: ['sh', '-c', 'mkdir -p kept; echo x >>kept/x'],
+      caches,
+      commandLine: true,
+      access: 'project',
+    });
+    const { stdout } = await debug(
+      id,
+      'quorate identity-token --audience a 2>&1; quorate submit -- true 2>&1; wc -l <kept/x',
+    );
+    expect(stdout).toMatch(/for debugging has no identity[^]*for debugging cannot submit jobs[^]*\n2\n$/);
+    expect((await debug(id, 'wc -l <kept/x', '--before')).stdout).toMatch(/\n1\n$/);
+  });
+
+  it('is refused to those who could not enter the original', async () => {
+    const id = await finished(failing);
+    const ofAdmin = await finished(failing, { ...env, QUORATE_TOKEN: await cluster().adminToken() });
+    const refusal = async (job: string, by: typeof env) => (await runQuorate(['debug', job], { env: by })).stderr;
+    expect(await refusal(id, await envOf('reader', 'shop', 'reader'))).toContain('(forbidden)');
+    expect(await refusal(id, await envOf('other', 'other', 'maintainer'))).toContain('(notFound)');
+    expect(await refusal(ofAdmin, env)).toContain('more permissions');
+    const asking = await finished({ command: ['quorate', 'debug', id], commandLine: true, access: 'project' });
+    expect(await cluster().node(0).api.logs(asking)).toContain('(forbidden)');
+    expect([...(await copiesOf(id)), ...(await copiesOf(ofAdmin))]).toEqual([]);
+  });
+
+  it('ends when its client is killed, although the command has left a daemon', async () => {
+    const id = await finished({ command: ['sh', '-c', 'setsid sleep 600 & exit 1'] });
+    const terminal = await startAtTerminal(`exec ${QUORATE} debug ${id}`, env);
+    await terminal.shows(/Leave this shell/);
+    process.kill(terminal.pid, 'SIGKILL');
+    const [copy] = await copiesOf(id);
+    expect(await client.jobs.wait(copy!.id)).toMatchObject({ state: 'failed' });
+  });
+
+  it('gets to its shell by Ctrl-C if the command hangs', async () => {
+    const id = await finished({ command: ['sh', '-c', 'echo begun; sleep 600'], timeout: '1s' });
+    const terminal = await startAtTerminal(`exec ${QUORATE} debug ${id}`, env);
+    await terminal.shows(/begun/);
+    terminal.type('\u0003');
+    await terminal.shows(/exit code 130/);
+    terminal.type('echo $((6 * 7))nd; exit\n');
+    await terminal.shows(/42nd/);
+    expect(await terminal.exit).toMatchObject({ exitCode: 130 });
+  });
+});
+
+describe("the copy of a pipeline's job", needs('sandboxes'), () => {
+  it('has the artifacts, and the folder and the variables of the failed step', async () => {
+    const script = ['cd out', 'export STEP=second', 'false'];
+    const { id, jobs } = await pipeline({
+      build: { stage: 'build', script: 'mkdir out; echo built >out/file', artifacts: { paths: ['out'] } },
+      check: { script, after_script: 'echo cleaning up' },
+      trapped: { script: ['trap : EXIT', ...script] },
+    });
+    const before = await client.pipelines.get(id);
+    const { code, stdout } = await debug(jobs['check']!, 'cat file; echo $STEP $CI_JOB_NAME');
+    expect(stdout).toMatch(/\nbuilt\nsecond check\n$/);
+    expect(code).toBe(1);
+    expect((await debug(jobs['trapped']!, 'cat out/file; echo $CI_JOB_NAME')).stdout).toMatch(/\nbuilt\ntrapped\n$/);
+    expect(await client.pipelines.get(id)).toEqual(before);
+
+    await client.jobs.delete(jobs['build']!);
+    expect((await debug(jobs['check']!, '')).stderr).toContain('the inputs of the job are gone');
+  });
+
+  it('repeats a deployment only on request', async () => {
+    const { jobs } = await pipeline({
+      ship: { script: 'echo deploy""ing', after_script: 'echo notify""ing', environment: 'live' },
+    });
+    const id = jobs['ship']!;
+    expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
+    const terminal = await startAtTerminal(`exec ${QUORATE} debug ${id}`, env);
+    await terminal.shows(/Continue\? \[y\/N\]/);
+    terminal.type('\n');
+    expect(await terminal.exit).toMatchObject({ exitCode: 1 });
+    expect(await copiesOf(id)).toEqual([]);
+    const before = await debug(id, 'echo $CI_ENVIRONMENT_NAME', '--before');
+    expect(before.stdout).toMatch(/^quorate: this shell is before.*\nlive\n$/);
+    expect((await debug(id, '', '--deploy')).stdout).toContain('deploying');
+  });
+
+  it('finds in its service what the failure has left', needs('containers', 'busybox'), async () => {
+    const root = join(cluster().folder, 'image');
+    mkdirSync(join(root, 'bin'), { recursive: true });
+    mkdirSync(join(root, 'tmp'), { mode: 0o1777 });
+    copyFileSync(execFileSync('sh', ['-c', 'command -v busybox']).toString().trim(), join(root, 'bin/busybox'));
+    const applets = execFileSync('busybox', ['--list']).toString().trim().split('\n');
+    for (const name of applets) if (name !== 'busybox') symlinkSync('busybox', join(root, 'bin', name));
+    writeFileSync(join(root, 'bin/rows'), '#!/bin/sh\nhead -n 1 >>/rows\ncat /rows\n', { mode: 0o755 });
+    writeFileSync(join(root, 'bin/entry'), '#!/bin/sh\nexport ENTERED=yes\nexec "$@"\n', { mode: 0o755 });
+    const image = 'localhost/tools';
+    await cluster().untilOffered('image');
+    importImage(cluster().runnerDataOf(cluster().node(0)), {
+      name: image,
+      root,
+      changes: ['EXPOSE 7000', 'ENTRYPOINT ["entry"]'],
+    });
+    const services = [{ name: image, alias: 'db', command: ['nc', '-ll', '-p', '7000', '-e', 'rows'] }];
+    const { jobs } = await pipeline({
+      check: { image, services, script: ['echo first | nc db 7000 >answer', 'exit 4'] },
+    });
+
+    const terminal = await startAtTerminal(`exec ${QUORATE} debug ${jobs['check']}`, env);
+    await terminal.shows(/exit code 4/);
+    terminal.type('echo $(cat answer) $(echo second | nc db 7000) $ENTERED; exit\n');
+    await terminal.shows(/first first second yes/);
+    expect(await terminal.exit).toMatchObject({ exitCode: 4 });
+  });
+});
