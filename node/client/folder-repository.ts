@@ -54,18 +54,22 @@ function listWithGit(folder: string): Promise<readonly string[]> {
   return gitPaths(folder, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
 }
 
-/** Returns whether a folder is the checkout of a job that lists its inputs, and has not become a repository. */
+/** Returns whether a folder is the checkout of a job that lists its inputs. */
 export function isListedCheckout(folder: string): boolean {
-  return existsSync(folder + CHECKOUT_LIST_SUFFIX) && !existsSync(join(folder, '.git'));
+  return existsSync(folder + CHECKOUT_LIST_SUFFIX);
 }
 
-/** Returns the committed files of such a checkout, without those that its job has added. */
-export async function entriesOfListedCheckout(folder: string): Promise<readonly ScannedEntry[]> {
-  const listed = (await readFile(folder + CHECKOUT_LIST_SUFFIX, 'utf8')).split('\0').slice(0, -1);
-  return await describeAll(
-    folder,
-    listed.map((path) => path.slice('./'.length)),
-  );
+/**
+ * Returns the files of a folder in such a checkout that are known not to be ignored: the committed ones and, if the job
+ * has the `.gitignore` of the checkout, those that it has added outside of its patterns.
+ */
+export async function entriesInListedCheckout(checkout: string, folder: string): Promise<readonly ScannedEntry[]> {
+  const prefix = `.${folder.slice(checkout.length)}/`;
+  const listed = (await readFile(checkout + CHECKOUT_LIST_SUFFIX, 'utf8')).split('\0');
+  const committed = listed.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+  const knowsRules = folder === checkout && existsSync(join(folder, '.gitignore'));
+  const added = knowsRules ? (await listFiles(folder)).map(({ path }) => path) : [];
+  return await describeAll(folder, [...committed, ...added]);
 }
 
 async function describeAll(folder: string, listed: readonly string[]): Promise<readonly ScannedEntry[]> {

@@ -1,5 +1,5 @@
-// The job of a pipeline that lists its inputs has neither `.git` nor the variables of its ref. These names tell the
-// commands in it what git would.
+// The job of a pipeline that lists its inputs may lack `.git`, `.gitignore` and the variables of its ref. These names
+// tell the commands in it what those would.
 
 /**
  * Appended to the path of such a checkout, this names a file with the paths that the checkout had at first. Each begins

@@ -102,8 +102,8 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const around = await surroundingsOf(dependencies);
-  const branch = given.branch || around.job?.spec.labels?.[REF_NAME_LABEL];
-  const identity = await identifySuite(folder, dependencies.env, { suite: given.suite, branch });
+  const ofJob = { CI_COMMIT_REF_NAME: around.job?.spec.labels?.[REF_NAME_LABEL] };
+  const identity = await identifySuite(folder, { ...ofJob, ...dependencies.env }, given);
   const owned = cleanup.move();
   const run = { ...identity, dependencies, settings, folder, location, framework, quarantine, targets };
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };

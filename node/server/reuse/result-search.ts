@@ -43,7 +43,7 @@ export type SearchOutcome =
 
 /** A machine archives a log shortly after the end of its attempt. A hit waits for that until this long after the end. */
 const LOG_WAIT_MS = 5_000;
-/** How long after the start of this member a machine may take to register again. */
+/** How long a machine may take to register again after a restart of the cluster. */
 const SYSTEM_WAIT_MS = 20_000;
 const POLL_MS = 100;
 /** Extending a retention asks all members, so a hit accepts content that ends too early by less than both of these. */
@@ -53,6 +53,7 @@ const SHORTFALL_PART_MAX = 1 / 20;
 /** Decides whether an earlier job has a result that a job with the same key may reuse. */
 export class ResultSearch {
   readonly #dependencies: ResultSearchDependencies;
+  #doubtsUntil: Timestamp | undefined;
 
   constructor(dependencies: ResultSearchDependencies) {
     this.#dependencies = dependencies;
@@ -91,11 +92,13 @@ export class ResultSearch {
    */
   async #untilSystemsAreKnown({ spec, plan }: Job, system: string | undefined): Promise<void> {
     const { replica, startedAt, now, sleep } = this.#dependencies;
+    // No machine can register without a leader, and only a leader searches.
+    this.#doubtsUntil ??= now() + SYSTEM_WAIT_MS;
     const hasSystem = (runner: RunnerRecord): boolean => runner.state !== 'lost' && systemAt(runner, spec) === system;
     const hasConfirmed = (runner: RunnerRecord): boolean => hasSystem(runner) && runner.registeredAt >= startedAt;
     const isInDoubt = (): boolean =>
       someRunnerCouldHold(replica.state, plan, hasSystem) && !someRunnerCouldHold(replica.state, plan, hasConfirmed);
-    let leftMs = dependsOnMachine(spec) ? Math.min(SYSTEM_WAIT_MS, startedAt + SYSTEM_WAIT_MS - now()) : 0;
+    let leftMs = dependsOnMachine(spec) ? Math.min(SYSTEM_WAIT_MS, this.#doubtsUntil - now()) : 0;
     for (; leftMs > 0 && isInDoubt(); leftMs -= POLL_MS) await sleep(POLL_MS);
   }
 

@@ -153,25 +153,31 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await client.jobs.get(jobs[0]!.id!)).reuse?.state).toBe('hit');
   });
 
-  it('gives a test run the whole checkout and its branch, but no secret that the job has written', async () => {
-    const { pipeline, client } = await team();
-    const script = [
-      'echo _authToken=x >.npmrc',
-      'echo >made',
-      'cd part',
-      "quorate test --list 'echo a.sh' -- sh {test}",
-    ];
-    const { path, commit } = await projectFolder({
-      '.gitlab-ci.yml': JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'part shared .env' }, script } }),
-      'part/package.json': '{}',
-      'part/a.sh': 'cd .. && test -e shared && test -e .env && test -e made && ! test -e .npmrc',
-      shared: '',
-      '.env': 'A=1',
-    });
-    commit();
-    await pipeline(path, '--variable', 'CI_COMMIT_REF_NAME=topic');
-    expect((await client.testRuns.list()).items).toMatchObject([{ branch: 'topic' }]);
-  });
+  it.each(['', '.git', '.gitignore'])(
+    'gives a test run the checkout with "%s" and its branch, but no written secret',
+    async (more) => {
+      const { pipeline, client } = await team();
+      const script = [
+        'echo _authToken=x >.npmrc',
+        'echo >made',
+        'cd part',
+        "quorate test --list 'echo a.sh' -- sh {test}",
+      ];
+      const { path, commit } = await projectFolder({
+        '.gitlab-ci.yml': JSON.stringify({
+          job: { variables: { QUORATE_INPUTS: `part shared .env ${more}` }, script },
+        }),
+        'part/package.json': '{}',
+        'part/a.sh': 'cd .. && test -e shared && test -e .env && test -e made && ! test -e .npmrc',
+        shared: '',
+        '.env': 'A=1',
+        '.gitignore': '.npmrc',
+      });
+      commit();
+      await pipeline(path, '--variable', 'CI_COMMIT_REF_NAME=topic');
+      expect((await client.testRuns.list()).items).toMatchObject([{ branch: 'topic' }]);
+    },
+  );
 
   it('gives a job the variables that the values of others name, and `.git` among alternatives', async () => {
     const { pipeline } = await team();

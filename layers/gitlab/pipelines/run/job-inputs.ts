@@ -155,9 +155,8 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
   const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));
   const byKey = new Map(offered.map((variable) => [variable.key, variable]));
   // A value can name a variable too, as for `${!NAME}`. The loop also visits what it adds.
-  for (const { value, private: isPrivate } of given) {
-    const references = isPrivate ? [] : wordsIn(value).map((key) => byKey.get(key));
-    for (const variable of references) if (variable !== undefined) given.add(variable);
+  for (const { value } of given.values().filter((variable) => !isOnRequest(variable))) {
+    for (const variable of wordsIn(value).map((key) => byKey.get(key))) if (variable !== undefined) given.add(variable);
   }
   const keys = new Set(given.values().map(({ key }) => key));
   return {

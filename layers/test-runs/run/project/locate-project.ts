@@ -86,6 +86,7 @@ async function findRoot(folder: string, env: NodeJS.ProcessEnv): Promise<string>
   const sources = build < 0 ? folder : (candidates.slice(build).find(has('CMakeLists.txt')) ?? folder);
   if (sources !== folder) return await findRoot(sources, env);
   const repository = candidates.find((path) => has('.git')(path) || isListedCheckout(path));
+  if (repository !== undefined && isListedCheckout(repository)) return repository;
   const isIgnored =
     repository !== undefined && repository !== folder && (await askGit(folder, ['check-ignore', '.'])) !== null;
   if (repository !== undefined && !isIgnored) return repository;

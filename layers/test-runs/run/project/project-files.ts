@@ -3,7 +3,7 @@ import { basename, delimiter, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import {
-  entriesOfListedCheckout,
+  entriesInListedCheckout,
   folderRepository,
   isListedCheckout,
 } from '../../../../node/client/folder-repository.ts';
@@ -100,8 +100,8 @@ const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
  */
 export async function findProjectFiles(request: ProjectFilesRequest): Promise<ProjectFiles> {
   const { root, folder, site, workers } = request;
-  // A job that lists its inputs may lack the files `.gitignore`, so all that it has added counts as ignored.
-  const listing = isListedCheckout(root) ? entriesOfListedCheckout(root) : folderRepository(root).entries();
+  const checkout = foldersFrom(root).find(isListedCheckout);
+  const listing = checkout !== undefined ? entriesInListedCheckout(checkout, root) : folderRepository(root).entries();
   const [tracked, launched] = await Promise.all([listing, findLaunchedEnvironment(request)]);
   const ignored = findIgnored(root, tracked);
   const results = request.results === undefined ? null : relative(root, real(request.results));
@@ -120,7 +120,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const places = withOtherNames(request, [{ source: root, path: PROJECT }, ...shared], environments);
   const named = files.filter((path) => !isShared(path) && !path.split('/').includes('.git'));
   const others = ignored.filter((path) => !isShared(path) && !named.some((one) => isWithin(path, one)));
-  const chosen = chooseIgnored(request, others);
+  const chosen = chooseIgnored(request, others, checkout !== undefined);
   const added = [...chosen.entries, ...named.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))])];
   const all = new Map([...tracked, ...added].map((entry) => [entry.path, entry]));
   const isReport = (path: string): boolean => results !== null && isWithin(path, results);
@@ -176,10 +176,14 @@ export function findNamedFiles(request: ProjectFilesRequest): ProjectFiles {
   };
 }
 
-/** Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets. */
+/**
+ * Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets.
+ * @param mayBeSources set if git might not ignore them, so that none may be left out for its size
+ */
 function chooseIgnored(
   request: ProjectFilesRequest,
   paths: readonly string[],
+  mayBeSources: boolean,
 ): { readonly entries: readonly ScannedEntry[]; readonly omitted: readonly Omitted[] } {
   const { root, folder, site, command, framework, workers, jobSecrets } = request;
   const isPreparedThere = site === 'cluster' && workers.prepare !== undefined;
@@ -197,7 +201,9 @@ function chooseIgnored(
   // Paths that the framework names are copied whole, even if they are the state of a tool or part of a large folder.
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
   const whole = asked.filter((path) => !isInstalled(root, path));
-  const fitting = ignoredEntriesWithinLimits(root, other);
+  const fitting = mayBeSources
+    ? new Map(other.map((path) => [path, [...walkReadable(root, path)]]))
+    : ignoredEntriesWithinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),
     ...whole.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))]),

@@ -42,11 +42,11 @@ function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
   return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds ?? ''} || _fail 1`;
 }
 
-/** Returns the command that lists the files of a checkout without `.git`, before anything is added to them. */
+/** Returns the command that lists the files of a partial checkout, before anything is added to them. */
 export function listCheckout({ listsInputs }: CiJob): readonly string[] {
   const list = `"$_seen"${CHECKOUT_LIST_SUFFIX}`;
-  const find = `(umask "$_umask" && cd "$_project" && find . ! -type d -print0 >${list}) 2>/dev/null`;
-  return listsInputs === true ? [`[ -e "$_project/.git" ] || ${find} || rm -f ${list}`] : [];
+  const find = `(umask "$_umask" && cd "$_project" && find . -name .git -prune -o ! -type d -print0 >${list}) 2>/dev/null`;
+  return listsInputs === true ? [`${find} || rm -f ${list}`] : [];
 }
 
 /** Returns the command that lets every user of an image change the checkout, if the job asks for that. */
