@@ -659,8 +659,10 @@ export const LIMITS = {
   portDrainMs: 30_000,
   /** How long equal connections of one caller to a port share one entry of the audit log. */
   portAuditMs: 60_000,
-  /** How long the copy of `quorate debug` may wait in its queue, and how much longer than the original it may run. */
+  /** How much longer than the timeout of its original the copy of `quorate debug` may run. */
   debugMs: 60 * 60_000,
+  /** How long that copy may wait in its queue, where it stays even if its client is killed. */
+  debugQueueMs: 10 * 60_000,
   /** Ended attempts whose output one machine keeps; the oldest are removed first. */
   keptAttempts: 20_000,
   /** How long a machine keeps the output of an ended attempt. That of a last attempt usually goes with its job. */

@@ -2,17 +2,18 @@ import type { JobSpec } from './spec.ts';
 
 // `quorate debug` runs a copy of a finished job, in which its user gets a shell.
 
-/** The label of such a copy, whose value is the id of the original. A job with it has no identity and no children. */
+/** The label of such a copy, with the id of the original. The token of a job that has it can change nothing. */
 export const DEBUG_LABEL = 'debug.of';
 
 /** The label with the environment to which a job deploys. */
 export const ENVIRONMENT_LABEL = 'environment';
 
 /**
- * The variable that names a file of shell code in a copy. A script that has steps of its own sources it at the start of
- * each, so that the shell gets the variables and the folder of the step.
+ * A shell script on standard input that has this line supports debugging: in a copy, two assignments are put before it.
+ * They are not in the environment, which an entrypoint may clear. `$quorate_copy` is set in the job and in its helper.
+ * In the job, `$quorate_hook` names a file of functions, which each step sources so that a shell can open in it.
  */
-export const DEBUG_HOOK_VARIABLE = 'QUORATE_DEBUG_HOOK';
+export const SUPPORTS_DEBUGGING = 'quorate_supports_debugging=1';
 
 type Labelled = Pick<JobSpec, 'labels'>;
 

@@ -3,6 +3,7 @@ import { isRefusal, type Refusal, refuse } from '../base/refusal.ts';
 import type { ChangeEvent } from './tables/change-event.ts';
 import { ChangeSet, type CommandResult } from './tables/change-set.ts';
 import { isTime } from '../base/checks.ts';
+import { isDebugCopy } from '../jobs/debug-copy.ts';
 import { auditedPrincipal, describeCommand, noteCommand } from './audit-command.ts';
 import { clusterHas, refuseBelowLevel } from './tables/cluster-level.ts';
 import type { EntryPayload, Proposal } from './proposal.ts';
@@ -143,5 +144,7 @@ function permitOwn(
   command: Command,
 ): Refusal | null {
   if (caller.kind !== 'job') return null;
+  if (isDebugCopy(caller.job.spec) && clusterHas(state, 'debugCopies'))
+    return refuse('forbidden', 'a copy of a job for debugging cannot submit jobs or change anything else');
   return permitJob === undefined ? ONLY_OWN_CHILDREN_REFUSAL : permitJob(state, caller, command);
 }

@@ -1,5 +1,4 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
-import { isDebugCopy } from '../../jobs/debug-copy.ts';
 import type { Enclosure } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { LiveJob } from '../../jobs/job.ts';
@@ -7,7 +6,6 @@ import { isWithinReusableJob } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { JobCaller } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
-import { clusterHas } from '../tables/cluster-level.ts';
 import { refusePrivateSecrets, secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -22,8 +20,6 @@ export function permitChild(
   caller: JobCaller,
   { spec: given }: { readonly spec: JobSpec },
 ): Refusal | null {
-  if (isDebugCopy(caller.job.spec) && clusterHas(state, 'debugCopies'))
-    return refuse('forbidden', 'a copy of a job for debugging cannot submit jobs');
   const { limits, plan } = caller.job;
   const spec = limits === undefined ? given : { project: plan.project, ...given };
   if (spec.parent !== caller.job.id) return refuse('forbidden', 'a job can submit only its own children', 'parent');

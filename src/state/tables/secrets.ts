@@ -80,7 +80,7 @@ export function checkSecrets({ secrets }: ClusterState, project: string, spec: J
     if (typeof secret?.sealed === 'string') continue;
     const why = secret === undefined ? 'has no secret' : 'has no value any more, since a backup was restored, for';
     const next = REMEDIES[secret?.partOf ?? 'project'];
-    return refuse('unknownSecret', `${field}: the project ${project} ${why} ${name}: ${next}`, field);
+    return refuse('unknownSecret', `secrets: the project ${project} ${why} ${name}: ${next}`, field);
   }
   return null;
 }

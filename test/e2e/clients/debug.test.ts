@@ -140,6 +140,17 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
     expect((await debug(jobs['check']!, '')).stderr).toContain('the inputs of the job are gone');
   });
 
+  it('has no identity tokens, and outlasts a resizing of its terminal and the timeout of its script', async () => {
+    const id_tokens = { CLOUD: { aud: 'cloud' } };
+    const variables = { RUNNER_SCRIPT_TIMEOUT: '1s' };
+    const { jobs } = await pipeline({
+      job: { id_tokens, variables, script: ['kill -s WINCH $$', 'sleep 2', 'echo "[$CLOUD]"'] },
+    });
+    const { code, stdout } = await debug(jobs['job']!, '');
+    expect(stdout).toMatch(/^\[\]\nquorate: the command has ended with exit code 0/m);
+    expect(code).toBe(0);
+  });
+
   it('repeats a deployment only on request', async () => {
     const { jobs } = await pipeline({
       ship: { script: 'echo deploy""ing', after_script: 'echo notify""ing', environment: 'live' },
@@ -164,7 +175,7 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
     const applets = execFileSync('busybox', ['--list']).toString().trim().split('\n');
     for (const name of applets) if (name !== 'busybox') symlinkSync('busybox', join(root, 'bin', name));
     writeFileSync(join(root, 'bin/rows'), '#!/bin/sh\nhead -n 1 >>/rows\ncat /rows\n', { mode: 0o755 });
-    writeFileSync(join(root, 'bin/entry'), '#!/bin/sh\nexport ENTERED=yes\nexec "$@"\n', { mode: 0o755 });
+    writeFileSync(join(root, 'bin/entry'), '#!/bin/sh\nexec env -i PATH=/bin ENTERED=yes "$@"\n', { mode: 0o755 });
     const image = 'localhost/tools';
     await cluster().untilOffered('image');
     importImage(cluster().runnerDataOf(cluster().node(0)), {

@@ -105,7 +105,7 @@ const SEPARATE = [
   'hostedWaitMaxMs', 'hostedLogPieceBytes', 'hostedArtifactBytes', 'httpHeaderBytes', 'logBytes', 'stopReportMs',
   'drainWaitMs', 'execSilentMs', 'execResumeMs', 'execBufferBytes', 'keptAttemptsMs', 'keptAttemptsMinMs',
   'portConnectMs', 'portDrainMs', 'portAuditMs', 'adbForwards', 'adbLeftForwards', 'adbForwardConnections',
-  'debugMs', 'adbConnections', 'holdConnections', 'holdForwards', 'holdLeaseMs',
+  'debugMs', 'debugQueueMs', 'adbConnections', 'holdConnections', 'holdForwards', 'holdLeaseMs',
   'workerOverdueMs',
 ] as const;
 

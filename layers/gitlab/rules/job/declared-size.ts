@@ -45,9 +45,10 @@ export function declaredSizeOf(
   const totalOf = (resource: string): Declared => {
     const own = readDeclared(job, `KUBERNETES_${resource}`);
     const others = services.map((service) => readDeclared(service, `KUBERNETES_SERVICE_${resource}`));
+    const ownLimit = own.limit || (resource === 'MEMORY' && others.some(({ limit }) => limit > 0) ? own.request : 0);
     return {
       request: own.request && others.reduce((sum, { request }) => sum + request, own.request),
-      limit: own.limit && others.reduce((sum, { request, limit }) => sum + (limit || request), own.limit),
+      limit: ownLimit && others.reduce((sum, { request, limit }) => sum + (limit || request), ownLimit),
     };
   };
   const cpu = totalOf('CPU');

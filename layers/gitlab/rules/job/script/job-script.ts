@@ -13,6 +13,7 @@ import {
 import { type CiJob, FOLDERS } from '../ci-job.ts';
 import { FIND_REGISTRY, RECORD_REGISTRY } from '../cluster-registry.ts';
 import type { Variables } from '../variables.ts';
+import { ADAPT_TO_COPY, IS_COPY } from './debugging.ts';
 import { defineVariables } from './define-variables.ts';
 import { linkEarlierPaths } from './earlier-paths.ts';
 import { archiveAll, listCheckout, openCheckout, restoreAll, sharesFiles, touchInputs } from './file-stages.ts';
@@ -44,6 +45,7 @@ export function jobScript(job: CiJob, contents: ScriptContents): string {
     ...(sharesFiles(job) ? [ATTRIBUTE_FUNCTIONS] : []),
     ...(caches.some(({ spec }) => spec.keepTimes === true) ? [CACHE_FUNCTIONS] : []),
     TIMER_FUNCTIONS,
+    ...ADAPT_TO_COPY,
     defineVariables(variables, Object.keys(job.identities)),
     ...listMasked(job, variables),
     linkEarlierPaths(job),
@@ -97,6 +99,7 @@ function listMasked({ unmasked }: CiJob, variables: Variables): readonly string[
   return words.length === 0 ? [] : [`export ${MASKED_VARIABLES}=${quote(words.join(' '))}`];
 }
 
+/** A copy for debugging gets no token, and continues with an empty variable. */
 function identityToken(key: string, audience: string): string {
-  return `_value=$(quorate identity-token --audience ${quote(audience)}) || return\nexport ${quote(key)}="$_value"`;
+  return `_value=$(quorate identity-token --audience ${quote(audience)}) || ${IS_COPY} || return\nexport ${quote(key)}="$_value"`;
 }

@@ -1,19 +1,12 @@
 // This module writes the stages of a job that run the user's commands. They need nothing but a shell.
-import { DEBUG_HOOK_VARIABLE } from '../../../../../src/jobs/debug-copy.ts';
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { CiJobSettings } from '../settings.ts';
+import { AFTER_STEPS, BEGIN_STEP } from './debugging.ts';
 import { linkForCommand } from './earlier-paths.ts';
 import { printWarning, shownCommands } from './shell.ts';
 
 const TIMED_OUT = 'ERROR: the script ran longer than RUNNER_SCRIPT_TIMEOUT';
-
-const IS_DEBUGGED = `[ "\${${DEBUG_HOOK_VARIABLE}-}" ]`;
-const LOAD_HOOK = `. "$${DEBUG_HOOK_VARIABLE}"`;
-/** In the copy of `quorate debug`, a shell opens when the step exits, and has its variables and its folder. */
-const BEGIN_STEP = `if ${IS_DEBUGGED}; then ${LOAD_HOOK}; quorate_begin_step; fi`;
-/** If the step has replaced the trap for its exit, the shell opens after it, and has the variables of the job. */
-const AFTER_STEPS = `if ${IS_DEBUGGED} && ! _continues; then _run "$CI_PROJECT_DIR" '${LOAD_HOOK}; quorate_end_step "$_exit"'; fi`;
 
 export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly string[] {
   const withLink = (command: string): readonly string[] => [

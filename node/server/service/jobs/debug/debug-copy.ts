@@ -4,14 +4,14 @@ import type { JobId } from '../../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote, shorten } from '../../../../../src/base/text.ts';
-import { DEBUG_HOOK_VARIABLE, DEBUG_LABEL } from '../../../../../src/jobs/debug-copy.ts';
+import { DEBUG_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/jobs/debug-copy.ts';
 import type { FinalJob } from '../../../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { heldImage, heldJobScript, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../../platform/held-job/held-job.ts';
 
 // The copy of a job for debugging is a held job with the surroundings of the original. The original's command runs
-// only when a client starts it, so a machine that forbids that runs nothing.
+// only when a client starts it, so a machine that forbids that runs only its services and its helper.
 
 const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url), 'utf8'));
 const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
@@ -38,7 +38,7 @@ const FIELDS = {
   resources: 'kept',
   limits: 'kept',
   constraints: 'kept',
-  priority: 'kept',
+  infeasible: 'kept',
   resourceGroup: 'kept',
   command: 'replaced',
   image: 'replaced',
@@ -61,7 +61,7 @@ const FIELDS = {
   parent: 'dropped',
   awaitedBy: 'dropped',
   detach: 'dropped',
-  infeasible: 'dropped',
+  priority: 'dropped',
   retention: 'dropped',
   outputsRetention: 'dropped',
 } as const satisfies Record<keyof JobSpec, 'kept' | 'replaced' | 'dropped'>;
@@ -77,12 +77,13 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
     ...(image !== undefined && { image: heldImage(image) }),
     command: ['sh', '-c', `${nameJob(id)}\n${heldJobScript(KEEP_INPUT)}`],
     name: shorten(`debug ${spec.name ?? original.id}`),
+    ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },
     ...(helper?.before && { helper: { before: helper.before } }),
     ...(caches && { caches: caches.filter(({ mode }) => mode !== 'write').map((one) => ({ ...one, mode: 'read' })) }),
     ...(producers.size > 0 && { dependsOn: Array.from(producers, (job) => ({ job, on: 'finished' })) }),
     timeout: `${timeoutMs}ms`,
-    queueTimeout: `${LIMITS.debugMs}ms`,
+    queueTimeout: `${LIMITS.debugQueueMs}ms`,
     retry: 'never',
   };
 }
@@ -90,18 +91,21 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
 /** Returns the command that a client starts in the copy with this id. */
 export function debugCommandOf({ spec }: FinalJob, id: JobId, { shell = 'atFailure' }: DebugRequest): string[] {
   const entrypoint = typeof spec.image === 'object' ? spec.image.entrypoint : undefined;
-  const hasSteps = spec.stdin?.includes(DEBUG_HOOK_VARIABLE) === true;
   const script = [
     nameJob(id),
     KEEP_ALIVE_SCRIPT,
     ...(entrypoint === undefined ? [] : ['unset QUORATE_ENTRYPOINT QUORATE_COMMAND']),
     IMAGE_COMMAND,
-    `quorate_shell=${shell} quorate_has_steps=${hasSteps ? 'true' : ''} quorate_hook_code=${quote(HOOK)}`,
+    `quorate_shell=${shell} quorate_has_steps=${hasSteps(spec) ? 'true' : ''} quorate_hook_code=${quote(HOOK)}`,
     SESSION,
   ];
   // Dockerfiles and GitLab write `[""]` for no entrypoint.
   const words = entrypoint?.length === 1 && entrypoint[0] === '' ? [] : (entrypoint ?? []);
   return ['sh', '-c', script.join('\n'), 'sh', ...words, ...spec.command];
+}
+
+function hasSteps({ stdin = '' }: JobSpec): boolean {
+  return stdin.includes(`\n${SUPPORTS_DEBUGGING}\n`);
 }
 
 /** A job with `baseEnv: none` lacks this variable. The assignment does not export it. */

@@ -51,6 +51,8 @@ export class DebugService {
       { id: copy, spec: debugCopyOf(original, copy), idempotency: null },
     ]);
     assert(result !== undefined, 'a submission has a result');
+    if (!result.ok && result.code === 'unknownSecret')
+      throw new Rejection('gone', 'the inputs of the job are gone: one of its secrets was deleted');
     if (!result.ok) throw toRejection(result);
     const { project } = original.plan;
     await access.record(identity.principal, { action: 'debugJob', kind: 'job', objects: [id, copy], project });

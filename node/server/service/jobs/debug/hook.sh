@@ -1,6 +1,5 @@
 # The functions that open the shell in a copy for debugging. The name of this file there says when the shell opens.
-quorate_hook=$QUORATE_DEBUG_HOOK
-unset QUORATE_DEBUG_HOOK
+# shellcheck disable=SC2154 # The script that sources this file sets `quorate_hook` to its path.
 
 # `quorate_open_shell CODE` gives the user a shell after a command that has ended with CODE.
 quorate_open_shell() {

@@ -6,14 +6,20 @@
 # shellcheck disable=SC2154 # Lines before this code set `pipe` and the variables that begin with `quorate_`.
 
 quorate_folder=$pipe.debug
-export QUORATE_DEBUG_HOOK="$quorate_folder/$quorate_shell"
+quorate_hook="$quorate_folder/$quorate_shell"
 mkdir -m 755 "$quorate_folder" && mkfifo -m 600 "$quorate_folder/output" || exit
 trap 'rm -rf "$quorate_folder"' EXIT
 # An entrypoint may run the command as another user.
-(umask 22 && printf '%s\n' "$quorate_hook_code" >"$QUORATE_DEBUG_HOOK" && umask 44 && : >"$quorate_folder/end") || exit
+(umask 22 && printf '%s\n' "$quorate_hook_code" >"$quorate_hook" && umask 44 && : >"$quorate_folder/end") || exit
+(
+  umask 77
+  exec >"$quorate_folder/input"
+  [ ! "$quorate_has_steps" ] || printf "quorate_hook='%s'\n" "$quorate_hook"
+  cat "$pipe.stdin"
+) || exit
 cat "$quorate_folder/output" 9>&- &
 # Without standard error, this shell does not report that a step has killed its script.
-exec 7<&0 8>&1 <"$pipe.stdin" >"$quorate_folder/output" 2>/dev/null
+exec 7<&0 8>&1 <"$quorate_folder/input" >"$quorate_folder/output" 2>/dev/null
 rm -f "$pipe.stdin"
 
 # Ctrl-C stops the command, and so leads to the shell.
@@ -29,7 +35,7 @@ if [ -s "$quorate_folder/end" ]; then
   read -r quorate_code <"$quorate_folder/end"
 else
   # shellcheck source=/dev/null
-  . "$QUORATE_DEBUG_HOOK"
+  . "$quorate_hook"
   quorate_open_shell "$quorate_code" 9>&-
 fi
 echo "$quorate_code" >&9
