@@ -24,19 +24,17 @@ const CALLS_MAX = 256;
 const STREAMS_MAX = 256;
 /** With more than this unsent, the other side is considered to have stopped reading. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
-/** Gives each message of a worker a cost in milliseconds. The member waits that long before it reads more. */
-interface ReadCost {
-  readonly bytesPerSecond: number;
-  readonly leastMs: number;
-  /** The multiplier of the time that is spent handling the message. */
-  readonly handlingFactor: number;
-}
-
-const MESSAGE_COST: ReadCost = { bytesPerSecond: 8 * 1024 * 1024, leastMs: 1, handlingFactor: 10 };
-/** The cost on a stream that the member has opened for a client, such as a forwarded port. */
-const CLIENT_STREAM_COST: ReadCost = { bytesPerSecond: 256 * 1024 * 1024, leastMs: 0.2, handlingFactor: 2 };
-/** The cost of handling a message is capped, because the process may have been paused. */
-const HANDLING_COST_MS_MAX = 500;
+/**
+ * The number of bytes that a member reads from one worker per second. Each message counts as at least
+ * `MESSAGE_COST_BYTES`.
+ */
+const READ_BYTES_PER_SECOND = 8 * 1024 * 1024;
+const MESSAGE_COST_BYTES = 8 * 1024;
+/**
+ * The time spent handling a message counts against the worker's rate limit, multiplied by `factor`. The cost is capped,
+ * because the process may have been paused.
+ */
+const HANDLING_COST = { factor: 10, maxMs: 500 } as const;
 /** The limit on the keys, values and list items in one message of a worker. */
 const MESSAGE_VALUES_MAX = 20_000;
 const CALL_MS = 30_000;
@@ -222,16 +220,15 @@ export class Connection<Peer = unknown> {
    * Notes that something has arrived, and charges its cost. A worker that sends too much is read more slowly, so that
    * nothing is lost and only that worker waits.
    */
-  #noteReceived(bytes: number, handlingMs = 0, cost = MESSAGE_COST): void {
+  #noteReceived(bytes: number, handlingMs = 0): void {
     this.#heardAt = performance.now();
     if (this.#side === 'worker' || this.signal.aborted) return;
     const { socket, throttled } = this.#dependencies;
     // The library answers pings by itself, so unsent data can grow without passing the check in `#send`.
     if (socket.bufferedAmount > 2 * UNSENT_BYTES_MAX) return this.#endAsStalled();
     const costMs = Math.max(
-      cost.leastMs,
-      (1000 * bytes) / cost.bytesPerSecond,
-      Math.min(handlingMs * cost.handlingFactor, HANDLING_COST_MS_MAX),
+      (1000 * Math.max(bytes, MESSAGE_COST_BYTES)) / READ_BYTES_PER_SECOND,
+      Math.min(handlingMs * HANDLING_COST.factor, HANDLING_COST.maxMs),
     );
     this.#readCost.reserve(costMs);
     if (this.#readCost.delayMs() === 0 || socket.isPaused) return;
@@ -249,21 +246,14 @@ export class Connection<Peer = unknown> {
   #receive(message: Buffer): void {
     if (this.signal.aborted) return;
     const began = performance.now();
-    let cost = MESSAGE_COST;
     try {
       const frame = decodeFrame(message, this.#side === 'member' ? MESSAGE_VALUES_MAX : Infinity);
-      if (frame !== null && this.#isOnOwnStream(frame)) cost = CLIENT_STREAM_COST;
       if (frame !== null) this.#dispatch(frame);
     } catch (error) {
       this.#dependencies.failed?.('frame', error);
       this.close(decodeError(encodeError(error)));
     }
-    this.#noteReceived(message.length, performance.now() - began, cost);
-  }
-
-  #isOnOwnStream(frame: SessionFrame): boolean {
-    const isFlow = frame.kind === 'data' || frame.kind === 'credit';
-    return isFlow && frame.id % 2 === this.#nextId % 2 && this.#streams.has(frame.id);
+    this.#noteReceived(message.length, performance.now() - began);
   }
 
   #dispatch(frame: SessionFrame): void {

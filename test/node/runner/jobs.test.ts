@@ -360,7 +360,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
   test('end at their timeout', async () => {
     const node = shared();
     const { end } = await node.run({ command: ['sleep', '1000'] }, { timeoutMs: 100 });
-    expect(end).toMatchObject({ outcome: 'timedOut', signal: 'SIGTERM', reason: expect.stringContaining('100 ms') });
+    expect(end).toMatchObject({ outcome: 'timedOut', signal: 'SIGTERM', reason: expect.stringContaining('100ms') });
   });
 
   test('end when neither output has grown for their idle timeout', async () => {
@@ -371,7 +371,7 @@ describe.each(['posixSpawn', 'node'] as const)('jobs started by %s', (launcher) 
     do ended = await node.run(sh(script), { idleTimeoutMs: 300 });
     while (ended.end.silent === true);
     expect(ended.end).toMatchObject({ outcome: 'timedOut', exitCode: 3 });
-    expect(ended.end.reason).toBe('it wrote nothing for its idleTimeout of 300 ms');
+    expect(ended.end.reason).toBe('it wrote nothing for its idleTimeout of 300ms');
   });
 
   test('are not idle if they wrote while the runner stalled', async () => {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pack } from 'msgpackr';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineCall, defineNotification, defineStream } from '../../../../node/platform/messages/declarations.ts';
 import { WINDOW_BYTES } from '../../../../node/worker/protocol/byte-stream.ts';
@@ -76,17 +76,6 @@ describe('a connection', () => {
       await Promise.race([throttled, worker.call(double, { n: 1 }).catch(() => 0)]);
     }
     expect(await worker.call(double, { n: 1 })).toBe(2);
-  });
-
-  it('charges less for a stream that the member has opened than for one of the worker', async () => {
-    // With a clock that stands still, only the bytes and messages count.
-    using _ = vi.spyOn(performance, 'now').mockReturnValue(0);
-    const { member, worker, throttled } = await setUp();
-    const bytes = Buffer.alloc(16 * 1024 * 1024);
-    const echo = async (from: Connection<null>) => (await buffer(from.open(pipe, 'echo').end(bytes))).length;
-    const outcomeOf = (from: Connection<null>) => Promise.race([echo(from), throttled.then(() => 'throttled')]);
-    expect(await outcomeOf(member)).toBe(bytes.length);
-    expect(await outcomeOf(worker)).toBe('throttled');
   });
 
   it('ends when the other side does not read', async () => {
