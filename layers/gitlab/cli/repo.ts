@@ -139,6 +139,9 @@ async function runRef(
     return { value: { pipeline, event }, note: plain(`quorate: ${describeEventState(event)}`), exitCode: EXIT.failed };
   const run = await retryRequest(() => StoredRun.open(client, pipeline));
   const starter = new JobStarter(run, recordedSourcesOf(run.record));
-  const followed = { run, starter, controller: 'cluster', before: run.state(), required: [], warnings: [] } as const;
+  // The command has started the pipeline, so it also shows the jobs that have ended already.
+  const state = run.state();
+  const before = { ...state, jobs: state.jobs.map((job) => ({ ...job, view: null, child: null })) };
+  const followed = { run, starter, controller: 'cluster', before, required: [], warnings: [] } as const;
   return await follow(context, followed, options);
 }

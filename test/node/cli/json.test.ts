@@ -334,6 +334,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   events: 'test/node/cli/commands/jobs/events.test.ts',
   exec: 'test/e2e/cluster/three-nodes.test.ts',
   shell: 'test/e2e/cluster/three-nodes.test.ts',
+  debug: 'test/e2e/clients/debug.test.ts',
   'port-forward': 'test/e2e/jobs/port-forward.test.ts',
   hold: 'test/e2e/jobs/hold.test.ts',
   'backup create': 'test/e2e/cluster/backup.test.ts',

@@ -186,17 +186,15 @@ export class TestCluster {
 
   /** The node that a majority of the running ones takes for the leader. */
   async leader(): Promise<NodeProcess> {
-    const id = await waitUntil('a leader that a majority knows', async () => {
+    return await waitUntil('a running leader that a majority knows', async () => {
       const views = await Promise.allSettled(this.#running().map((node) => node.api.cluster()));
       const votes = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value.leader] : []));
       const majority = Math.floor(this.nodes.length / 2) + 1;
       const agreed = votes.find((vote) => vote !== null && votes.filter((other) => other === vote).length >= majority);
-      return agreed ?? null;
+      // The others still name a leader that has just been killed.
+      for (const node of this.#running()) if (agreed && (await node.file())?.nodeId === agreed) return node;
+      return null;
     });
-    for (const node of this.#running()) {
-      if ((await node.file())?.nodeId === id) return node;
-    }
-    throw new Error(`the leader ${id} is none of the running nodes`);
   }
 
   async transferTo(node: NodeProcess): Promise<void> {

@@ -25,5 +25,6 @@ quorate_end_step() {
 
 quorate_begin_step() {
   case $quorate_hook in */before) quorate_end_step 0 ;; esac
+  # shellcheck disable=SC2154 # The trap sets the variable.
   trap 'quorate_code=$?; [ "$quorate_code" = 0 ] || quorate_end_step "$quorate_code"' EXIT
 }
