@@ -107,15 +107,28 @@ export class EventIntake {
       return await this.#advance(event, head?.event ?? null, judgement);
     }
     assert(seen !== null, 'an accepted ref exists');
-    await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before));
+    await this.#advance(
+      event,
+      head?.event ?? null,
+      this.#stepFor(repository, event, seen, judgement.before, head?.commit),
+    );
   }
 
-  #stepFor(repository: Repository, event: EventWithRef, seen: SeenRef, before: string | null): EventStep {
+  /** @param last the commit at which the cluster has last seen the ref, which is the present one after a retry */
+  #stepFor(
+    repository: Repository,
+    event: EventWithRef,
+    seen: SeenRef,
+    before: string | null,
+    last?: string,
+  ): EventStep {
     const { position, trust } = seen;
     if (trust === 'fork' && !event.isApproved) return { kind: 'awaitApproval', position, before };
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
+    const none = '0'.repeat(position.commit.length);
+    const previous = (last === position.commit ? before : last) ?? none;
     const preparation: Preparation = {
       project,
       url,
@@ -128,7 +141,8 @@ export class EventIntake {
       predefined: {
         CI_PIPELINE_SOURCE: isOfForge(event) ? 'push' : event.cause,
         CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
-        CI_COMMIT_BEFORE_SHA: (isOfPush ? before : null) ?? '0'.repeat(position.commit.length),
+        CI_COMMIT_BEFORE_SHA: isOfPush ? previous : none,
+        ...(isOfPush && { CI_COMMIT_PASSED_SHA: before ?? none }),
         ...this.#openRequestsOf(repository, position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH']),
         ...seen.variables,
       },

@@ -49,12 +49,16 @@ async function lookAtPullRequest(forge: ForgeClient, number: number, signal: Abo
   const { commits, defaultBranch } = await forge.listRefs(['HEAD', ...(request === null ? [] : [source])], signal);
   const position = request && positionOfPullRequest(request, commits);
   if (request === null || position === null) return null;
+  const isOfFork = position.branches?.source === null;
+  const isProtected = async (branch: string): Promise<string> => String(await forge.isProtected(branch, signal));
   return {
     position,
-    trust: position.branches?.source === null ? 'fork' : 'unprotected',
+    trust: isOfFork ? 'fork' : 'unprotected',
     variables: {
       ...(defaultBranch !== null && { CI_DEFAULT_BRANCH: defaultBranch }),
       ...pullRequestVariables(request),
+      CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED: isOfFork ? 'false' : await isProtected(request.head.ref),
+      CI_MERGE_REQUEST_TARGET_BRANCH_PROTECTED: await isProtected(request.base.ref),
     },
   };
 }

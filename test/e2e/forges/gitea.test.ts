@@ -53,6 +53,17 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(JSON.parse((await repo.quorate(['repo', 'retry', failed.id, '--json'])).stdout).id).toBe(failed.id);
   });
 
+  it('counts the revert of a failed push as a change, and names the previous push', async () => {
+    const deploy = { script: 'echo "deploys after $CI_COMMIT_BEFORE_SHA"', rules: [{ changes: ['result'] }] };
+    const repo = await connectNew(cluster(), gitea, 'reverts', { check: CHECK, deploy });
+    expect(await repo.verdictOf(repo.push('release', { result: 'pass' }))).toBe('success');
+    const bad = repo.push('release', { result: 'fail' });
+    expect(await repo.verdictOf(bad)).toBe('failure');
+    const reverted = repo.push('release', { result: 'pass' });
+    expect(await repo.verdictOf(reverted)).toBe('success');
+    expect(await repo.logOf(reverted)).toContain(`deploys after ${bad}`);
+  });
+
   it('blocks the merge of a failing change, and gives protected variables only to the protected branch', async () => {
     const deploy = { script: 'echo "key: ${KEY:+given}."', environment: 'production' };
     const repo = await connectNew(cluster(), gitea, 'merges', { check: CHECK, deploy });

@@ -37,6 +37,8 @@ it('asks before local changes get protected variables, but only in a terminal', 
   expect(scripted.stdout).toContain('key: given.');
   const { items } = await client.pipelines.list({ project: 'asking' });
   expect(items.map(({ localChanges }) => localChanges)).toEqual([true, true, true, undefined]);
+  copy.git('remote', 'rename', 'origin', 'upstream');
+  expect((await run()).stderr).toContain('this run has local changes: unpushed commits');
 });
 
 it('warns before an outdated deployment, never repeats it, and records it', async () => {

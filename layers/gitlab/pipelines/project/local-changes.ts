@@ -7,7 +7,7 @@ export type LocalChanges = 'uncommitted files' | 'unpushed commits';
 
 /**
  * Returns the kind of local changes that a checkout has, or null if it has none. In a repository that tracks no
- * branches of `origin`, as one on a server, every commit counts as pushed.
+ * remote branches, as one on a server, every commit counts as pushed.
  */
 export async function findLocalChanges(
   checkout: Checkout,
@@ -22,7 +22,8 @@ export async function findLocalChanges(
   const firstRef = (...filters: readonly string[]): Promise<string | null> =>
     checkout.query('for-each-ref', '--count=1', ...filters);
   const own = `refs/remotes/origin/${branch}`;
-  const pushed = branch && (await checkout.query('show-ref', '--verify', own)) !== null ? own : 'refs/remotes/origin';
+  const remotes = (await firstRef('refs/remotes/origin')) === null ? 'refs/remotes' : 'refs/remotes/origin';
+  const pushed = branch && (await checkout.query('show-ref', '--verify', own)) !== null ? own : remotes;
   if ((await firstRef(pushed)) === null) return null;
   return (await firstRef(`--contains=${commit}`, pushed)) === null ? 'unpushed commits' : null;
 }

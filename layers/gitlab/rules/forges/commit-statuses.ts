@@ -134,12 +134,12 @@ function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
   return [...new Map(all.map((facts) => [facts.event.ref, facts])).values()];
 }
 
-/** Returns whether an event that has not tested the commit leaves the result to the others. */
+/** Returns whether an event that has not tested the commit, or whose ref has left it, leaves the result to the others. */
 function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   const { event, pipeline, isCurrent } = facts;
   const others = all.filter((other) => other !== facts && other.pipeline !== undefined);
-  // Anyone can open a pull request for a commit of the repository itself, which must not take its result away.
-  if (event.stage.kind === 'needsApproval') return others.some((other) => !other.event.isApproved);
+  // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
+  if (!isCurrent && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
   if (!isCancelled && event.stage.kind !== 'superseded') return false;
   // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.

@@ -72,6 +72,7 @@ const INPUTS: Readonly<Record<string, (project: Project) => Request>> = {
   'POST /v1/groups/:id/jobs': (project) => ({ json: { command: ['true'], project } }),
   'POST /v1/pipelines': (project) => ({ json: { project, record: `sha256:${HASH}` } }),
   'POST /v1/pipelines/:id/play': () => ({ json: { job: 'deploy' } }),
+  'POST /v1/jobs/:id/debug': () => ({ json: {} }),
   'POST /v1/pipelines/:id/retry': () => ({ json: {} }),
   'POST /v1/pipelines/:id/resume': () => ({ json: {} }),
   'GET /v1/pipeline-settings': (project) => ({ query: `project=${project}` }),

@@ -46,8 +46,10 @@ describe('the status of a commit', () => {
     [
       'a fork that waits beside a success',
       [ran(BRANCH, 'success'), ended(REQUEST, { kind: 'needsApproval' })],
-      'success',
+      'pending',
     ],
+    ['a closed request that has failed', [past(ran('refs/pull/2/head', 'failed')), ran(REQUEST, 'success')], 'success'],
+    ['the same beside only a push', [past(ran(REQUEST, 'failed')), ran(BRANCH, 'success')], 'failure'],
     ['a later pipeline of the same ref', [ran(BRANCH, 'failed'), ran(BRANCH, 'success')], 'success'],
     ['a cancelled pipeline beside a success', [ran(BRANCH, 'canceled'), ran(REQUEST, 'success')], 'error'],
     [
