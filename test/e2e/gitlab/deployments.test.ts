@@ -37,7 +37,8 @@ it('asks before local changes get protected variables, but only in a terminal', 
   expect(scripted.stdout).toContain('key: given.');
   const { items } = await client.pipelines.list({ project: 'asking' });
   expect(items.map(({ localChanges }) => localChanges)).toEqual([true, true, true, undefined]);
-  copy.git('remote', 'rename', 'origin', 'upstream');
+  copy.git('update-ref', 'refs/remotes/upstream/main', 'origin/main');
+  copy.git('update-ref', '-d', 'refs/remotes/origin/main');
   expect((await run()).stderr).toContain('this run has local changes: unpushed commits');
 });
 
