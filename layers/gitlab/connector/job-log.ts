@@ -67,7 +67,8 @@ export class JobLog {
         await this.#sendAttempt(current);
         const next = await this.#attemptAfter(current);
         if (next === null) return;
-        await this.#beginLog({ attempt: next, start: trace.end });
+        // GitLab may have more of a lost attempt than the copy of its log, which this node has read.
+        await this.#beginLog({ attempt: next, start: Math.max(trace.end, trace.known) });
       } catch (error) {
         if (!(error instanceof LogLost) && !(error instanceof Fault)) throw error;
         logger.debug({ err: error, job: this.#job.job }, 'the log of a GitLab job is read again');

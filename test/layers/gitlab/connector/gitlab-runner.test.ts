@@ -68,6 +68,11 @@ class Cluster {
     this.connect(gitlab);
   }
 
+  /** Loses the last write, as the copy of a log does with its machine. */
+  loseLastWrite(): void {
+    this.#output.pop();
+  }
+
   connect({ url }: GitlabServer, principal = LOCAL, token = 'glrt-token', rights: { privileged?: true } = {}): void {
     const sealed = this.#sealer.seal(runnerTokenName('gitlab'), token);
     const settings = { name: 'gitlab', url, sealed, maxJobs: 2, template: { isolation: 'process' } } as const;
@@ -272,6 +277,26 @@ it.each([false, true])(
     expect(job.log.toString()).toBe(`one\n${lost}two\nthree\nJob succeeded\n`);
   },
 );
+
+it('sends all of a retry although GitLab has more of the lost attempt than the cluster', async () => {
+  const gitlab = await GitlabServer.start();
+  const cluster = new Cluster(gitlab);
+  const job = gitlab.add(['true']);
+  const stop = cluster.lead('first');
+  const id = await cluster.begin();
+  cluster.write('one\n');
+  cluster.write('more\n');
+  await waitUntil('the log', () => job.log.includes('more') || null, { everyMs: 1 });
+  await stop();
+  cluster.loseLastWrite();
+  cluster.end(id, ending({ outcome: 'lost', exitCode: null }));
+  await cluster.begin(2);
+  cluster.write('two and three\n', 2);
+  cluster.end(id, ending(), 2);
+  cluster.lead('second');
+  await reported(job);
+  expect(job.log.toString()).toBe('one\nmore\ntwo and three\nJob succeeded\n');
+});
 
 it('cancels a job that was cancelled at GitLab, even if GitLab accepts no further updates', async () => {
   const gitlab = await GitlabServer.start();
