@@ -60,16 +60,14 @@ export function isListedCheckout(folder: string): boolean {
 }
 
 /**
- * Returns the files of a folder in such a checkout that are known not to be ignored: the committed ones and, if the job
- * has the `.gitignore` of the checkout, those that it has added outside of its patterns.
+ * Returns the committed files of a folder in such a checkout. Any file that the job has added may be ignored, because
+ * the job may lack some of the files `.gitignore`.
  */
 export async function entriesInListedCheckout(checkout: string, folder: string): Promise<readonly ScannedEntry[]> {
   const prefix = `.${folder.slice(checkout.length)}/`;
   const listed = (await readFile(checkout + CHECKOUT_LIST_SUFFIX, 'utf8')).split('\0');
   const committed = listed.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
-  const knowsRules = folder === checkout && existsSync(join(folder, '.gitignore'));
-  const added = knowsRules ? (await listFiles(folder)).map(({ path }) => path) : [];
-  return await describeAll(folder, [...committed, ...added]);
+  return await describeAll(folder, committed);
 }
 
 async function describeAll(folder: string, listed: readonly string[]): Promise<readonly ScannedEntry[]> {

@@ -110,7 +110,11 @@ export class ResultSearch {
     if (system === undefined) return false;
     const { state } = this.#dependencies.replica;
     const isPresent = (runner: RunnerRecord): boolean => runner.state !== 'lost';
-    if (someRunnerCouldHold(state, plan, (one) => isPresent(one) && systemAt(one, spec) === system)) return true;
+    // A drained machine gets no job, so its system says nothing about the result.
+    const isOffered = (runner: RunnerRecord): boolean => runner.state === 'ready' || !dependsOnMachine(spec);
+    const hasSystem = (one: RunnerRecord): boolean =>
+      isPresent(one) && isOffered(one) && systemAt(one, spec) === system;
+    if (someRunnerCouldHold(state, plan, hasSystem)) return true;
     if (dependsOnMachine(spec) || someRunnerCouldHold(state, plan, isPresent)) return false;
     const [os = '', arch = ''] = system.split('/');
     const pools = poolsFor(state.pools.values(), plan).map(({ settings }) => settings.machine.labels);

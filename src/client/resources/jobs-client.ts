@@ -318,7 +318,7 @@ export class JobsClient {
    * runtime with WebSocket: a browser, Node 22, or Node 20 with `--experimental-websocket`.
    */
   exec(id: string, options: ExecOptions): Promise<ExecSession> {
-    const { command: _command, terminal: _terminal, role: _role, ...others } = options;
+    const { command: _command, terminal: _terminal, role: _role, resume: _resume, ...others } = options;
     this.#calls.ignoreOptions(others);
     return execInJob(this.#calls.transport, id, options);
   }

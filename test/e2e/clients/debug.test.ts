@@ -55,7 +55,8 @@ describe('the copy of a job', needs('sandboxes'), () => {
 
   it('opens a shell among what the command has left, and ends as the command did', async () => {
     const id = await finished({ ...failing, env: { NAME: 'value' }, outputs: ['left'] });
-    const { code, stdout } = await debug(id, 'cat left; echo $NAME');
+    const { code, stdout, stderr } = await debug(id, 'cat left; echo $NAME');
+    expect(stderr).toMatch(/^quorate: job \S+ is a copy of \S+\n$/);
     expect(stdout).toMatch(/^it's\nquorate: the command has ended with exit code 7\. .*\ngiven\nvalue\n$/);
     expect(code).toBe(7);
     expect(await copiesOf(id)).toMatchObject([

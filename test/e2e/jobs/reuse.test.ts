@@ -171,7 +171,7 @@ describe('reuse', needs('sandboxes'), () => {
         'part/a.sh': 'cd .. && test -e shared && test -e .env && test -e made && ! test -e .npmrc',
         shared: '',
         '.env': 'A=1',
-        '.gitignore': '.npmrc',
+        '.gitignore': 'other',
       });
       commit();
       await pipeline(path, '--variable', 'CI_COMMIT_REF_NAME=topic');
