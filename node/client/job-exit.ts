@@ -22,13 +22,13 @@ export function exitCodeOfSignal(signal: string | null): number | null {
   return number === undefined ? null : SIGNAL_EXIT_BASE + number;
 }
 
-/** Describes how a job ended, as in "failed with exit code 2". */
+/** Describes how a job ended, as in "failed with exit code 2". The first word is the state, which scripts read. */
 export function describeEnd({ state, exitCode, signal, reason }: EndOfJob): string {
   const why = reason === null ? '' : `: ${reason}`;
-  if (state === 'timedOut') return `timed out${why}`;
+  if (state === 'timedOut') return `${state}${why}`;
   if (state === 'cancelled' && reason?.startsWith('cancelled by ')) return reason;
   if (state === 'failed' && reason?.startsWith(OUT_OF_MEMORY))
-    return `ran out of memory${reason.slice(OUT_OF_MEMORY.length)}`;
+    return `failed for lack of memory${reason.slice(OUT_OF_MEMORY.length)}`;
   if (signal !== null) return `${state} by ${signal}${why}`;
   if (exitCode === null || state === 'succeeded') return `${state}${why}`;
   if (exitCode === 0) return `${state} after its command had succeeded${why}`;

@@ -1,5 +1,5 @@
-// The job of a pipeline that lists its inputs may lack `.git`, `.gitignore` and the variables of its ref. These names
-// tell the commands in it what those would.
+// A pipeline job that lists its inputs may lack `.git`, `.gitignore` and the variables of its ref. `quorate test`
+// reads the committed files and the branch from the following file and label instead.
 
 /**
  * Appended to the path of such a checkout, this names a file with the paths that the checkout had at first. Each begins

@@ -3,7 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { quoted } from '../../../../src/base/units.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 
-// This module reads the variables with which a job tells the Kubernetes executor of gitlab-runner its size.
+// This module reads a job's resource requests and limits from the `KUBERNETES_*` variables of gitlab-runner.
 
 /** Returns the value of a variable, which is empty if it is not set. */
 export type SizeLookup = (key: string) => string;
