@@ -22,6 +22,7 @@ import { Journal, JournalGap } from './journal.ts';
 import { locateFiles } from './locate-files.ts';
 import { ObjectEvidence } from './object-evidence.ts';
 import { Observations } from './observations.ts';
+import { hasEnd } from './read-objects.ts';
 import { type BucketUpkeep, createUpkeep } from './upkeep.ts';
 
 /**
@@ -219,6 +220,8 @@ export class Bucket {
       await objects.expectPrevious();
       return entry.size;
     }
+    // A failed read, such as a throttled one, has shown no object either. Only an answer proves that it is absent.
+    if (await hasEnd(objects, entry, 'current')) return entry.size;
     // The blob may have got another object during the read, as when a move has ended.
     const [latest = null] = await this.#journal.findLatest([name]);
     return latest === null || latest.object === entry.object ? null : await this.size(name);

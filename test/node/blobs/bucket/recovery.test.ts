@@ -119,6 +119,25 @@ it('no client relies on the catalog of a bucket that was emptied', async () => {
   expect(await cluster.a.store.missing([LARGE.name], 'durable')).toEqual([LARGE.name]);
 });
 
+it('a blob is not called absent because the read that should confirm it is throttled', async () => {
+  const cluster = await BucketCluster.start();
+  await cluster.store([LARGE]);
+  await cluster.loseDisks();
+  await cluster.uploaded();
+  const { bucket, a } = cluster;
+  const objects = new Map(bucket.objects);
+  bucket.objects.clear();
+  await expect(a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  for (const [key, object] of objects) bucket.objects.set(key, object);
+  bucket.isThrottling = true;
+  bucket.beforeRequest = ({ key }) => {
+    if (key.includes('/content/')) throw new Fault('peerUnreachable', 'slow down');
+  };
+  await expect(a.store.stat(LARGE.name)).rejects.toMatchObject({ code: 'bucketUnavailable' });
+  bucket.beforeRequest = () => {};
+  expect(await a.store.stat(LARGE.name)).toEqual({ size: LARGE.name.size });
+});
+
 describe('an object whose reads fail while the bucket works', () => {
   function breakObjects({ bucket }: BucketCluster, part: string): void {
     const broken = new Set(bucket.keys(part));
